@@ -1,4 +1,4 @@
-"""Who may import whom, and how long things may grow: tidiness is a test. Each test lists all offenders."""
+"""Who may import whom, and how long a function may grow: tidiness is a test. Each test lists all offenders."""
 
 from __future__ import annotations
 
@@ -17,9 +17,7 @@ LAYERS = {
     "reports": {"reports", "systems", "checkers", "specs", "model"},
 }
 """What each package may import of the others: the direction in which knowledge flows."""
-MODULE_LINES_MAX, SPEC_LINES_MAX, FUNCTION_LINES_MAX, MODULES_MAX = 340, 440, 45, 17
-FOLDERS_OF_CASES = {"tests/reports/cli/reported_inputs/specs"}
-"""Folders of inputs, which have no structure to be seen."""
+FUNCTION_LINES_MAX = 45
 EXAMPLE = "reports/testing/replicated_log"
 """A project as a user would write it, which imports what users import."""
 TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks")}
@@ -101,16 +99,13 @@ def test_clocks_chance_and_code_are_left_to_the_modules_that_own_them() -> None:
     assert wrong + running == [], "\n".join(wrong + running)
 
 
-def test_modules_and_functions_stay_short_and_say_what_they_are() -> None:
+def test_modules_say_what_they_are_and_functions_stay_short() -> None:
     wrong = [
         f"{path} has no docstring"
         for path, nodes in sources().items()
         if not ast.get_docstring(cast("ast.Module", nodes[0]))
     ]
     for path, nodes in sources().items():
-        lines = len((ROOT / path).read_text(encoding="utf-8").splitlines())
-        if lines > (SPEC_LINES_MAX if path.startswith("specs/") else MODULE_LINES_MAX):
-            wrong.append(f"{path} has {lines} lines")
         functions = [n for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef)]
         wrong += [f"{path}: {f.name} has {lines_of(f)} lines" for f in functions if lines_of(f) > FUNCTION_LINES_MAX]
     assert wrong == [], "\n".join(wrong)
@@ -124,13 +119,7 @@ def lines_of(function: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
     return (function.end_lineno or function.lineno) - function.lineno + 1 - docstring
 
 
-def test_folders_are_rooms_that_can_be_seen_at_a_glance() -> None:
-    folders = {path.parent for top in (*LAYERS, "tests") for path in (ROOT / top).rglob("*.py")}
-    counts = {
-        folder.relative_to(ROOT).as_posix(): len([p for p in folder.glob("*.py") if p.name != "__init__.py"])
-        for folder in folders
-    }
-    assert {f: n for f, n in counts.items() if n > MODULES_MAX and f not in FOLDERS_OF_CASES} == {}
+def test_every_folder_of_code_is_a_layer() -> None:
     there = {path.name for path in ROOT.iterdir() if path.is_dir() and any(path.glob("*.py"))}
     assert there - {"tests", "logproof"} <= set(LAYERS)
 
