@@ -107,6 +107,15 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
         yield draw_timeline(Timeline(history, operations), message_look()).rstrip("\n")
 
 
+def unseen_warning(result: CheckResult) -> str:
+    """What a test that names only `lost_write` is told about acknowledged messages that nobody has read."""
+    keys = "".join(f"\n  {format_evidence(one)}" for one in result.anomalies["unseen"][:SHOWN])
+    return (
+        "acknowledged messages were never read. That is no lost_write, which needs a later message to be read. "
+        f'If the test reads everything, they are gone: use history.assert_no("lost_write", "unseen"){keys}'
+    )
+
+
 def check_command(path: Path, model: str | None, initial: Json) -> str:
     """The command that judges a kept history again and shows everything."""
     words = ["logproof", "check", shorten_path(path)]

@@ -7,6 +7,7 @@ uses a fixture.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator
+from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,6 +21,34 @@ FAILED = pytest.StashKey[bool]()
 """Whether a test or its setup has failed."""
 KEPT = pytest.StashKey[dict[str, Callable[[], str]]]()
 """What a test keeps if it fails: the title of a section of its report, and a function that returns its text, if any."""
+PASSED = pytest.StashKey[bool]()
+"""Whether the body of a test has ended without an exception."""
+HISTORY = pytest.StashKey["RecordedHistory"]()
+SHARED = pytest.StashKey[bool]()
+"""Whether a fixture or a finalizer can reach the history, and so may still judge it after the body of the test."""
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(
+    fixturedef: pytest.FixtureDef[object], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Notice another fixture that can reach the history."""
+    value = yield
+    is_foreign = not fixturedef.func.__module__.startswith((__name__, "_pytest."))
+    if HISTORY in request.node.stash and is_foreign and {"history", "request"} & set(fixturedef.argnames):
+        request.node.stash[SHARED] = True
+    return value
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Fail a test whose history nobody has judged. If somebody still can, the end of the fixture decides."""
+    __tracebackhide__ = True
+    yield
+    is_alone = HISTORY in item.stash and SHARED not in item.stash
+    if is_alone and isinstance(item, pytest.Function) and "request" not in signature(item.obj).parameters:
+        item.stash[HISTORY].require_use()
+    item.stash[PASSED] = True
 
 
 @pytest.hookimpl(wrapper=True)
@@ -48,13 +77,25 @@ def history(request: pytest.FixtureRequest) -> Iterator[RecordedHistory]:
 
     with history.call("write", "x", 1) as call: ...; call.ok()
     history.assert_linearizable("register")
+
+    A test fails if it records a history and neither judges nor saves it.
     """
     from logproof.reports.testing.recorded_history import RecordedHistory  # noqa: PLC0415 - see the module
 
+    __tracebackhide__ = True
     recorded = RecordedHistory(kept_file(request, ".jsonl"))
-    request.node.stash.setdefault(KEPT, {})["history"] = recorded.describe
+    stash = request.node.stash
+    stash.setdefault(KEPT, {})["history"] = recorded.describe
+    stash[HISTORY] = recorded
     yield recorded
-    recorded.close(keep=request.node.stash.get(FAILED, False))
+    keep = True
+    try:
+        if FAILED not in stash:
+            if PASSED in stash:
+                recorded.require_use()
+            keep = False
+    finally:
+        recorded.close(keep=keep)
 
 
 @pytest.fixture

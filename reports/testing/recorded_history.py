@@ -14,6 +14,8 @@ Source: the processes of Jepsen's histories.
 from __future__ import annotations
 
 import asyncio
+import shutil
+import warnings
 from collections import defaultdict
 from collections.abc import Mapping
 from contextlib import suppress
@@ -40,6 +42,7 @@ from logproof.reports.testing.history_message import (
     describe_anomalies,
     linearizability_failure,
     require_evidence,
+    unseen_warning,
 )
 from logproof.reports.testing.message import subject_of
 from logproof.specs.language import Spec
@@ -148,6 +151,7 @@ class RecordedHistory:
         self.processes = Processes()
         self._recorder = Recorder(path)
         self._has_told = False
+        self._is_used = False
 
     def call(self, function: str, *arguments: Any, client: str | None = None, **fields: Json) -> Call:
         """A call that begins now. Use it in a `with` statement.
@@ -192,7 +196,8 @@ class RecordedHistory:
     def assert_no(self, *anomalies: str) -> None:
         """Assert that a history of logs has none of these anomalies. Without names: none that Kafka's settings forbid.
 
-        Raises AssertionError also if the history could not show them, for example because nobody polled.
+        Raises AssertionError also if the history could not show them, for example because nobody polled. Warns if
+        `lost_write` is named without `unseen`, and acknowledged messages were never read.
         """
         __tracebackhide__ = True
         history = self._read()
@@ -205,6 +210,23 @@ class RecordedHistory:
             self._fail_if(OTHERS[SHORTENED_LOG])
         if found.uncovered.counts or (found.silent_models and not anomalies):
             self._fail_if(f"no verdict: {' '.join(doubts(found))}")
+        if "lost_write" in anomalies and "unseen" in found.anomalies:
+            warnings.warn(unseen_warning(found), stacklevel=2)
+
+    def save(self, path: str | Path) -> None:
+        """Copy what was recorded so far to a file of JSON lines, which `logproof check` can judge later."""
+        try:
+            shutil.copyfile(self._recorder.partial, path)
+        except OSError as error:
+            raise UserError(f"history.save({str(path)!r}): can't be written: {error.strerror or error}") from error
+        self._is_used = True
+
+    def require_use(self) -> None:
+        """Raise AssertionError if something was recorded, but neither judged nor saved."""
+        __tracebackhide__ = True
+        if len(self._recorder) and not self._is_used:
+            right = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
+            self._fail_if(f"no verdict: the history was recorded, but never judged; {right}")
 
     def describe(self) -> str:
         """Where the history of a failed test is, unless the message of an assertion has said so."""
@@ -221,6 +243,7 @@ class RecordedHistory:
 
     def _read(self) -> History:
         __tracebackhide__ = True
+        self._is_used = True
         if not len(self._recorder):
             raise AssertionError("no verdict: the history is empty; record calls with history.call(...)")
         return read_history(self._recorder.partial, "json-lines")

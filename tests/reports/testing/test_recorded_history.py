@@ -127,6 +127,28 @@ def test_a_lost_write_is_drawn(history: RecordedHistory) -> None:
         history.assert_no()
 
 
+def test_lost_write_alone_warns_if_the_last_message_was_never_read(history: RecordedHistory) -> None:
+    for offset, value in enumerate("abc"):
+        with history.call("send", "log", value) as call:
+            call.ok(offset)
+    with history.call("poll", client="reader") as call:
+        call.ok({"log": [(0, "a"), (1, "b")]})
+    history.assert_no("duplicate")
+    with pytest.warns(UserWarning, match=r'(?s)use history.assert_no\("lost_write", "unseen"\).*"c"') as warned:
+        history.assert_no("lost_write")
+    assert warned[0].filename == __file__
+    with pytest.raises(AssertionError, match="1 of 3 acknowledged messages"):
+        history.assert_no("lost_write", "unseen")
+    with history.call("poll", client="reader") as call:
+        call.ok({"log": [(2, "c")]})
+    history.assert_no("lost_write")
+
+
+def test_a_history_that_cannot_be_saved_is_refused(history: RecordedHistory, tmp_path: Path) -> None:
+    with pytest.raises(UserError, match=r"missing/a.jsonl'\): can't be written: No such file"):
+        history.save(tmp_path / "missing" / "a.jsonl")
+
+
 def test_a_history_that_could_not_show_an_anomaly_is_no_pass(history: RecordedHistory) -> None:
     with pytest.raises(AssertionError, match="no verdict: the history is empty"):
         history.assert_no("lost_write")
