@@ -20,25 +20,39 @@ _unfinished: set[Path] = set()
 
 def write_atomically(path: Path, data: bytes) -> None:
     """Write a file. If that fails, the old file stays as it was, and UserError is raised."""
-    try:
-        if path.is_dir():
-            raise IsADirectoryError(None, "it is a directory")
-        if not is_replaceable(path):
-            path.write_bytes(data)
-        else:
+    with explained_errors(path):
+        if is_replaceable(path):
             _replace(path.resolve(), data)
-    except (OSError, ValueError, RuntimeError) as error:
-        raise UserError(f"{path}: can't be written: {getattr(error, 'strerror', None) or error}") from error
+        else:
+            path.write_bytes(data)
 
 
 def refuse_unwritable(path: Path | None) -> None:
-    """Raise UserError if a file could not be written later, so that nobody waits for a result that can't be saved."""
+    """Raise UserError if a file could not be written later, so that nobody waits for a result that can't be saved.
+
+    It tries: permissions don't tell of a read-only file system, or of a name that is too long. Nothing is left behind.
+    """
     if path is None:
         return
-    if path.is_dir():
-        raise UserError(f"{path}: can't be written: it is a directory")
-    if not path.parent.is_dir():
-        raise UserError(f"{path}: can't be written: there is no folder {path.parent}")
+    with explained_errors(path):
+        if not path.parent.is_dir():
+            raise FileNotFoundError(None, f"there is no folder {path.parent}")
+        if is_replaceable(path):
+            with temporary_file(temporary_beside(path.resolve())) as temporary:
+                temporary.touch(exist_ok=False)
+        elif not os.access(path, os.W_OK):
+            raise PermissionError(None, "Permission denied")
+
+
+@contextmanager
+def explained_errors(path: Path) -> Iterator[None]:
+    """Raise UserError in place of the errors of writing a file."""
+    try:
+        if path.is_dir():
+            raise IsADirectoryError(None, "it is a directory")
+        yield
+    except (OSError, ValueError, RuntimeError) as error:
+        raise UserError(f"{path}: can't be written: {getattr(error, 'strerror', None) or error}") from error
 
 
 def is_replaceable(path: Path) -> bool:
@@ -46,8 +60,13 @@ def is_replaceable(path: Path) -> bool:
     return not path.is_relative_to(DEVICES) and (path.is_file() or not path.exists())
 
 
+def temporary_beside(path: Path) -> Path:
+    """A name for a temporary file that can be renamed to `path`."""
+    return path.parent / f".logproof-{secrets.token_hex(8)}.tmp"
+
+
 def _replace(path: Path, data: bytes) -> None:
-    with temporary_file(path.parent / f".logproof-{secrets.token_hex(8)}.tmp") as temporary:
+    with temporary_file(temporary_beside(path)) as temporary:
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o666)
         with os.fdopen(descriptor, "wb") as file:
             file.write(data)

@@ -10,7 +10,7 @@ from typing import NoReturn
 
 import pytest
 
-from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.verdict import UserError
 
 
@@ -75,3 +75,16 @@ def test_a_new_file_obeys_the_umask(tmp_path: Path) -> None:
     finally:
         os.umask(old)
     assert (tmp_path / "a").stat().st_mode & 0o777 == 0o640
+
+
+@pytest.mark.parametrize("name", ["/proc/version.html", "n" * 300, "missing/page.html", "."])
+def test_a_file_that_could_not_be_written_is_refused_before_the_work(tmp_path, name):
+    with pytest.raises(UserError, match="can't be written"):
+        refuse_unwritable(tmp_path / name)
+
+
+def test_trying_a_file_leaves_nothing_behind(tmp_path):
+    (tmp_path / "old").write_text("as it was")
+    for name in ("old", "new", "/dev/null"):
+        refuse_unwritable(tmp_path / name)
+    assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {"old": "as it was"}

@@ -1,6 +1,6 @@
 """Spec code whose compiled form once meant something else than its source, each with what Python makes of it."""
 
-# ruff: noqa: ANN001, ANN002, ANN201, ANN202, RET503
+# ruff: noqa: RET503
 # mypy: ignore-errors
 from __future__ import annotations
 
