@@ -176,14 +176,14 @@ def from_json(node: Node) -> Counterexample:
     fields = node.fields(REQUIRED, OPTIONAL)
     fields["kind"].require("spec")
     fields["verdict"].require("violated")
-    steps = tuple(_step(step) for step in fields["steps"].items())
+    steps = tuple(read_step(step) for step in fields["steps"].items())
     counterexample = Counterexample(
         subject=fields["subject"].text(),
         variant=fields["variant"].text(),
         ablations=tuple(name.text() for name in fields["ablations"].items()),
-        bounds=_integers(fields["bounds"]),
+        bounds=read_integers(fields["bounds"]),
         broken=fields["property"].text(),
-        initial=_integers(fields["initial"]),
+        initial=read_integers(fields["initial"]),
         steps=steps,
         loop=_loop(fields["loop"], len(steps)),
         detail=fields["detail"].text() if "detail" in fields else "",
@@ -197,7 +197,8 @@ def from_json(node: Node) -> Counterexample:
     return counterexample
 
 
-def _integers(node: Node) -> dict[str, int]:
+def read_integers(node: Node) -> dict[str, int]:
+    """An object of integers."""
     return {name: value.integer() for name, value in node.mapping().items()}
 
 
@@ -210,10 +211,11 @@ def _loop(node: Node, steps: int) -> int | None:
     return index
 
 
-def _step(node: Node) -> RecordedStep:
+def read_step(node: Node) -> RecordedStep:
+    """A step of a trace."""
     fields = node.fields(("action", "parameters", "changed"))
     changed = {path: _change(value) for path, value in fields["changed"].mapping().items()}
-    return RecordedStep(fields["action"].text(), _integers(fields["parameters"]), changed)
+    return RecordedStep(fields["action"].text(), read_integers(fields["parameters"]), changed)
 
 
 def _change(node: Node) -> Change:

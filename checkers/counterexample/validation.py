@@ -34,7 +34,7 @@ def instance_of(counterexample: Counterexample) -> Instance:
 def violation_of(counterexample: Counterexample, instance: Instance) -> Violated:
     """The verdict that a counterexample claims. Raises UserError if it can't be a trace of the instance."""
     _check_property(counterexample, instance)
-    claim = _TraceBuilder(counterexample.file, instance)
+    claim = TraceBuilder(counterexample.file, instance)
     initial = claim.initial(counterexample.initial)
     steps = tuple(claim.entry(f"steps[{index}]", step) for index, step in enumerate(counterexample.steps))
     trace = Trace(initial, steps, counterexample.loop, counterexample.fault)
@@ -53,7 +53,7 @@ def _check_property(counterexample: Counterexample, instance: Instance) -> None:
         raise UserError(f"{counterexample.file}: loop = {counterexample.loop}: {right}")
 
 
-class _TraceBuilder:
+class TraceBuilder:
     """Builds a trace from the changes of each step, and checks them on the way."""
 
     def __init__(self, file: str, instance: Instance) -> None:
@@ -63,54 +63,56 @@ class _TraceBuilder:
         }
         self.current = {name: scalar.default() for name, (_, scalar) in self.leaves.items()}
 
-    def refuse(self, place: str, value: object, right: str) -> NoReturn:
+    def _refuse(self, place: str, value: object, right: str) -> NoReturn:
         raise UserError(f"{self.file}: {place} = {value}: {right}")
 
-    def write(self, place: str, path: str, value: int) -> None:
+    def _write(self, place: str, path: str, value: int) -> None:
         where = f'{place}["{path}"]'
         if path not in self.leaves:
-            self.refuse(where, value, f"{self.instance.spec.name} has no such field at these bounds")
+            self._refuse(where, value, f"{self.instance.spec.name} has no such field at these bounds")
         scalar = self.leaves[path][1]
         if not scalar.low <= value <= scalar.high:
-            self.refuse(where, value, f"must be from {scalar.low} to {scalar.high}")
+            self._refuse(where, value, f"must be from {scalar.low} to {scalar.high}")
         self.current[path] = value
 
-    def state(self) -> Record:
+    def _state(self) -> Record:
         state = self.instance.struct.default()
         for name, (path, _) in self.leaves.items():
             value_at(state, path[:-1]).values[path[-1]] = self.current[name]
         return self.instance.packing.decode(self.instance.packing.encode(state))
 
     def initial(self, fields: Mapping[str, int]) -> Record:
+        """The initial state, from the fields that differ from their defaults."""
         for path, value in fields.items():
-            self.write("initial", path, value)
-        return self.state()
+            self._write("initial", path, value)
+        return self._state()
 
     def entry(self, place: str, taken: RecordedStep) -> TraceStep:
-        step = self.step(place, taken)
+        """The next step, which stands at `place` in the file, with the state after it."""
+        step = self._step(place, taken)
         for path, change in taken.changed.items():
-            self.change(f"{place}.changed", path, change)
-        return TraceStep(step, self.state())
+            self._change(f"{place}.changed", path, change)
+        return TraceStep(step, self._state())
 
-    def change(self, place: str, path: str, change: Change) -> None:
+    def _change(self, place: str, path: str, change: Change) -> None:
         before, after = change
         if path in self.current and self.current[path] != before:
             right = f"the value before must be {self.current[path]}, as the trace left it"
-            self.refuse(f'{place}["{path}"]', list(change), right)
-        self.write(place, path, after)
+            self._refuse(f'{place}["{path}"]', list(change), right)
+        self._write(place, path, after)
 
-    def step(self, place: str, taken: RecordedStep) -> Step:
+    def _step(self, place: str, taken: RecordedStep) -> Step:
         """A step, with its parameters in the order of the action's declaration."""
         actions = {a.name: a for a in self.instance.actions}
         if taken.action not in actions:
             right = f"{self.instance.spec.name} ({self.instance.variant.name}) has no such action"
-            self.refuse(f"{place}.action", taken.action, f"{right}; it has {', '.join(actions)}")
+            self._refuse(f"{place}.action", taken.action, f"{right}; it has {', '.join(actions)}")
         ranges = dict(actions[taken.action].parameters)
         if set(ranges) != set(taken.parameters):
             right = f"{taken.action} takes {', '.join(ranges) or 'none'}"
-            self.refuse(f"{place}.parameters", list(taken.parameters), right)
+            self._refuse(f"{place}.parameters", list(taken.parameters), right)
         for name, value in taken.parameters.items():
             if not ranges[name].low <= value <= ranges[name].high:
                 right = f"must be from {ranges[name].low} to {ranges[name].high}"
-                self.refuse(f"{place}.parameters.{name}", value, right)
+                self._refuse(f"{place}.parameters.{name}", value, right)
         return Instance.step(actions[taken.action], tuple(taken.parameters[name] for name in ranges))

@@ -17,16 +17,16 @@ ENTRIES: Final = 600
 """How many entries a log may have in a run."""
 EPOCHS: Final = 600
 """The last epoch that a run may reach."""
+BOUNDS: Final = {
+    "voters": NODES, "fetch_size": FETCH_SIZE, "max_epoch": EPOCHS, "log_size": ENTRIES, "max_lost_disks": NODES,
+    "late_requests": 1, "pre_votes": 1, "voter_changes": 1, "snapshots": 1,
+}  # fmt: skip
 
 
 @lru_cache(maxsize=1)
 def oracle_of_all() -> Oracle:
     """The spec that judges a quorum in which all nodes are voters from the start."""
-    bounds = {
-        "voters": NODES, "fetch_size": FETCH_SIZE, "max_epoch": EPOCHS, "log_size": ENTRIES, "max_lost_disks": NODES,
-        "late_requests": 1, "pre_votes": 1, "voter_changes": 1, "snapshots": 1,
-    }  # fmt: skip
-    return Oracle(protocol.SPEC, bounds)
+    return Oracle(protocol.SPEC, BOUNDS)
 
 
 @lru_cache(maxsize=NODES)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 from argparse import ArgumentParser, Namespace
-from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from shlex import quote
 
@@ -13,11 +13,9 @@ from logproof.checkers.counterexample.file_format import from_json
 from logproof.checkers.counterexample.itf import to_itf
 from logproof.checkers.counterexample.replay import Stale, replay
 from logproof.checkers.files.atomic_write import write_atomically
-from logproof.checkers.files.json_input import Node, read_json
+from logproof.checkers.files.json_input import read_json
 from logproof.checkers.load_spec import relative_subject
-from logproof.checkers.quantity import quantity
-from logproof.checkers.verdict import Violated
-from logproof.model.events import Event
+from logproof.checkers.verdict import UserError, Violated
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import Instance
@@ -35,6 +33,9 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument("--svg", type=Path, metavar="FILE", help="also draw it as an image, for documents")
     parser.add_argument("--itf", type=Path, metavar="FILE", help="also write it as ITF, the format of trace viewers")
     parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
+    runs = parser.add_argument_group("saved runs of the reference cluster")
+    runs.add_argument("--evidence", action="store_true", help="judge the saved trace or history, and run no cluster")
+    runs.add_argument("--save", type=Path, metavar="FILE", help="save the run again, in the newest format")
 
 
 def run(arguments: Namespace) -> int:
@@ -42,7 +43,11 @@ def run(arguments: Namespace) -> int:
     committed = FOLDER / f"{arguments.file}.json"
     node = read_json(committed if committed.is_file() else arguments.file)
     if isinstance(node.value, dict) and node.value.get("kind") == "cluster":
-        return replay_cluster(node, arguments)
+        from logproof.reports.cli.replay_run import replay_run  # noqa: PLC0415 - specs replay without the cluster
+
+        return replay_run(node, arguments, partial(show, arguments=arguments))
+    if arguments.evidence or arguments.save is not None:
+        raise UserError(f"{arguments.file}: is a counterexample of a spec; --evidence and --save are for saved runs")
     counterexample = from_json(node)
     if arguments.spec is not None:
         counterexample = replace(counterexample, subject=relative_subject(arguments.file.parent, arguments.spec))
@@ -71,29 +76,3 @@ def show(instance: Instance, violated: Violated, arguments: Namespace) -> None:
 
         page = counterexample_page(instance, violated, f"logproof replay {quote(str(arguments.file))}")
         write_atomically(arguments.html, page.encode())
-
-
-def replay_cluster(node: Node, arguments: Namespace) -> int:
-    """Repeat a run of the reference cluster. Returns 1 if it still goes wrong in the same way, and otherwise 2."""
-    from logproof.checkers.simulation.cluster.runs import trace_of  # noqa: PLC0415
-    from logproof.checkers.simulation.schedules import saved_run  # noqa: PLC0415 - specs replay without the cluster
-
-    saved = saved_run.from_json(node)
-    found = saved_run.replay(saved, node)
-    wrong = None if isinstance(found, str) else found.wrong
-    seen = found if isinstance(found, str) else "" if wrong is None else wrong.step
-    if seen != saved.broken:
-        print(f"{node.file}: no longer applies: the {saved.judge} finds {seen or 'nothing wrong'}, not {saved.broken}")
-        return 2
-    print(f"violated: {saved.broken}, after {quantity(len(saved.plan), 'event')}")
-    if wrong is None:
-        print("\n".join(describe_events(saved.plan.events)))
-    else:
-        instance, trace = trace_of(saved.plan)
-        show(instance, Violated(wrong.step, trace, wrong.problem), arguments)
-    return 1
-
-
-def describe_events(events: Iterable[Event]) -> Iterator[str]:
-    """Each event in a line, as people read it."""
-    return (f"{name}({', '.join(map(str, numbers))})" for name, *numbers in events)

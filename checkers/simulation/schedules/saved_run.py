@@ -1,7 +1,10 @@
-"""Saves a failing run of the reference cluster, and reads it again: its settings, its bugs and its events.
+"""Saves a failing run of the reference cluster, reads it again, and repeats it.
 
-The file is a counterexample like those of specs (`checkers.counterexample.file_format`), but of the kind "cluster".
-Settings with their default values are left out. Whoever edits the file gets to know the first place that is wrong.
+A file has two parts. The settings and the events repeat the run, but only on a cluster that has the same events, which
+`cluster_version` says. The evidence (`saved_evidence`) is in the terms of the specs and of histories, and is judged
+without any cluster. docs/reference-cluster.md lists the fields. Whoever edits a file is told the first wrong place.
+
+Version 1 had the format name of counterexamples, and neither `cluster_version`, nor `origin`, nor evidence.
 
 Left out: runs with clients that only fail to converge.
 """
@@ -9,37 +12,48 @@ Left out: runs with clients that only fail to converge.
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
-from dataclasses import MISSING, fields, is_dataclass
+from dataclasses import asdict
 from pathlib import Path
-from types import UnionType
-from typing import Any, Final, NamedTuple, get_args, get_origin, get_type_hints
+from typing import Final, NamedTuple
 
-from logproof.checkers.counterexample.file_format import FORMAT, VERSION
+from logproof.checkers.counterexample import file_format
 from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.files.json_input import Node
-from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE, NODES
 from logproof.checkers.simulation import judged_run
 from logproof.checkers.simulation.clients.complaints import read_all
-from logproof.checkers.simulation.clients.history import check_seen
+from logproof.checkers.simulation.clients.history import check_seen, events_of
 from logproof.checkers.simulation.clients.runs import perform
 from logproof.checkers.simulation.cluster.runs import Plan, Run
 from logproof.checkers.simulation.cluster.stuck_runs import find_problem
 from logproof.checkers.simulation.judged_run import Result, SystemRefuses
 from logproof.checkers.simulation.quorum.runs import QuorumRun
+from logproof.checkers.simulation.schedules.saved_evidence import trace_as_json
+from logproof.checkers.simulation.schedules.saved_settings import read, read_cluster, read_quorum
 from logproof.model.cluster.client_nodes import Clients
 from logproof.model.cluster.cluster_with_clients import ClusterWithClients
 from logproof.model.cluster.controllers.quorum import QUORUM
-from logproof.model.cluster.settings import Settings
 from logproof.model.events import Event
-from logproof.model.quorum.node import NEVER
-from logproof.model.quorum.node import Settings as QuorumSettings
 
+FORMAT: Final = "logproof-run"
+VERSION: Final = 2
+CLUSTER_VERSION: Final = 1
+"""Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
 KIND: Final = "cluster"
-FIELDS: Final = ("format", "version", "kind", "verdict", "judge", "property", "settings", "clients", "events")
-REPLICAS_MAX: Final = 7
-FETCH_SIZE_MAX: Final = 64
+JUDGES: Final = ("spec", "quorum", "clients", "convergence")
+FIELDS_OF_VERSION_1: Final = (
+    "format", "version", "kind", "verdict", "judge", "property", "settings", "clients", "events",
+)  # fmt: skip
+FIELDS: Final = (*FIELDS_OF_VERSION_1, "cluster_version", "origin", "trace", "history")
 IMPOSSIBLE: Final = "this event is impossible here"
+
+
+class Origin(NamedTuple):
+    """The options of `logproof simulate cluster` that gave the run before it was shrunk."""
+
+    seed: int
+    events: int
+    mutant: str | None
+    recipe: str | None
 
 
 class SavedRun(NamedTuple):
@@ -53,6 +67,17 @@ class SavedRun(NamedTuple):
     broken: str
     missing: tuple[int, ...] = ()
     """The nodes without which the cluster does not converge."""
+    origin: Origin | None = None
+
+
+class Header(NamedTuple):
+    """What can be read of a file without knowing the cluster that wrote it."""
+
+    judge: str
+    broken: str
+    origin: Origin | None
+    cluster_version: int
+    fields: dict[str, Node]
 
 
 # ------------------------------------------------------------------------------------------------------------- writing
@@ -64,70 +89,93 @@ def save(run: SavedRun, path: Path) -> None:
 
 
 def to_json(run: SavedRun) -> str:
-    """The text of the file, with one event in each line."""
+    """The text of the file. The run is repeated to collect its evidence."""
     plan, clients = run.plan, getattr(run.plan, "clients", None)
-    values = (
-        FORMAT, VERSION, KIND, "violated", run.judge, run.broken,
-        changed(plan.settings), None if clients is None else changed(clients),
-    )  # fmt: skip
-    header = "".join(
-        f"  {json.dumps(name)}: {json.dumps(value)},\n" for name, value in zip(FIELDS, values, strict=False)
-    )
-    if run.missing:
-        header += f'  "missing": {json.dumps(run.missing)},\n'
-    events = ",\n".join(f"    {json.dumps(event)}" for event in plan.events)
-    return f'{{\n{header}  "events": [\n{events}\n  ]\n}}\n'
+    content = {
+        "format": FORMAT,
+        "version": VERSION,
+        "kind": KIND,
+        "verdict": "violated",
+        "judge": run.judge,
+        "property": run.broken,
+        "origin": run.origin and run.origin._asdict(),
+        "cluster_version": CLUSTER_VERSION,
+        "settings": asdict(plan.settings),
+        "clients": clients and asdict(clients),
+        "missing": run.missing,
+        "events": list(plan.events),
+        "trace": trace_as_json(judged_run.repeat(plan, lambda _: create(plan)).judges[0]),
+        "history": history_of(plan) if run.judge == "clients" and isinstance(plan, Plan) else None,
+    }
+    return f"{lay_out(content)}\n"
 
 
-def changed(value: Any) -> Any:
-    """Settings as JSON, without those that have their default values."""
-    if isinstance(value, tuple):
-        return [changed(item) for item in value]
-    if not is_dataclass(value):
-        return value
-    found = {field.name: (getattr(value, field.name), field.default) for field in fields(value)}
-    return {name: changed(now) for name, (now, default) in found.items() if default is MISSING or now != default}
+def history_of(plan: Plan) -> list[object]:
+    """What the clients of a run saw, as the lines of a history in JSON Lines. Times are in nanoseconds."""
+    cluster = perform(plan)[0]
+    return [
+        {"process": event.process, "type": event.type, "f": event.function, "value": event.value, "time": now * 10**6}
+        for now, event in events_of([*cluster.seen, read_all(cluster)])
+    ]
+
+
+def lay_out(value: object, indent: str = "") -> str:
+    """JSON with a line for each item of a list, and for each field of an object that has a list. Tuples are not cut."""
+    inner = f"{indent}  "
+    if isinstance(value, list) and value:
+        items = ",\n".join(f"{inner}{json.dumps(item)}" for item in value)
+        return f"[\n{items}\n{indent}]"
+    if isinstance(value, dict) and any(isinstance(field, list) for field in value.values()):
+        items = ",\n".join(f"{inner}{json.dumps(name)}: {lay_out(field, inner)}" for name, field in value.items())
+        return f"{{\n{items}\n{indent}}}"
+    return json.dumps(value)
 
 
 # ------------------------------------------------------------------------------------------------------------- reading
 
 
-def from_json(node: Node) -> SavedRun:
-    """A run from JSON. Raises UserError, which shows the place, the value, and what would be right."""
-    found = node.fields(FIELDS, ("missing",))
-    for name, right in zip(FIELDS, (FORMAT, VERSION, KIND, "violated"), strict=False):
-        found[name].require(right)
-    events = tuple(read_event(event) for event in found["events"].items())
-    if found["judge"].value == "quorum":
-        plan = judged_run.Plan(read_quorum(found["settings"]), events)
-        return SavedRun(plan, "quorum", found["property"].text())
-    if found["judge"].value not in ("spec", "clients", "convergence"):
+def read_header(node: Node) -> Header:
+    """The header of a file of any version. Raises UserError, which shows the place, the value, and what is right."""
+    found = node.mapping()
+    is_first = "format" in found and found["format"].value == file_format.FORMAT
+    if "version" in found and found["version"].integer() > VERSION:
+        found["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
+    found = node.fields(FIELDS_OF_VERSION_1 if is_first else FIELDS, ("missing",))
+    right = (file_format.FORMAT, 1) if is_first else (FORMAT, VERSION)
+    for name, value in zip(FIELDS, (*right, KIND, "violated"), strict=False):
+        found[name].require(value)
+    if found["judge"].value not in JUDGES:
         found["judge"].refuse('must be "spec", "quorum", "clients" or "convergence"')
-    settings = read(found["settings"], Settings)
-    if settings.quorum is not None:
-        read_quorum(found["settings"].mapping()["quorum"])
-    limits = {"replicas": REPLICAS_MAX, "min_insync_replicas": settings.replicas, "fetch_size": FETCH_SIZE_MAX}
-    refuse_beyond(found["settings"], settings, limits)
+    origin, cluster_version = (
+        (None, 1) if is_first else (read_origin(found["origin"]), found["cluster_version"].integer())
+    )
+    return Header(found["judge"].text(), found["property"].text(), origin, cluster_version, found)
+
+
+def read_origin(node: Node) -> Origin | None:
+    """The options that gave a run, if the file knows them."""
+    if node.value is None:
+        return None
+    found = node.fields(Origin._fields)
+    mutant, recipe = (None if found[name].value is None else found[name].text() for name in ("mutant", "recipe"))
+    seed = found["seed"].value  # seeds may have more than 64 bits
+    return Origin(seed if type(seed) is int else found["seed"].integer(), found["events"].integer(), mutant, recipe)
+
+
+def read_run(header: Header) -> SavedRun:
+    """The run in a file whose cluster version is the present one. Raises UserError like `read_header`."""
+    found = header.fields
+    events = tuple(read_event(event) for event in found["events"].items())
+    if header.judge == "quorum":
+        return SavedRun(
+            judged_run.Plan(read_quorum(found["settings"]), events), "quorum", header.broken, (), header.origin
+        )
+    settings = read_cluster(found["settings"])
     clients = None if found["clients"].value is None else read(found["clients"], Clients)
-    if clients is None and found["judge"].value == "clients":
+    if clients is None and header.judge == "clients":
         found["clients"].refuse("must be an object, since clients judge this run")
     missing = tuple(number.integer() for number in found["missing"].items()) if "missing" in found else ()
-    return SavedRun(Plan(settings, events, clients), found["judge"].text(), found["property"].text(), missing)
-
-
-def read_quorum(node: Node) -> QuorumSettings:
-    """The settings of a quorum."""
-    settings: QuorumSettings = read(node, QuorumSettings)
-    times = dict.fromkeys(("election_timeout_ms", "election_backoff_max_ms", "fetch_timeout_ms"), NEVER)
-    refuse_beyond(node, settings, {"nodes": NODES, "voters": settings.nodes, "entries_max": FETCH_SIZE} | times)
-    return settings
-
-
-def refuse_beyond(node: Node, settings: Any, limits: Mapping[str, int]) -> None:
-    """Raise UserError if a setting is not from 1 to its limit."""
-    for name, high in limits.items():
-        if not 1 <= getattr(settings, name) <= high:
-            node.refuse(f"{name} must be from 1 to {high}")
+    return SavedRun(Plan(settings, events, clients), header.judge, header.broken, missing, header.origin)
 
 
 def read_event(node: Node) -> Event:
@@ -137,27 +185,6 @@ def read_event(node: Node) -> Event:
     if names == [QUORUM] and rest:
         names.append(rest.pop(0).text())
     return *names, *(number.integer() for number in rest)
-
-
-def read(node: Node, wanted: Any) -> Any:
-    """A setting of a type. Raises UserError if it has another type."""
-    origin, choices = get_origin(wanted), get_args(wanted)
-    if origin is UnionType:
-        return None if node.value is None else read(node, choices[0])
-    if origin is tuple:
-        return tuple(read(item, choices[0]) for item in node.items())
-    if is_dataclass(wanted):
-        types = get_type_hints(wanted)
-        return wanted(**{name: read(value, types[name]) for name, value in node.fields((), sorted(types)).items()})  # type: ignore[operator]
-    if wanted is bool:
-        if not isinstance(node.value, bool):
-            node.refuse("must be true or false")
-        return node.value
-    if wanted is int:
-        return node.integer()
-    if node.value not in choices:
-        node.refuse(f"must be one of {', '.join(map(str, choices))}")
-    return node.value
 
 
 # ----------------------------------------------------------------------------------------------------------- replaying
@@ -186,12 +213,12 @@ def find_outcome(plan: Plan, saved: SavedRun) -> tuple[Plan, str]:
     return possible, anomalies(cluster)
 
 
-def replay(saved: SavedRun, node: Node) -> Result | str:
+def replay(saved: SavedRun, header: Header) -> Result | str:
     """Perform the events again. Returns what the spec says, or what clients see, or why it is stuck.
 
     Raises UserError at the first event that is impossible.
     """
-    events = Node(node.value, node.file).mapping()["events"].items()
+    events = header.fields["events"].items()
     if saved.judge in ("clients", "convergence") and isinstance(saved.plan, Plan):
         possible, problem = find_outcome(saved.plan, saved)
         for place, event, done in zip(events, saved.plan.events, (*possible.events, None), strict=False):

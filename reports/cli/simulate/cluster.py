@@ -24,7 +24,7 @@ from logproof.checkers.simulation.cluster.runs import Result, check_clients, sim
 from logproof.checkers.simulation.cluster.shrinking import shrink
 from logproof.checkers.simulation.cluster.stuck_runs import find_problem, shrink_stuck
 from logproof.checkers.simulation.groups.scenarios import QUESTIONS
-from logproof.checkers.simulation.schedules.saved_run import SavedRun, anomalies_of, save
+from logproof.checkers.simulation.schedules.saved_run import Origin, SavedRun, anomalies_of, save
 from logproof.checkers.simulation.world.recipes import RECIPES
 from logproof.checkers.verdict import UserError
 from logproof.model.cluster.settings import Settings
@@ -79,7 +79,7 @@ def run(arguments: Namespace) -> int:
     else:
         print("\n".join(lines(arguments, results, complaint, seconds, small)))
     if arguments.save is not None:
-        save_failure(arguments, last, complaint, small)
+        save_failure(arguments, results, complaint, small)
     return 1 if results[-1].wrong or complaint else 0
 
 
@@ -114,8 +114,11 @@ def run_seeds(arguments: Namespace) -> Iterator[tuple[Result, str | None]]:
     yield from share_out(run_one, seeds, arguments)
 
 
-def save_failure(arguments: Namespace, last: Result, complaint: str | None, small: judged_run.Result | None) -> None:
-    """Save a few events that suffice for the failure, if there is one."""
+def save_failure(
+    arguments: Namespace, results: Sequence[Result], complaint: str | None, small: judged_run.Result | None
+) -> None:
+    """Save a few events that suffice for the failure of the last run, if there is one."""
+    last = results[-1]
     if small is not None and small.wrong is not None:
         saved = SavedRun(small.plan, "spec" if last.controllers is None else "quorum", small.wrong.step)
     elif complaint is not None and last.plan.clients is not None:
@@ -129,7 +132,8 @@ def save_failure(arguments: Namespace, last: Result, complaint: str | None, smal
         reason = "only runs with a wrong step or an anomaly can be saved" if last.wrong or complaint else "no violation"
         print(f"nothing saved: {reason}", file=sys.stderr)
         return
-    save(saved, arguments.save)
+    origin = Origin(arguments.seed + len(results) - 1, arguments.events, arguments.mutant, arguments.recipe)
+    save(saved._replace(origin=origin), arguments.save)
     print(f"saved; to replay it: logproof replay {arguments.save}", file=sys.stderr)
 
 

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from dataclasses import fields
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from logproof.model.cluster.settings import Settings
 from tests.command_line import logproof, logproof_json
 
+RELEASED = Path(__file__).parents[2] / "released" / "5e26a40" / "files"
 COMMAND = "simulate", "cluster", "--seeds", 20, "--mutant", "stale_fetch_response"
 
 
@@ -28,7 +31,60 @@ def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
     assert code == 1
     assert lines[0] == f"violated: {run['property']}, after {len(run['events'])} events"
     assert run["property"].startswith("follower_take_response(")
-    assert run["settings"]["switches"] == {"stale_fetch_response": True}
+    assert [name for name, is_on in run["settings"]["switches"].items() if is_on] == ["stale_fetch_response"]
+
+
+def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Path, tmp_path: Path) -> None:
+    run, again = json.loads(saved.read_bytes()), tmp_path / "again.json"
+    assert (run["format"], run["version"]) == ("logproof-run", 2)
+    assert list(run["settings"]) == [field.name for field in fields(Settings)]
+    options = [word for name, value in run["origin"].items() if value is not None for word in (f"--{name}", value)]
+    assert logproof("simulate", "cluster", *options, "--save", again)[0] == 1
+    assert again.read_bytes() == saved.read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("kind", "code"),
+    [("spec", 1), ("clients", 1), ("convergence", 2), pytest.param("quorum", 1, marks=pytest.mark.deep)],
+)
+def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, code: int) -> None:
+    file = tmp_path / "run.json"
+    assert logproof("replay", RELEASED / f"run-{kind}.json", "--save", file)[0] == 1
+    run = json.loads(file.read_bytes())
+    file.write_text(json.dumps(run | {"cluster_version": 0, "settings": {"brokers": 3}, "events": [{"type": "tick"}]}))
+    found, lines = logproof("replay", file)
+    assert (found, run["property"] in lines[0]) == (code, True)
+
+
+def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None:
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    del run["trace"]["steps"][-1]
+    other.write_text(json.dumps(run))
+    code, lines = logproof("replay", other, "--evidence")
+    assert (code, "finds nothing wrong" in lines[0]) == (2, True)
+    run["trace"]["steps"][0]["changed"] = {}
+    other.write_text(json.dumps(run))
+    code, lines = logproof("replay", other, "--evidence")
+    assert (code, f"finds {run['trace']['steps'][0]['action']}(" in lines[0]) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("path", "value", "message"),
+    [
+        (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 512"),
+        (("trace", "subject"), "own.py:SPEC", "must be one of whole_replication, quorum"),
+        (("trace", "steps", 0, "action"), "vote", "trace.steps[0].action = vote: "),
+        (("version",), 3, "version = 3: a newer logproof has written this file"),
+    ],
+)
+def test_damaged_evidence_is_refused(
+    saved: Path, capsys: pytest.CaptureFixture[str], path: tuple[str | int, ...], value: object, message: str
+) -> None:
+    run, other = json.loads(saved.read_bytes()), saved.with_name("damaged.json")
+    set_at(*path, to=value)(run)
+    other.write_text(json.dumps(run))
+    assert logproof("replay", other, "--evidence") == (2, [])
+    assert message in capsys.readouterr().err
 
 
 @pytest.mark.deep
