@@ -6,17 +6,15 @@ only files that you trust.
 
 from __future__ import annotations
 
-import importlib.util
 import os
 import re
-import sys
-import traceback
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
 from typing import cast
 
+from logproof.checkers.files.user_code import run_file
 from logproof.checkers.verdict import UserError
 from logproof.specs.catalogue import find_spec, first_sentence
 from logproof.specs.language import Ablation, Spec, SpecError
@@ -75,7 +73,7 @@ def run_subject_file(subject: str, what: str, example: str) -> tuple[Path, Modul
     path, _, name = subject.rpartition(":")
     if not path or not name.isidentifier():
         raise UserError(f"{subject}: name the {what} in the file, as in {example}")
-    return Path(path), _run_file(Path(path), what), name
+    return Path(path), run_file(Path(path), what), name
 
 
 def _spec_in(module: ModuleType, path: str, name: str) -> Spec:
@@ -87,62 +85,6 @@ def _spec_in(module: ModuleType, path: str, name: str) -> Spec:
     if not isinstance(found, Spec):
         raise UserError(f"{path}: {name} is of type {type(found).__name__}, not a Spec; {there}")
     return found
-
-
-def _run_file(path: Path, what: str) -> ModuleType:
-    """Import a file by its path.
-
-    Meanwhile, modules in the same directory can be imported, as for a script, and those of the package that has the
-    file.
-    """
-    if path.suffix != ".py":
-        raise UserError(f"{path}: a {what} is read from a Python file, whose name ends in .py")
-    if not path.is_file():
-        raise UserError(f"{path}: there is no such file")
-    name = f"logproof_own_{path.stem}"
-    whole = path.resolve()
-    loader = importlib.util.spec_from_file_location(name, whole)
-    assert loader is not None
-    assert loader.loader is not None
-    module = importlib.util.module_from_spec(loader)
-    sys.modules[name] = module
-    _user_files.add(str(whole))
-    places = [str(whole.parent), str(package_root(whole.parent))]
-    sys.path[:0] = places
-    try:
-        loader.loader.exec_module(module)
-    except (Exception, SystemExit, GeneratorExit) as error:
-        del sys.modules[name]
-        raise UserError(f"{path}{line_in(path, error)}: {type(error).__name__}: {error}") from error
-    finally:
-        for place in places:
-            sys.path.remove(place)
-    return module
-
-
-def package_root(folder: Path) -> Path:
-    """The folder from which the package is imported that a folder belongs to. If there is none, the folder itself."""
-    return next(place for place in (folder, *folder.parents) if not (place / "__init__.py").exists())
-
-
-_user_files: set[str] = set()
-"""The users' files that have been run."""
-
-
-def user_code_location(error: BaseException) -> str | None:
-    """The place in a user's file where their code failed, as "path, line 7, in step"; None if it failed elsewhere."""
-    frames = traceback.extract_tb(error.__traceback__)
-    own = [frame for frame in frames if frame.filename in _user_files]
-    return f"{own[-1].filename}, line {own[-1].lineno}, in {own[-1].name}" if own else None
-
-
-def line_in(path: Path, error: BaseException) -> str:
-    """The line of a file where an error was raised, as ", line 7"; empty if it was raised elsewhere."""
-    path = path.resolve()
-    if isinstance(error, SyntaxError) and error.filename == str(path):
-        return f", line {error.lineno}"
-    lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == str(path)]
-    return f", line {lines[-1]}" if lines else ""
 
 
 def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, ablations: Iterable[str] = ()) -> Instance:

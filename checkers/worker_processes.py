@@ -4,8 +4,6 @@ Ctrl-C is for the program that started the processes, which then ends them. If i
 
 On Linux, one process imports what most tasks need, and each worker starts as a copy of it. That takes a tenth of the
 time of a fresh process. Some libraries of macOS don't survive it.
-
-Left out: Dask can't end a task that has started, so after an error the tasks that run there go on to their end.
 """
 
 from __future__ import annotations
@@ -18,12 +16,9 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
-from importlib import import_module
 from multiprocessing.connection import Connection, wait
 from threading import Thread
 from typing import Any, Final, ParamSpec, TypeVar
-
-from logproof.checkers.verdict import UserError
 
 PRELOADED: Final = [
     "numpy",
@@ -35,7 +30,6 @@ PRELOADED: Final = [
     "logproof.checkers.explore.explore",
 ]
 """What a worker has imported when it starts. More modules of logproof would make more checks depend on each of them."""
-DASK: Final = "dask://"
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -140,33 +134,13 @@ def send_result(task: Callable[[], object], sender: Connection) -> None:
         sender.send((None, error))
 
 
-@contextmanager
-def open_executor(address: str | None, processes: int) -> Iterator[Executor]:
-    """A process for each task, or the workers of the Dask cluster at an address. An early exit ends all tasks.
+def open_executor(address: str | None, processes: int) -> Executor:
+    """A process for each task, or the workers of the Dask cluster at an address. Leaving its `with` ends all tasks.
 
     Raises UserError if there is no such cluster.
     """
     if address is None:
-        with FreshProcesses(processes) as executor:
-            yield executor
-        return
-    client = connect_to_dask(address)
-    try:
-        yield client.get_executor(pure=False)
-    finally:
-        client.close()
+        return FreshProcesses(processes)
+    from logproof.checkers.dask_workers import DaskWorkers  # noqa: PLC0415 - it looks at all files of logproof
 
-
-def connect_to_dask(address: str) -> Any:
-    """A client of the cluster at dask://HOST:PORT. Raises UserError."""
-    host, colon, port = address.removeprefix(DASK).rpartition(":")
-    if not address.startswith(DASK) or not host or not colon or not port.isdecimal():
-        raise UserError(f"--executor {address}: write the address of a Dask scheduler, as in dask://localhost:8786")
-    try:
-        distributed = import_module("distributed")
-    except ImportError as error:
-        raise UserError(f"--executor {address}: needs Dask, which `pip install 'logproof[dask]'` installs") from error
-    try:
-        return distributed.Client(f"tcp://{host}:{port}", timeout="10s")
-    except OSError as error:
-        raise UserError(f"--executor {address}: no Dask scheduler answers there") from error
+    return DaskWorkers(address)

@@ -19,7 +19,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, cast
 
-from logproof.checkers.load_spec import line_in, run_subject_file
+from logproof.checkers.files.user_code import line_in
+from logproof.checkers.load_spec import run_subject_file
 from logproof.checkers.verdict import UserError
 from logproof.systems.system import Client, ClientSettings, Record, System, Topics
 

@@ -11,7 +11,7 @@ from importlib import import_module
 from textwrap import TextWrapper
 from typing import Protocol, cast
 
-from logproof.checkers.load_spec import user_code_location
+from logproof.checkers.files.user_code import user_code_location
 from logproof.checkers.verdict import UserError
 from logproof.specs.language import SpecError
 

@@ -1,4 +1,4 @@
-"""Work is shared out to processes, here or on a Dask cluster."""
+"""Work is shared out to processes."""
 
 from __future__ import annotations
 
@@ -6,15 +6,12 @@ import os
 import signal
 import subprocess
 import sys
-from concurrent.futures import wait
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from logproof.checkers.machine_code.cache_folder import cache_folder
-from logproof.checkers.verdict import UserError
-from logproof.checkers.worker_processes import FreshProcesses, ProcessDied, open_executor, process_pool
+from logproof.checkers.worker_processes import FreshProcesses, ProcessDied
 
 ROOT = Path(__file__).parents[2]
 PARENT = """
@@ -28,12 +25,6 @@ if __name__ == "__main__":
         signal.pause()
 """
 """A program whose worker has something to do when the program is killed."""
-
-
-def two_processes() -> int:
-    """The number of different processes that a task gets for its own tasks."""
-    with process_pool(2, tasks_each=1) as pool:
-        return len({pool.submit(os.getpid).result() for _ in range(2)})
 
 
 def test_each_task_has_its_own_process_and_its_own_fate() -> None:
@@ -64,25 +55,3 @@ def test_workers_end_when_their_program_is_killed() -> None:
         os.kill(int(parent.stdout.readline()), 0)
         parent.kill()
         assert parent.stdout.read() == ""  # the pipe ends when all processes have ended that have it
-
-
-@pytest.mark.parametrize("address", ["localhost:8786", "dask://localhost", "dask://:8786", "dask://host:port"])
-def test_an_address_that_is_none_is_refused(address: str) -> None:
-    with pytest.raises(UserError, match=r"write the address of a Dask scheduler, as in dask://localhost:8786$"):
-        open_executor(address, 1).__enter__()
-
-
-@pytest.mark.deep
-def test_dask_runs_tasks_that_start_processes_themselves() -> None:
-    distributed: Any = pytest.importorskip("distributed")
-    with distributed.LocalCluster(
-        n_workers=2, threads_per_worker=1, dashboard_address=None, scheduler_port=0
-    ) as cluster:
-        address = cluster.scheduler_address.replace("tcp://", "dask://")
-        with open_executor(address, 1) as executor:
-            tasks = [executor.submit(two_processes) for _ in range(3)]
-            wait(tasks)
-            assert [task.result() for task in tasks] == [2, 2, 2]
-            assert isinstance(executor.submit(int, "x").exception(), ValueError)
-    with pytest.raises(UserError, match=r"no Dask scheduler answers there$"):
-        open_executor(address, 1).__enter__()

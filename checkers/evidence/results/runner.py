@@ -13,7 +13,10 @@ from dataclasses import dataclass
 
 from logproof.checkers.clock import now
 from logproof.checkers.evidence.check import Check, Outcome
-from logproof.checkers.evidence.results.kept_results import KeptResults, Versions, versions_here
+from logproof.checkers.evidence.results.kept_results import KeptResults
+from logproof.checkers.question import Question
+from logproof.checkers.question.code import code_in_use
+from logproof.checkers.verdict import UserError
 from logproof.checkers.worker_processes import open_executor, processors
 
 Group = list[Check]
@@ -47,7 +50,10 @@ UNLIMITED = Resources()
 def run_checks(
     checks: Sequence[Check], resources: Resources = UNLIMITED, kept: KeptResults | None = None
 ) -> Iterator[Result]:
-    """The results of all checks, as they come. Those that were kept come first."""
+    """The results of all checks, as they come. Those that were kept come first.
+
+    Raises UserError if the workers of a Dask cluster have other code, or if none is left.
+    """
     started, waiting = now(), list[Check]()
     for check in checks:
         outcome = kept.find(check.name, check.run) if kept else None
@@ -81,13 +87,15 @@ def groups_of(checks: Sequence[Check]) -> list[Group]:
 def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | None) -> Iterator[Result]:
     """The results of a group whose process has ended."""
     error = future.exception()
+    if isinstance(error, UserError):  # of the executor, so the other checks would fare no better
+        raise error
     if error is not None:
         yield from without_verdict(group, f"{type(error).__name__}: {error}")
         return
-    outcomes, versions = future.result()
+    outcomes, code = future.result()
     for check, (outcome, seconds) in zip(group, outcomes, strict=True):
         if kept:
-            kept.keep(check.name, check.run, outcome, versions)
+            kept.keep(check.name, check.run, outcome, code)
         yield Result(check, outcome, seconds)
 
 
@@ -98,13 +106,13 @@ def without_verdict(group: Group, reason: str) -> Iterator[Result]:
 
 # -------------------------------------------------------------------------------------- in the process of the checks
 
-GroupOutcome = tuple[list[tuple[Outcome, float]], Versions]
-"""The outcome of each check of a group with its seconds, and everything that the outcomes depend on."""
+GroupOutcome = tuple[list[tuple[Outcome, float]], Question]
+"""The outcome of each check of a group with its seconds, and the code that has found the outcomes."""
 
 
 def run_group(runs: Sequence[Callable[[], Outcome]]) -> GroupOutcome:
     """Run some checks, one after the other."""
-    return [run_one(run) for run in runs], versions_here()
+    return [run_one(run) for run in runs], code_in_use()
 
 
 def run_one(run: Callable[[], Outcome]) -> tuple[Outcome, float]:

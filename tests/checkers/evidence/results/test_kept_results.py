@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
 import pytest
 
 from logproof.checkers.evidence.histories import FOLDER
-from logproof.checkers.evidence.results import kept_results
-from logproof.checkers.evidence.results.kept_results import KeptResults, files_of, libraries, versions_here
+from logproof.checkers.evidence.results.kept_results import KeptResults
+from logproof.checkers.question import Question, code
+from logproof.checkers.question.code import code_in_use, files_of, libraries
 from tests.checkers.evidence.results.processes import fail, hold
 
 HOLDS = hold("fine")
@@ -19,16 +20,17 @@ RUN = partial(hold, "fine")
 
 
 @pytest.fixture
-def package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """A package `logproof` of two modules, one of which reads a file beside it."""
     root = tmp_path / "logproof"
     (root / "specs" / "recorded").mkdir(parents=True)
     (root / "specs" / "lease.py").write_text("MAX = 3\n")
     (root / "specs" / "histories.py").write_text("FOLDER = Path(__file__).parent / 'recorded'\n")
     (root / "specs" / "recorded" / "one.json").write_text("[1]")
-    monkeypatch.setattr(kept_results, "ROOT", root)
+    monkeypatch.setattr(code, "folders", {"logproof": root, "logproof.specs": root / "specs"}.copy)
     files_of.cache_clear()
-    return root
+    yield root
+    files_of.cache_clear()
 
 
 def keep(folder: Path, *modules: str) -> None:
@@ -38,9 +40,9 @@ def keep(folder: Path, *modules: str) -> None:
     assert kept.find("lease", RUN) == HOLDS
 
 
-def versions(*modules: str) -> Mapping[str, str]:
+def versions(*modules: str) -> Question:
     """What a process reports that has imported some modules."""
-    return {name: kept_results.version_of(name) for name in ("python", "numpy", *modules)}
+    return Question({name: code.version_of(name) for name in ("python", "numpy", *modules)})
 
 
 def find(folder: Path) -> bool:
@@ -73,7 +75,7 @@ def test_another_library_python_or_argument_repeats_a_check(tmp_path: Path, monk
     assert KeptResults(tmp_path).find("lease", partial(hold, "other")) is None
     assert KeptResults(tmp_path).find("another name", RUN) is None
     with monkeypatch.context() as patch:
-        patch.setattr(kept_results, "version", "{}.99".format)
+        patch.setattr(code, "version", "{}.99".format)
         assert not find(tmp_path)
     with monkeypatch.context() as patch:
         patch.setattr("sys.version", "3.99")
@@ -94,11 +96,11 @@ def test_a_file_that_changes_while_the_checks_run_spoils_their_results(tmp_path:
 
 def test_only_complete_results_that_are_as_expected_are_kept(tmp_path: Path) -> None:
     kept = KeptResults(tmp_path)
-    kept.keep("lease", RUN, fail("wrong"), versions_here())
-    kept.keep("lease", RUN, HOLDS, {})
-    kept.keep("lease", RUN, HOLDS, {"python": kept_results.version_of("python"), "not installed": ""})
+    kept.keep("lease", RUN, fail("wrong"), code_in_use())
+    kept.keep("lease", RUN, HOLDS, Question({}))
+    kept.keep("lease", RUN, HOLDS, versions() | {"not installed": ""})
     assert not list(tmp_path.iterdir())
-    kept.keep("lease", RUN, HOLDS, versions_here())
+    kept.keep("lease", RUN, HOLDS, code_in_use())
     (path,) = tmp_path.iterdir()
     whole = path.read_bytes()
     for damaged in (whole[:-9], b"", b"[]", whole.replace(b'"complaint":null', b'"complaint":"no"')):
@@ -107,7 +109,7 @@ def test_only_complete_results_that_are_as_expected_are_kept(tmp_path: Path) -> 
 
 
 def test_a_process_depends_on_all_that_it_has_imported() -> None:
-    found = versions_here()
+    found = code_in_use().parts
     assert {"python", "numpy", "z3-solver", "llvmlite", "logproof.checkers.evidence.histories", "logproof"} <= set(
         found
     )
@@ -115,4 +117,4 @@ def test_a_process_depends_on_all_that_it_has_imported() -> None:
     assert all(found.values())
     files_of.cache_clear()
     assert FOLDER / "index.json" in files_of("logproof.checkers.evidence.histories")
-    assert [path.name for path in files_of(kept_results.__name__)] == ["kept_results.py"]
+    assert [path.name for path in files_of(code.__name__)] == ["code.py"]

@@ -1,0 +1,41 @@
+"""The identity of the question that is asked. What is remembered, or computed elsewhere, counts only for the same one.
+
+Caches, checkpoints, cached results and workers all compare a `Question`. `specs` gives the parts of a question about a
+spec, and `code` those of a question that logproof's own code asks.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """Everything on which an answer depends, in named parts, so that a message can say which part differs."""
+
+    parts: Mapping[str, str]
+    """A part is a short text, or the digest of a long one."""
+
+    def __or__(self, more: Mapping[str, str]) -> Question:
+        return Question({**self.parts, **more})
+
+    @property
+    def digest(self) -> str:
+        """A name that no other question has."""
+        return digest_of(text for part in sorted(self.parts.items()) for text in part)
+
+    def differences(self, other: Question) -> list[str]:
+        """The names of the parts that differ, or that only one of the questions has."""
+        return [name for name in {**self.parts, **other.parts} if self.parts.get(name) != other.parts.get(name)]
+
+
+def digest_of(pieces: Iterable[str | bytes]) -> str:
+    """A digest of some pieces, which also tells where each one ends."""
+    whole = hashlib.sha256()
+    for piece in pieces:
+        data = piece.encode(errors="backslashreplace") if isinstance(piece, str) else piece
+        whole.update(len(data).to_bytes(8))
+        whole.update(data)
+    return whole.hexdigest()[:24]
