@@ -4,15 +4,19 @@ The program runs once, while its changes are recorded. Then a simulated disk rep
 them, before each flush, and at the end. Each time, every disk that the failure can leave is tried. Two crashes with the
 same files and the same acknowledgements are tried once.
 
+If there are too many, a program can still be shown to fail: by the simple crashes, and by random ones.
+
 Source: Pillai et al., All File Systems Are Not Created Equal (OSDI 2014).
 Left out: errors and full disks, which `crash_consistency.io_errors` tries on the reference log.
 """
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import accumulate
 from math import prod
 from pathlib import Path
 
@@ -43,6 +47,10 @@ OUTCOMES_MAX = 2_000
 """The maximum number of outcomes of all crashes, before equal ones are left out."""
 PROBES = 8
 """How many random outcomes tell whether a crash has far too many, before they are counted."""
+MOMENTS_MAX = 250
+"""At how many moments power fails in the simple and the random crashes."""
+SIMPLE = ((False, False), (True, False), (False, True), (True, True))
+"""Whether a simple crash keeps all unflushed names or none, and all unflushed data or none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +60,17 @@ class RecordedProgram:
     before: Image
     changes: Sequence[Change]
     acknowledged: Sequence[tuple[int, object]]
+
+    def acknowledged_before(self, change: int) -> tuple[object, ...]:
+        """What was acknowledged before a change, which is numbered from 1."""
+        return tuple(value for changes, value in self.acknowledged if changes < change)
+
+    def files_after(self, changes: int) -> Image:
+        """The files as the program saw them after so many changes."""
+        disk = SimulatedDisk.from_image(self.before)
+        for change in self.changes[:changes]:
+            change.repeat(disk)
+        return disk.image
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,11 +109,25 @@ def record_program(folder: Path, program: Callable[[Callable[[object], None]], o
     acknowledged: list[tuple[int, object]] = []
     with recording(recorded):
         program(lambda value: acknowledged.append((len(recorded.changes), value)))
-    changed = recorded.difference()
-    if changed is not None:
-        how = "by something else than Python's functions for files (such as mmap, C code or another process)"
-        raise UserError(f"{recorded.root / changed} was changed {how}, so its crashes can't be simulated")
+    recorded.require_complete()
     return RecordedProgram(recorded.before, recorded.changes, acknowledged)
+
+
+def simple_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
+    """Yield the crashes that keep all or nothing of the unflushed names, and of the unflushed data."""
+    for keeps_names, keeps_data in SIMPLE:
+        for change, disk in some_crash_points(program, medium):
+            left = disk.image_after_crash(keeps_names=keeps_names, keeps_data=keeps_data)
+            yield Crash(change, program.acknowledged_before(change), left)
+
+
+def random_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
+    """Yield about 2 * MOMENTS_MAX random crashes. They are the same in each run."""
+    choices = choices_from_seed(0)
+    each = max(2 * MOMENTS_MAX // (len(program.changes) + 1), 2)
+    for change, disk in some_crash_points(program, medium):
+        for _ in range(each):
+            yield Crash(change, program.acknowledged_before(change), files_after_crash(disk, choices))
 
 
 def find_crashes(program: RecordedProgram, media: Sequence[Medium] = MEDIA) -> Crashes:
@@ -113,12 +146,13 @@ def find_crashes(program: RecordedProgram, media: Sequence[Medium] = MEDIA) -> C
 
 def find_crashes_on(program: RecordedProgram, medium: Medium) -> Crashes:
     """All crashes of a program on a certain disk. Raises TooManyOutcomes."""
-    if sum(estimate_outcomes(disk) for _, disk in crash_points(program, medium)) > OUTCOMES_MAX:
+    estimates = accumulate(estimate_outcomes(disk) for _, disk in crash_points(program, medium))
+    if any(so_far > OUTCOMES_MAX for so_far in estimates):
         raise TooManyOutcomes
     found: dict[tuple[int, Image], Crash] = {}
     outcomes = 0
     for change, disk in crash_points(program, medium):
-        acknowledged = tuple(value for changes, value in program.acknowledged if changes < change)
+        acknowledged = program.acknowledged_before(change)
         paths = EveryPath(partial(files_after_crash, disk), OUTCOMES_MAX - outcomes)
         for path in paths:
             found.setdefault((len(acknowledged), path.result), Crash(change, acknowledged, path.result))
@@ -143,6 +177,16 @@ def crash_points(program: RecordedProgram, medium: Medium) -> Iterator[tuple[int
     yield len(program.changes) + 1, disk
 
 
+def some_crash_points(program: RecordedProgram, medium: Medium) -> Iterator[tuple[int, SimulatedDisk]]:
+    """The same, but of a long program only the first moments, evenly spaced later ones, and the last one."""
+    last = len(program.changes) + 1
+    half = MOMENTS_MAX // 2
+    stride = max(-(-(last - half) // half), 1)
+    for change, disk in crash_points(program, medium):
+        if change <= half or (last - change) % stride == 0:
+            yield change, disk
+
+
 def files_after_crash(disk: SimulatedDisk, choices: Choices) -> Image:
     """The files that are left if power fails now."""
     return disk.crash(choices).image
@@ -158,4 +202,4 @@ def estimate_outcomes(disk: SimulatedDisk) -> float:
         choices = choices_from_seed(seed)
         disk.crash(choices)
         total += prod(choice.alternatives for choice in choices.record)
-    return total / PROBES
+    return min(total, sys.maxsize) / PROBES

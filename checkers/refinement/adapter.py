@@ -11,6 +11,7 @@ the spec's state that it can read:
 
 Records are dicts, arrays and sequences are lists, sets are sets, and a missing value is None. A dict may leave out
 fields, and a list may leave out missing values at its end. A method `teardown`, if there is one, ends each program.
+All methods, and the function that makes the object, may be `async def`. Each program has one event loop for them.
 
 Source: Abadi and Lamport, The Existence of Refinement Mappings.
 Left out: bags; steps that the class takes by itself, which `checkers.refinement.lockstep` has for the reference log.
@@ -18,9 +19,13 @@ Left out: bags; steps that the class takes by itself, which `checkers.refinement
 
 from __future__ import annotations
 
+from asyncio import isfuture
+from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
+from inspect import isasyncgenfunction, isawaitable, isgeneratorfunction
 from typing import Any
 
+from logproof.checkers.awaiting import Awaiter
 from logproof.checkers.verdict import UserError
 from logproof.specs.language import NONE, Record
 from logproof.specs.language.encoding import Words
@@ -66,7 +71,20 @@ class ProgramInStep:
         __tracebackhide__ = True
         self._schedule, self._adapter = schedule, adapter
         self.steps: list[Step] = []
-        self.object = adapter()
+        self._awaiter = Awaiter()
+        self._awaited: set[str] = set()
+        """The methods whose results were awaited; "" stands for the adapter itself."""
+        try:
+            self.object = self._call("", adapter)
+            self._begin()
+        except BaseException:
+            self._awaiter.close()
+            raise
+
+    def _begin(self) -> None:
+        """Find the initial state in which the object is."""
+        __tracebackhide__ = True
+        schedule, adapter = self._schedule, self._adapter
         missing = [name for name in (*schedule.actions, "state") if not callable(getattr(self.object, name, None))]
         if missing:
             raise UserError(
@@ -77,6 +95,18 @@ class ProgramInStep:
         if differences[0] is not None and None not in differences:
             raise AssertionError(self._message(differences[0]))
         self._enter(states[differences.index(None)])
+
+    def _call(self, name: str, function: Callable[..., Any], /, **arguments: object) -> Any:
+        """Call a method, and await its result if needed. A plain method may return anything, such as an iterator."""
+        __tracebackhide__ = True
+        who = f"{name_of(self._adapter)}{'.' if name else ''}{name}()"
+        if isgeneratorfunction(function) or isasyncgenfunction(function):
+            raise UserError(f"{who} is a generator, whose body never runs; write it without yield")
+        result = function(**arguments)
+        if isawaitable(result) and not isfuture(result):
+            self._awaited.add(name)
+            return self._awaiter.wait_for(result)
+        return result
 
     def _enter(self, state: Record) -> None:
         """The spec is in a new state."""
@@ -92,7 +122,7 @@ class ProgramInStep:
         __tracebackhide__ = True
         self.steps.append(step)
         try:
-            getattr(self.object, step.action)(**self._arguments(step))
+            self._call(step.action, getattr(self.object, step.action), **self._arguments(step))
             difference = self._difference(after)
         except Exception as error:
             error.add_note(self._program(""))
@@ -103,8 +133,9 @@ class ProgramInStep:
 
     def end(self) -> None:
         """End the program."""
-        if callable(teardown := getattr(self.object, "teardown", None)):
-            teardown()
+        with self._awaiter:
+            if callable(teardown := getattr(self.object, "teardown", None)):
+                self._call("teardown", teardown)
 
     def _arguments(self, step: Step) -> dict[str, object]:
         action = next(action for action in self._schedule.instance.actions if action.name == step.action)
@@ -114,7 +145,7 @@ class ProgramInStep:
     def _difference(self, state: Record) -> Difference | None:
         """The first difference between the object and a state of the spec."""
         __tracebackhide__ = True
-        found = self.object.state()
+        found = self._call("state", self.object.state)
         if not isinstance(found, dict) or not found:
             raise UserError(f"{name_of(self._adapter)}.state() returned {found!r}, but must return a dict of fields")
         for name, value in found.items():
@@ -130,18 +161,21 @@ class ProgramInStep:
     def _message(self, difference: Difference) -> str:
         name, expected, found = difference
         spec = self._schedule.instance.spec.name
+        state = "(await system.state())" if "state" in self._awaited else "system.state()"
         what = f"after {self.steps[-1]}" if self.steps else "initially"
         return (
             f"{name_of(self._adapter)} is out of step with {spec}: {what}, {name} is {found!r}, not {expected!r}\n"
-            + self._program(f"    assert system.state()[{name!r}] == {expected!r}")
+            + self._program(f"    assert {state}[{name!r}] == {expected!r}")
         )
 
     def _program(self, last: str) -> str:
         """The program as a test that can be pasted."""
-        lines = ["", "def test_found_by_logproof():", f"    system = {name_of(self._adapter)}()"]
+        before = defaultdict(str, dict.fromkeys(self._awaited, "await "))
+        head = f"{'async ' if self._awaited else ''}def test_found_by_logproof():"
+        lines = ["", head, f"    system = {before['']}{name_of(self._adapter)}()"]
         for step in self.steps:
             arguments = ", ".join(f"{name}={value!r}" for name, value in self._arguments(step).items())
-            lines.append(f"    system.{step.action}({arguments})")
+            lines.append(f"    {before[step.action]}system.{step.action}({arguments})")
         return "\n".join([*lines, *([last] if last else []), ""])
 
 

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import ast
+import inspect
 import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from types import FunctionType
 
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
@@ -16,6 +19,10 @@ from logproof.reports.counterexample import draw
 from logproof.reports.testing.message import message_look, subject_of
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.language.rebinding import is_from_python
+from logproof.specs.language.used_constants import values_read
+
+LANGUAGE = Spec.__module__.rpartition(".")[0]
 
 
 def assert_holds(
@@ -36,7 +43,8 @@ def assert_holds(
 
     Raises:
         AssertionError: A property fails, and the message draws a shortest counterexample. Or there is no verdict,
-            because a limit was reached, or because some action or `reachable` predicate was never possible.
+            because a limit was reached, or because some action or `reachable` predicate was never possible, or because
+            there is neither a property nor an `assert`.
         UserError: As for `explore`.
 
     Example:
@@ -53,7 +61,40 @@ def assert_holds(
         raise AssertionError(f"{result.verdict.broken} fails\n{drawing}\n{command_for(instance, spec)}")
     if isinstance(result.verdict, Unknown):
         raise AssertionError(f"{instance.spec.name}: no verdict: {result.verdict.reason}")
+    if not (result.properties or result.reached or (options and options.deadlock) or has_assertion(instance)):
+        what = (
+            "the spec has no property" if options is None or options.properties is None else "no property is selected"
+        )
+        right = "name one in Spec(..., invariants=(...)), or assert in an action what must never happen"
+        raise AssertionError(f"{instance.spec.name}: no verdict: {what}, and no action has an assert; {right}")
     return result
+
+
+def has_assertion(instance: Instance) -> bool:
+    """Whether `initial`, an action, or a function that they call has an `assert`. The language's own don't count."""
+    spec, variant = instance.spec, instance.variant
+    pending: list[object] = [spec.initial, *spec.actions, *variant.adds, *(new for _, new in variant.replaces)]
+    seen = set()
+    while pending:
+        part = pending.pop()
+        if isinstance(part, tuple | Mapping):
+            pending += part.values() if isinstance(part, Mapping) else part
+        elif isinstance(part, FunctionType) and part not in seen and not is_from_python(part):
+            seen.add(part)
+            if part.__module__.startswith(LANGUAGE):
+                continue
+            if any(isinstance(node, ast.Assert) for node in syntax_of(part)):
+                return True
+            pending += values_read(part)
+    return False
+
+
+def syntax_of(function: FunctionType) -> Iterable[ast.AST]:
+    """The nodes of a function's source. A lambda has no statements, so it has none."""
+    if function.__code__.co_name == "<lambda>":
+        return ()
+    source = inspect.getsource(function.__code__)
+    return ast.walk(ast.parse(f"if True:\n{source}" if source[0].isspace() else source))
 
 
 def explore_everything(instance: Instance, options: SearchOptions) -> Exploration:

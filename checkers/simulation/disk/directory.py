@@ -5,8 +5,14 @@ directory was flushed; for a rename from one directory to another, one of the tw
 the changes may survive with `NameOrder.FREE`, but a change only together with earlier changes of the same name. So the
 changes of one file keep their order. With `NameOrder.KEPT`, all changes up to some point survive, as in a journal.
 
-Source: POSIX rename(2), fsync(2); Pillai et al. (OSDI 2014), table 1: directory operations persist out of order.
-Left out: links; a file that survives under two names.
+With `Medium.flush_commits_names`, the flush of a file commits the journal up to the last change of its inode, and no
+further. A flush of only its data (fdatasync) commits up to its creation or the last change of its length: an overwrite
+and a rename change only times.
+
+Source: POSIX rename(2), fsync(2); Pillai et al. (OSDI 2014), table 1: directory operations persist out of order; Linux,
+`ext4_sync_file` (`i_sync_tid`, `i_datasync_tid`) and `xfs_fsync_seq`.
+Left out: links; a file that survives under two names; ext4's fast commits; an overwrite that leaves the inode as it is,
+because the clock has not advanced.
 """
 
 from __future__ import annotations
@@ -64,12 +70,32 @@ class NameTree:
         self.root = Directory()
         self._medium = medium
         self._unflushed: list[NameChange] = []
+        self._inode_changes: dict[Node, NameChange] = {}
+        """For each file and directory, the last change of a name up to the last change of its inode."""
+        self._length_changes: dict[Node, NameChange] = {}
+        """The same, up to its creation or the last change of its length."""
 
     def change(self, change: NameChange) -> None:
         """Make a change, which programs see immediately."""
         for entry in change.entries:
             _apply_entry(entry.directory.seen, entry)
         self._unflushed.append(change)
+        for entry in change.entries:
+            if entry.node is not None:
+                self.log_inode(entry.node, changes_length=len(change.entries) == 1)  # created, not renamed
+
+    def log_inode(self, node: Node, *, changes_length: bool) -> None:
+        """Note that an inode changes, and so enters the journal after all changes of names so far."""
+        if self._medium.flush_commits_names and self._unflushed:
+            self._inode_changes[node] = self._unflushed[-1]
+            if changes_length:
+                self._length_changes[node] = self._unflushed[-1]
+
+    def commit_inode(self, node: Node, *, only_data: bool = False) -> None:
+        """Make the changes of names durable that the journal has before what the flush of an inode needs."""
+        last = (self._length_changes if only_data else self._inode_changes).get(node)
+        if last is not None and last in self._unflushed:
+            self._make_durable(self._unflushed[self._unflushed.index(last) :: -1])
 
     def flush(self, directory: Directory) -> None:
         """Make the changes in a directory durable, together with the earlier changes that they depend on."""
@@ -78,10 +104,7 @@ class NameTree:
             if change.touches(directory) or (wanted and self._before(change, wanted)):
                 wanted.append(change)
         self._make_durable(wanted)
-
-    def flush_all(self) -> None:
-        """Make all changes durable."""
-        self._make_durable(self._unflushed[::-1])
+        self.commit_inode(directory)
 
     def _make_durable(self, wanted: Sequence[NameChange]) -> None:
         """Make some changes durable. The last one comes first."""
@@ -129,12 +152,15 @@ class NameTree:
         return [change for change in changes if change not in lost]
 
 
-def walk_tree(directory: Directory, prefix: str = "") -> Iterator[tuple[str, Node]]:
-    """All files and directories below a directory, sorted by path. A directory comes before its contents."""
-    for name, node in sorted(directory.seen.items()):
+def walk_tree(directory: Directory, prefix: str = "", *, durable: bool = False) -> Iterator[tuple[str, Node]]:
+    """All files and directories below a directory, sorted by path. A directory comes before its contents.
+
+    The names are those that programs see, or the `durable` ones.
+    """
+    for name, node in sorted((directory.flushed if durable else directory.seen).items()):
         yield prefix + name, node
         if isinstance(node, Directory):
-            yield from walk_tree(node, f"{prefix}{name}/")
+            yield from walk_tree(node, f"{prefix}{name}/", durable=durable)
 
 
 def _apply_entry(names: dict[str, Node], entry: Entry) -> None:

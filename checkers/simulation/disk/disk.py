@@ -159,6 +159,7 @@ class SimulatedDisk:
         else:
             file.write(position, data[:fits])
         self._used += len(file.content) - size
+        self._names.log_inode(file, changes_length=len(file.content) != size)
         self._end("write of {} bytes at {} to {}", len(data), position, path)
         if fails:
             raise DiskError(errno.EIO, "the write failed", path)
@@ -172,6 +173,7 @@ class SimulatedDisk:
             raise ValueError(f"{path}: cut to {size} bytes, but the file has {len(file.content)}")
         self._begin_whole("truncate", path)
         self._used -= len(file.content) - size
+        self._names.log_inode(file, changes_length=len(file.content) != size)
         file.truncate(size)
         self._end("truncate of {} to {}", path, size)
 
@@ -204,14 +206,20 @@ class SimulatedDisk:
 
     def flush(self, path: str) -> None:
         """Make the content and the length of a file durable."""
+        self._flush(path, only_data=False)
+
+    def flush_data(self, path: str) -> None:
+        """The same, as fdatasync does it: a journal is committed only as far as the content and the length need it."""
+        self._flush(path, only_data=True)
+
+    def _flush(self, path: str, *, only_data: bool) -> None:
         file = self._file(path)
         if self.failed_flush_drops and self.operations + 1 == self.error_at:
             file.drop()
         self._begin_whole("flush", path)
         self._power_may_fail("flush of {}", path)
         file.flush()
-        if self.medium.flush_commits_names:
-            self._names.flush_all()
+        self._names.commit_inode(file, only_data=only_data)
         self.done = self.operations
 
     def flush_directory(self, path: str) -> None:
@@ -231,6 +239,17 @@ class SimulatedDisk:
         after._names = self._names.after_crash(choices)
         after._used = sum(len(node.content) for _, node in walk_tree(after._names.root) if isinstance(node, CachedFile))
         return after
+
+    def image_after_crash(self, *, keeps_names: bool, keeps_data: bool) -> Image:
+        """What a simple crash leaves: all or none of the unflushed names, with all or none of the unflushed data."""
+
+        def content(file: CachedFile) -> bytes:
+            return file.content_once_flushed() if keeps_data else bytes(file.durable)
+
+        return tuple(
+            (path, content(node) if isinstance(node, CachedFile) else None)
+            for path, node in walk_tree(self._names.root, durable=not keeps_names)
+        )
 
     def fail_reads(self, path: str, position: int) -> None:
         """Make the sector at a position unreadable, until it is overwritten completely or truncated."""

@@ -38,7 +38,7 @@ class Medium:
     all files."""
 
     flush_commits_names: bool = False
-    """Whether the flush of a file also makes all earlier changes of names durable, because both are in one journal."""
+    """Whether a flush also makes changes of names durable, up to the last change of its inode: see `directory`."""
 
     def __post_init__(self) -> None:
         if self.sector_bytes < 1:

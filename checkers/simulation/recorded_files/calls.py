@@ -1,34 +1,36 @@
 """The functions with which Python programs change files, replaced by ones that also record what they did.
 
-`recording` puts them in place of `open`, `os.write`, `os.fsync`, `os.replace` and the others, in every module that has
-imported them, also by `from os import fsync`. Outside the recorded folder, they do what the originals do.
-Inside, a flush takes no time, because a simulated disk decides what it means, and there are no links.
-
-Source: the patching of pyfakefs, which also searches all modules.
-Left out: functions that a program keeps in a class or a container. `RecordedFolder.difference` notices their changes.
+`recording` puts them in place of `open`, `os.write`, `os.fsync`, `os.replace` and the others, in every module.
+Outside the recorded folder, they do what the originals do. Inside, a flush takes no time, because a simulated disk
+decides what it means, and there are no links. A call that destroys bytes first checks that they are as recorded.
 """
 
 from __future__ import annotations
 
 import builtins
 import errno
+import inspect
+import mmap
 import os
+import shutil
 import sys
-import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from threading import RLock
-from types import FunctionType
 from typing import Any, NoReturn
 
 from logproof.checkers.simulation.recorded_files.buffered_file import open_function
-from logproof.checkers.simulation.recorded_files.folder import FileName, RecordedFolder
+from logproof.checkers.simulation.recorded_files.folder import FileName, RecordedFolder, flags_of
+from logproof.checkers.simulation.recorded_files.mapped_file import mapping_class
+from logproof.checkers.simulation.recorded_files.replacing import replaced
 
 CHANGING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 """`os.open` changes nothing without one of these flags."""
 UNNAMED = getattr(os, "O_TMPFILE", 0)
 DURABLE = getattr(os, "O_DSYNC", 0)
 """The flag of files whose writes are durable when they return."""
+DURABLE_WITH_INODE = getattr(os, "O_SYNC", 0)
+DETOUR = "The program caught the error, and so took a path that it does not take on a real disk"
 ORIGINALS: dict[str, Callable[..., Any]] = {
     name: getattr(os, name)
     for name in (
@@ -39,14 +41,6 @@ ORIGINALS: dict[str, Callable[..., Any]] = {
     if hasattr(os, name)
 }
 """The functions of `os` that are replaced, as far as the operating system has them."""
-METHODS_OF_TEMPORARY_FILES = [
-    method
-    for kind in vars(tempfile).values()
-    if isinstance(kind, type)
-    for method in vars(kind).values()
-    if isinstance(method, FunctionType)
-]
-"""`tempfile` keeps `os.unlink` as a default value, and Python's files need it."""
 
 
 class RecordedCalls:
@@ -64,6 +58,7 @@ class RecordedCalls:
         with self.lock:
             changes = flags & CHANGING and not (UNNAMED and flags & UNNAMED == UNNAMED)
             place = self.folder.path_of(path, dir_fd) if changes else None
+            self.folder.check(place, length=None if flags & os.O_TRUNC else 0)
             is_new = place is not None and not self.folder.exists(place)
             descriptor: int = ORIGINALS["open"](path, flags, mode, dir_fd=dir_fd)
             if place is not None and is_new:
@@ -75,6 +70,7 @@ class RecordedCalls:
     def write(self, fd: int, data: Any, /) -> int:
         """Write at the position of an open file."""
         with self.lock:
+            self._check_before_write(fd, None, memoryview(data).nbytes)
             count: int = ORIGINALS["write"](fd, data)
             self.record_write(fd, bytes(memoryview(data).cast("B")[:count]))
             return count
@@ -86,6 +82,7 @@ class RecordedCalls:
     def pwrite(self, fd: int, data: Any, offset: int, /) -> int:
         """Write at a given position."""
         with self.lock:
+            self._check_before_write(fd, offset, memoryview(data).nbytes)
             count: int = ORIGINALS["pwrite"](fd, data, offset)
             if sys.platform == "linux" and flags_of(fd) & os.O_APPEND:
                 offset = os.fstat(fd).st_size - count  # Linux ignores the position, see pwrite(2)
@@ -96,20 +93,42 @@ class RecordedCalls:
         """Write several buffers at a given position."""
         return self.pwrite(fd, b"".join(buffers), offset)
 
+    def sendfile(self, out_fd: int, in_fd: int, offset: int | None, count: int, *more: Any, **options: Any) -> int:
+        """Copy within the kernel. Into the folder, it is a write."""
+        if self.folder.path_of(out_fd) is None:
+            return int(ORIGINALS["sendfile"](out_fd, in_fd, offset, count, *more, **options))
+        return self.write(out_fd, read_to_copy(in_fd, count, offset))
+
+    def copy_file_range(
+        self, src: int, dst: int, count: int, offset_src: int | None = None, offset_dst: int | None = None
+    ) -> int:
+        """Copy within the kernel. Into the folder, it is a write."""
+        if self.folder.path_of(dst) is None:
+            return int(ORIGINALS["copy_file_range"](src, dst, count, offset_src, offset_dst))
+        data = read_to_copy(src, count, offset_src)
+        return self.write(dst, data) if offset_dst is None else self.pwrite(dst, data, offset_dst)
+
+    def _check_before_write(self, fd: int, offset: int | None, length: int) -> None:
+        place = self.folder.path_of(fd)
+        if place is not None:
+            self.folder.check(place, os.lseek(fd, 0, os.SEEK_CUR) if offset is None else max(offset, 0), length)
+
     def record_write(self, fd: int, data: bytes, offset: int | None = None) -> None:
         """Record what was written, by default just before the position of the file."""
         place = self.folder.path_of(fd)
         if place is None:
             return
         self.folder.written(place, os.lseek(fd, 0, os.SEEK_CUR) - len(data) if offset is None else offset, data)
-        if flags_of(fd) & DURABLE:
-            self.folder.flushed(place)
+        flags = flags_of(fd)
+        if flags & (DURABLE | DURABLE_WITH_INODE):
+            self.folder.flushed(place, only_data=flags & DURABLE_WITH_INODE != DURABLE_WITH_INODE)
 
     def truncate(self, path: FileName | int, length: int) -> None:
         """Change the length of a file."""
         with self.lock:
-            ORIGINALS["truncate"](path, length)
             place = self.folder.path_of(path)
+            self.folder.check(place)
+            ORIGINALS["truncate"](path, length)
             if place is not None:
                 self.folder.resized(place, length)
 
@@ -126,17 +145,20 @@ class RecordedCalls:
 
     def fsync(self, fd: Any) -> None:
         """Make a file, or the names in a directory, durable."""
+        self._flush(fd, only_data=False)
+
+    def fdatasync(self, fd: Any) -> None:
+        """The same, without the times of a file. Its length is part of its data."""
+        self._flush(fd, only_data=True)
+
+    def _flush(self, fd: Any, *, only_data: bool) -> None:
         with self.lock:
             number = fd if isinstance(fd, int) else fd.fileno()
             place = self.folder.path_of(number)
             if place is None:
                 ORIGINALS["fsync"](fd)
             else:
-                self.folder.flushed(place)
-
-    def fdatasync(self, fd: Any) -> None:
-        """The same: the length of a file is part of its data."""
-        self.fsync(fd)
+                self.folder.flushed(place, only_data=only_data)
 
     def sync(self) -> None:
         """Make everything durable."""
@@ -153,11 +175,15 @@ class RecordedCalls:
             place, to = self.folder.path_of(src, src_dir_fd), self.folder.path_of(dst, dst_dir_fd)
             if (place is None) != (to is None):
                 text = f"the simulated disk is the folder {self.folder.root}, and files can't be moved to or from it"
+                caller = getattr(inspect.currentframe(), "f_back", None)
+                if caller is None or caller.f_code is not shutil.move.__code__:  # its copy survives no crash better
+                    self.folder.refuse(f"the program renames {os.fsdecode(src)}, but {text}. {DETOUR}")
                 raise OSError(errno.EXDEV, text, src, None, dst)
-            replaced = None if to is None else self.folder.identity(to)
+            self.folder.check(to)
+            overwritten = None if to is None else self.folder.identity(to)
             ORIGINALS["rename"](src, dst, src_dir_fd=src_dir_fd, dst_dir_fd=dst_dir_fd)
             if place is not None and to is not None:
-                self.folder.renamed(place, to, replaced)
+                self.folder.renamed(place, to, overwritten)
 
     replace = rename
 
@@ -174,6 +200,7 @@ class RecordedCalls:
     def _remove(self, original: str, path: FileName, dir_fd: int | None) -> None:
         with self.lock:
             place = self.folder.path_of(path, dir_fd)
+            self.folder.check(place)
             identity = None if place is None else self.folder.identity(place)
             ORIGINALS[original](path, dir_fd=dir_fd)
             if place is not None and identity is not None:
@@ -192,42 +219,41 @@ class RecordedCalls:
     def link(self, src: FileName, dst: FileName, **options: Any) -> None:
         """Create a hard link, but not in the folder."""
         if self.folder.path_of(dst, options.get("dst_dir_fd")) is not None:
-            refuse("links", dst)
+            self._refuse_link("link", dst)
         ORIGINALS["link"](src, dst, **options)
 
     def symlink(self, src: FileName, dst: FileName, *arguments: Any, **options: Any) -> None:
         """Create a symbolic link, but not in the folder."""
         if self.folder.path_of(dst, options.get("dir_fd")) is not None:
-            refuse("links", dst)
+            self._refuse_link("symlink", dst)
         ORIGINALS["symlink"](src, dst, *arguments, **options)
 
-    def sendfile(self, out_fd: int, *arguments: Any, **options: Any) -> int:
-        """Copy within the kernel, but not into the folder. `shutil` then writes what it copies."""
-        if self.folder.path_of(out_fd) is not None:
-            refuse("sendfile")
-        count: int = ORIGINALS["sendfile"](out_fd, *arguments, **options)
-        return count
+    def _refuse_link(self, function: str, path: FileName) -> NoReturn:
+        """Raise the error of a file system without links. The recording is refused even if the program catches it."""
+        self.folder.refuse(
+            f"the program calls os.{function} for {os.fsdecode(path)}, but the simulated disk has no links. {DETOUR}"
+        )
+        raise OSError(errno.ENOTSUP, "the simulated disk has no links", path)
 
-    def copy_file_range(self, src: int, dst: int, *arguments: Any, **options: Any) -> int:
-        """Copy within the kernel, but not into the folder."""
-        if self.folder.path_of(dst) is not None:
-            refuse("copy_file_range")
-        count: int = ORIGINALS["copy_file_range"](src, dst, *arguments, **options)
-        return count
+    def check_of_mapping(self, fd: int) -> Callable[[], None] | None:
+        """Note that an open file is mapped into memory. Returns the check for changes, if it is in the folder."""
+        with self.lock:
+            place = self.folder.path_of(fd)
+            identity = None if place is None else self.folder.identity(place)
+            if identity is None:
+                return None
+            self.folder.mapped.add(identity)
+            return self._check_mapped
+
+    def _check_mapped(self) -> None:
+        with self.lock:
+            self.folder.check_mapped()
 
 
-def refuse(what: str, path: FileName | None = None) -> NoReturn:
-    """Raise the error of a file system that lacks something."""
-    raise OSError(errno.ENOTSUP, f"the simulated disk has no {what}", path)
-
-
-def flags_of(fd: int) -> int:
-    """The flags with which a file was opened, as far as the operating system tells them."""
-    try:
-        import fcntl  # noqa: PLC0415 - Windows does not have it
-    except ImportError:
-        return 0
-    return fcntl.fcntl(fd, fcntl.F_GETFL)
+def read_to_copy(fd: int, count: int, offset: int | None) -> bytes:
+    """What one call that copies takes from a file. Like the kernel, it may take less than it is asked for."""
+    count = min(count, 1 << 24)
+    return os.read(fd, count) if offset is None else os.pread(fd, count, offset)
 
 
 @contextmanager
@@ -235,7 +261,9 @@ def recording(folder: RecordedFolder) -> Iterator[None]:
     """Within this context, all modules use the replacements."""
     calls = RecordedCalls(folder)
     table: dict[int, object] = {id(function): getattr(calls, name) for name, function in ORIGINALS.items()}
-    with replaced(table | {id(builtins.open): open_function(calls)}):
+    with replaced(
+        table | {id(builtins.open): open_function(calls), id(mmap.mmap): mapping_class(calls.check_of_mapping)}
+    ):
         yield
 
 
@@ -246,26 +274,3 @@ def without_flushes() -> Iterator[None]:
         {id(ORIGINALS[name]): lambda *_: None for name in ("fsync", "fdatasync", "sync") if name in ORIGINALS}
     ):
         yield
-
-
-@contextmanager
-def replaced(table: Mapping[int, object]) -> Iterator[None]:
-    """Within this context, all modules have other functions in place of those in a table, which has their ids."""
-    variables = [
-        (variables, name, value)
-        for variables in [getattr(module, "__dict__", {}) for module in list(sys.modules.values())]
-        for name, value in list(variables.items())
-        if id(value) in table
-    ]
-    defaults = [(function, function.__defaults__ or ()) for function in METHODS_OF_TEMPORARY_FILES]
-    try:
-        for owner, name, value in variables:
-            owner[name] = table[id(value)]
-        for function, values in defaults:
-            function.__defaults__ = tuple(table.get(id(value), value) for value in values)
-        yield
-    finally:
-        for owner, name, value in variables:
-            owner[name] = value
-        for function, values in defaults:
-            function.__defaults__ = values

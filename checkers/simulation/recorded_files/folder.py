@@ -5,12 +5,14 @@ The program works on the real folder, so all that it reads is real. After each s
 is open. A file that was removed while it was open has no name, and nothing of it survives a crash.
 
 Source: the recordings of ALICE (Pillai et al., OSDI 2014) and CrashMonkey (Mohan et al., OSDI 2018).
-Left out: links; changes through mmap, other processes or C code, which `difference` notices.
+Left out: links; changes through mmap, other processes or C code. `check` notices them before a recorded change can hide
+them, and `difference` at the end.
 """
 
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
@@ -22,7 +24,7 @@ FileName = str | bytes | os.PathLike[str]
 Identity = tuple[int, int]
 """The device and the inode of a file."""
 Method = Literal[
-    "create", "write", "truncate", "rename", "remove", "make_directory", "flush", "flush_directory"
+    "create", "write", "truncate", "rename", "remove", "make_directory", "flush", "flush_data", "flush_directory"
 ]  # fmt: skip
 
 
@@ -36,7 +38,7 @@ class Change:
     @property
     def is_flush(self) -> bool:
         """Whether it makes other changes durable."""
-        return self.method in {"flush", "flush_directory"}
+        return self.method in {"flush", "flush_data", "flush_directory"}
 
     def repeat(self, disk: SimulatedDisk) -> None:
         """Perform the operation on a disk."""
@@ -55,6 +57,51 @@ class RecordedFolder:
         """The files as the program sees them now."""
         self._paths = {self.identity(path): path for path in ("", *(path for path, _ in self.before))}
         """The path of each file and directory on the simulated disk."""
+        self._open_before = {self._paths.get(identity) for identity in files_open_for_writing()}
+        self.mapped: set[Identity] = set()
+        """The files that the program has mapped into memory."""
+        self.refusal: str | None = None
+        """The first reason why the recording is not what the program does on a real disk."""
+
+    def refuse(self, reason: str) -> None:
+        """Remember why the recording can't be used, whether or not the program catches an error about it."""
+        self.refusal = self.refusal or reason
+
+    def require_complete(self) -> None:
+        """Raise UserError unless the recording has all that the program did, and would do on a real disk."""
+        __tracebackhide__ = True
+        if (changed := self.difference()) is not None:
+            self._refuse_change(changed)
+        if self.refusal is not None:
+            raise UserError(self.refusal)
+
+    def _refuse_change(self, path: str) -> None:
+        how = "by something else than Python's functions for files (such as mmap, C code or another process)"
+        advice = ""
+        if self.identity(path) in self.mapped:
+            how, advice = "through mmap", "; write it with write() or os.pwrite()"
+        elif path in self._open_before:
+            how, advice = "through a file that was opened before the program began", "; open it within the program"
+        self.refuse(f"{self.root / path} was changed {how}, so its crashes can't be simulated{advice}")
+
+    def check(self, path: str | None, position: int = 0, length: int | None = None) -> None:
+        """Refuse a file whose length or some bytes, by default all, are not what the recorded changes lead to."""
+        if path is None or self.refusal is not None:
+            return
+        if (self.identity(path) is not None) != self.exists(path):
+            self._refuse_change(path)
+        elif (self.root / path).is_file():
+            size = self._disk.size(path)
+            length = size if length is None else length
+            with suppress(PermissionError), (self.root / path).open("rb") as file:
+                found = file.seek(0, os.SEEK_END), file.seek(position), file.read(length)
+                if found != (size, position, self._disk.read(path, position, length)):
+                    self._refuse_change(path)
+
+    def check_mapped(self) -> None:
+        """Refuse any file that was changed through mmap."""
+        for identity in sorted(self.mapped):
+            self.check(self._paths.get(identity))
 
     def difference(self) -> str | None:
         """A file that differs from what the recorded changes lead to; None if there is none."""
@@ -87,7 +134,7 @@ class RecordedFolder:
         """The identity of a file or directory, or None if there is none."""
         try:
             status = (self.root / path).lstat()
-        except FileNotFoundError:
+        except (FileNotFoundError, NotADirectoryError):
             return None
         return status.st_dev, status.st_ino
 
@@ -102,8 +149,11 @@ class RecordedFolder:
         try:
             change.repeat(self._disk)
         except (FileNotFoundError, NotADirectoryError) as error:
-            raise UserError(f"{self.root / str(arguments[0])} was not made by Python's functions for files") from error
+            reason = f"{self.root / str(arguments[0])} was not made by Python's functions for files"
+            self.refuse(reason)
+            raise UserError(reason) from error
         self.changes.append(change)
+        self.check_mapped()
 
     def created(self, path: str) -> None:
         """A file or a directory was created."""
@@ -128,7 +178,7 @@ class RecordedFolder:
         """A file or directory got another name. `replaced` is the file that had this name."""
         if path == to:
             return
-        self._paths.pop(replaced, None)
+        self._forget(replaced)
         for identity, known in self._paths.items():
             if known == path or known.startswith(f"{path}/"):
                 self._paths[identity] = to + known[len(path) :]
@@ -136,18 +186,43 @@ class RecordedFolder:
 
     def removed(self, path: str, identity: Identity) -> None:
         """A file or an empty directory was removed."""
-        self._paths.pop(identity, None)
+        self._forget(identity)
         self._record("remove", path)
 
-    def flushed(self, path: str) -> None:
+    def _forget(self, identity: Identity | None) -> None:
+        self._paths.pop(identity, None)
+        self.mapped -= {identity}
+
+    def flushed(self, path: str, *, only_data: bool = False) -> None:
         """A file, or the names in a directory, were flushed."""
+        self.check(path)
         is_directory = not path or (self.root / path).is_dir()
-        self._record("flush_directory" if is_directory else "flush", path)
+        self._record("flush_directory" if is_directory else "flush_data" if only_data else "flush", path)
 
     def flushed_all(self) -> None:
         """Everything was flushed."""
         for path in ("", *(path for path, _ in self._disk.image)):
             self.flushed(path)
+
+
+def flags_of(fd: int) -> int:
+    """The flags with which a file was opened, as far as the operating system tells them."""
+    try:
+        import fcntl  # noqa: PLC0415 - Windows does not have it
+    except ImportError:
+        return 0
+    return fcntl.fcntl(fd, fcntl.F_GETFL)
+
+
+def files_open_for_writing() -> list[Identity]:
+    """The files that this process has open for writing, as far as the operating system lists them."""
+    found = []
+    for entry in Path("/dev/fd").glob("*"):
+        with suppress(OSError):  # the descriptor of the listing itself is closed
+            if flags_of(int(entry.name)) & (os.O_WRONLY | os.O_RDWR):
+                status = os.fstat(int(entry.name))
+                found.append((status.st_dev, status.st_ino))
+    return found
 
 
 def read_folder(root: Path) -> Image:

@@ -9,7 +9,15 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.crash_consistency import any_program
-from logproof.checkers.crash_consistency.any_program import JOURNALED, Crash, find_crashes, record_program
+from logproof.checkers.crash_consistency.any_program import (
+    JOURNALED,
+    MEDIA,
+    Crash,
+    find_crashes,
+    random_crashes,
+    record_program,
+    simple_crashes,
+)
 from logproof.checkers.simulation.disk.medium import Medium, NameOrder
 from logproof.checkers.verdict import UserError
 
@@ -61,7 +69,7 @@ def test_names_are_lost_until_their_folder_is_flushed(tmp_path: Path) -> None:
     ]
 
 
-def test_a_journal_keeps_the_order_of_names_and_flushes_them_with_any_file(tmp_path: Path) -> None:
+def test_a_journal_keeps_the_order_of_names_and_flushes_a_new_one_with_its_file(tmp_path: Path) -> None:
     def program(_: Callable[[object], None]) -> None:
         with (tmp_path / "new").open("wb") as file:
             file.write(b"ab")
@@ -82,6 +90,87 @@ def test_a_journal_keeps_the_order_of_names_and_flushes_them_with_any_file(tmp_p
     without = [dict(crash.left) for crash in find_crashes(recorded).crashes]
     assert {"last": b""} in without
     assert {"new": b"\0\0"} in without
+
+
+@pytest.mark.parametrize(
+    ("steps", "may_be_lost"),
+    [
+        ("rename overwrite fdatasync", True),
+        ("rename overwrite_dsync", True),
+        ("rename fsync", True),
+        ("overwrite rename fsync", True),
+        ("append rename fsync", True),
+        ("append rename overwrite fdatasync", True),
+        ("rename move fdatasync", True),
+        ("create rename fsync", True),
+        ("rename overwrite fsync", False),
+        ("rename overwrite_sync", False),
+        ("rename append fdatasync", False),
+        ("rename truncate fdatasync", False),
+        ("rename move fsync", False),
+        ("rename create fdatasync", False),
+        ("rename mkdir fsync", False),
+    ],
+)
+def test_a_flush_commits_the_journal_only_up_to_the_last_change_of_its_inode(
+    tmp_path: Path, steps: str, *, may_be_lost: bool
+) -> None:
+    """Each step but `rename` is about another file, whose space is allocated."""
+    wal, opened = tmp_path / "wal", []
+
+    def use(path: Path, flags: int) -> int:
+        opened.append(os.open(path, flags))
+        return opened[-1]
+
+    actions: dict[str, Callable[[], object]] = {
+        "rename": lambda: (tmp_path / "old").rename(tmp_path / "new"),
+        "overwrite": lambda: os.pwrite(opened[-1], b"x", 0),
+        "overwrite_dsync": lambda: os.write(use(wal, os.O_WRONLY | os.O_DSYNC), b"x"),
+        "overwrite_sync": lambda: os.write(use(wal, os.O_WRONLY | os.O_SYNC), b"x"),
+        "append": lambda: os.pwrite(opened[-1], b"x", 2),
+        "truncate": lambda: os.ftruncate(opened[-1], 1),
+        "move": lambda: wal.rename(tmp_path / "moved"),
+        "create": lambda: use(tmp_path / "made", os.O_WRONLY | os.O_CREAT),
+        "mkdir": lambda: ((tmp_path / "made").mkdir(), use(tmp_path / "made", os.O_RDONLY)),
+        "fsync": lambda: os.fsync(opened[-1]),
+        "fdatasync": lambda: os.fdatasync(opened[-1]),
+    }
+
+    def program(acknowledge: Callable[[object], None]) -> None:
+        use(wal, os.O_WRONLY)
+        for step in steps.split():
+            actions[step]()
+        acknowledge("renamed")
+        for descriptor in opened:
+            os.close(descriptor)
+
+    wal.write_bytes(bytes(2))
+    (tmp_path / "old").touch()
+    crashes = find_crashes(record_program(tmp_path, program), JOURNALED).crashes
+    assert any("old" in dict(crash.left) for crash in crashes if crash.acknowledged) == may_be_lost
+
+
+@pytest.mark.parametrize("medium", [MEDIA[0], JOURNALED[0]])
+def test_simple_and_random_crashes_are_among_all_crashes(tmp_path: Path, medium: Medium) -> None:
+    def program(acknowledge: Callable[[object], None]) -> None:
+        (tmp_path / "old").write_bytes(b"b")
+        acknowledge(1)
+        (tmp_path / "new").write_bytes(b"cd")
+        (tmp_path / "new").rename(tmp_path / "old")
+
+    (tmp_path / "old").write_bytes(b"aa")
+    recorded = record_program(tmp_path, program)
+    every, simple, drawn = (
+        {(crash.acknowledged, crash.left) for crash in crashes}
+        for crashes in (
+            find_crashes(recorded, [medium]).crashes,
+            simple_crashes(recorded, medium),
+            random_crashes(recorded, medium),
+        )
+    )
+    assert {((1,), (("old", content),)) for content in (b"aa", b"b", b"", b"cd")} < simple <= every
+    assert len(every) / 2 < len(drawn)
+    assert drawn <= every
 
 
 def test_a_program_with_many_changes_gets_a_disk_with_fewer_outcomes(tmp_path: Path) -> None:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import settings
+from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 import logproof
@@ -86,6 +87,7 @@ def wrong(**members: Any) -> Callable[[], object]:
     ("adapter", "error", "message"),
     [
         (wrong(join=None), logproof.UserError, "OwnTeam lacks join: it needs a method for each action, and state()"),
+        (wrong(join=lambda _, **__: (yield)), logproof.UserError, r"OwnTeam.join\(\) is a generator, whose body never"),
         (wrong(state=lambda _: {}), logproof.UserError, r"OwnTeam.state\(\) returned \{\}, but must return a dict"),
         (wrong(state=lambda _: {"sean": 1}), logproof.UserError, "has 'sean'; the state of the spec has seen, busy, "),
         (
@@ -111,6 +113,53 @@ def test_hypothesis_finds_a_wrong_class(monkeypatch: pytest.MonkeyPatch) -> None
     machine = logproof.state_machine(SPEC, OwnTeam)
     with pytest.raises(AssertionError, match=r"OwnTeam is out of step with team: after join\("):
         run_state_machine_as_test(machine, settings=settings(max_examples=20, database=None, deadline=None))
+
+
+class AsyncTeam:
+    """The same with coroutines, which all need the event loop of the first."""
+
+    ended = 0
+
+    def __init__(self, kept: int) -> None:
+        self.team, self.kept, self.loop = OwnTeam(), kept, asyncio.get_running_loop()
+
+    async def join(self, member: int, leader: int | None) -> None:
+        """The same."""
+        await self.loop.create_task(asyncio.sleep(0))
+        self.team.join(member, leader)
+
+    async def state(self) -> dict[str, Any]:
+        """The first members."""
+        return {"order": self.team.order[: self.kept]}
+
+    async def teardown(self) -> None:
+        """Count the programs."""
+        AsyncTeam.ended += 1
+
+
+@pytest.mark.parametrize("within_loop", [False, True])
+def test_coroutines_are_awaited(*, within_loop: bool) -> None:
+    async def right() -> AsyncTeam:
+        return AsyncTeam(3)
+
+    async def forgetful() -> AsyncTeam:
+        return AsyncTeam(1)
+
+    def test() -> None:
+        AsyncTeam.ended = 0
+        assert (logproof.assert_in_step(SPEC, right, length=2).programs, AsyncTeam.ended) == (16, 1 + 4 + 16)
+        pasted = (
+            r"(?s)async def test_.*system = await forgetful\(\)\n    await system.join.*assert \(await system.state"
+        )
+        with pytest.raises(AssertionError, match=pasted):
+            logproof.assert_in_step(SPEC, forgetful, length=2)
+        few = settings(max_examples=3, stateful_step_count=5, database=None, deadline=None, phases=[Phase.generate])
+        run_state_machine_as_test(logproof.state_machine(SPEC, right), settings=few)
+
+    async def async_test() -> None:
+        test()
+
+    asyncio.run(async_test()) if within_loop else test()
 
 
 class Log:

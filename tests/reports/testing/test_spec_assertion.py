@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 import logproof
+from logproof import Int, Record, Spec, action
 from logproof.checkers.explore.options import SearchOptions
 from logproof.reports.testing import spec_assertion
 from tests.checkers.toys import COUNTER, SWING
@@ -60,3 +61,38 @@ def test_a_spec_in_which_nothing_happens_is_no_pass() -> None:
 def test_a_bound_that_there_is_not_is_refused() -> None:
     with pytest.raises(logproof.UserError, match="has no bound 'replicas'; it has limit"):
         logproof.assert_holds(COUNTER, replicas=3)
+
+
+class Count(Record):
+    """A number."""
+
+    n = Int(0, 3)
+
+
+def is_small(n: int) -> bool:
+    assert n < 4
+    return n < 3
+
+
+@action()
+def up(s: Count) -> bool:
+    if s.n == 3:
+        return False
+    s.n += 1
+    return True
+
+
+@action()
+def up_with_assertion(s: Count) -> bool:
+    return is_small(s.n) and up(s)
+
+
+def test_a_spec_with_neither_a_property_nor_an_assertion_is_no_pass() -> None:
+    spec = Spec("count", "It counts.", Count, lambda _: None, (up,))
+    with pytest.raises(
+        AssertionError, match="count: no verdict: the spec has no property, and no action has an assert"
+    ):
+        logproof.assert_holds(spec)
+    with pytest.raises(AssertionError, match="count: no verdict: no property is selected"):
+        logproof.assert_holds(replace(spec, invariants=(lambda s: s.n < 2,)), options=SearchOptions(properties=()))
+    assert logproof.assert_holds(replace(spec, actions=(up_with_assertion,))).distinct_states == 4

@@ -1,0 +1,56 @@
+"""Replaces functions in every module that has imported them, also by `from os import fsync`.
+
+Source: the patching of pyfakefs, which also searches all modules.
+Left out: functions that a program keeps in a class or a container.
+"""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from types import FunctionType
+from typing import Any
+
+METHODS_OF_TEMPORARY_FILES = [
+    method
+    for kind in vars(tempfile).values()
+    if isinstance(kind, type)
+    for method in vars(kind).values()
+    if isinstance(method, FunctionType)
+]
+"""`tempfile` keeps `os.unlink` as a default value, and Python's files need it."""
+
+
+@contextmanager
+def replaced(table: Mapping[int, object]) -> Iterator[None]:
+    """Within this context, all modules have other functions in place of those in a table, which has their ids."""
+    modules = dict(sys.modules)
+    variables = find_variables(modules.values(), table)
+    defaults = [(function, function.__defaults__ or ()) for function in METHODS_OF_TEMPORARY_FILES]
+    try:
+        for owner, name, value in variables:
+            owner[name] = table[id(value)]
+        for function, values in defaults:
+            function.__defaults__ = tuple(table.get(id(value), value) for value in values)
+        yield
+    finally:
+        for owner, name, value in variables:
+            owner[name] = value
+        for function, values in defaults:
+            function.__defaults__ = values
+        originals = {id(table[id(value)]): value for _, _, value in variables}
+        imported_meanwhile = [module for name, module in list(sys.modules.items()) if modules.get(name) is not module]
+        for owner, name, value in find_variables(imported_meanwhile, originals):
+            owner[name] = originals[id(value)]
+
+
+def find_variables(modules: Iterable[object], table: Mapping[int, object]) -> list[tuple[dict[str, Any], str, object]]:
+    """The variables of some modules whose values have their ids in a table: the namespace, the name and the value."""
+    return [
+        (variables, name, value)
+        for variables in [getattr(module, "__dict__", {}) for module in modules]
+        for name, value in list(variables.items())
+        if id(value) in table
+    ]

@@ -1,0 +1,80 @@
+"""What a test is told about a crash: the changes before it, and how the files that are left differ from them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from logproof.checkers.crash_consistency.any_program import Crash, RecordedProgram
+from logproof.checkers.quantity import quantity
+from logproof.checkers.simulation.disk.disk import Image
+from logproof.checkers.simulation.recorded_files.folder import Change
+
+BYTES_SHOWN = 60
+"""The number of bytes of a file that a message shows."""
+CHANGES_SHOWN = 40
+
+
+def draw_crash(program: RecordedProgram, crash: Crash) -> Iterator[str]:
+    """Yield the last changes before a crash with the acknowledgements between them, and what is left."""
+    where = f"during change {crash.change}" if crash.change <= len(program.changes) else "after the program"
+    yield f"\nif power fails {where}:"
+    skipped = max(min(crash.change, len(program.changes)) - CHANGES_SHOWN, 0)
+    told = [(changes, value) for changes, value in program.acknowledged if skipped <= changes < crash.change]
+    if skipped:
+        earlier = len(program.acknowledged_before(skipped))
+        yield f"        ... {quantity(skipped, 'change')} and {quantity(earlier, 'acknowledgement')}"
+    for number, change in enumerate(program.changes[skipped : crash.change], skipped + 1):
+        while told and told[0][0] < number:
+            yield f"        acknowledged: {told.pop(0)[1]!r}"
+        yield f"  {'→' if number == crash.change else ' '} {number:>3} {format_change(change)}"
+    yield from (f"        acknowledged: {value!r}" for _, value in told)
+    yield "left on the disk:"
+    yield from format_image(crash.left, program.files_after(crash.change))
+
+
+def format_change(change: Change) -> str:
+    """A change in words."""
+    path, *rest = change.arguments
+    name = str(path) or "the folder"
+    match change.method, rest:
+        case "write", [position, bytes(data)]:
+            return f"write {quantity(len(data), 'byte')} at {position!s} to {name}: {format_bytes(data)}"
+        case "truncate", [size]:
+            return f"truncate {name} to {size!s} bytes"
+        case "rename", [to]:
+            return f"rename {name} to {to!s}"
+        case "flush_data", []:
+            return f"flush the data of {name}"
+        case _:
+            return f"{change.method.removesuffix('_directory').replace('_', ' ')} {name}"
+
+
+def format_image(left: Image, written: Image) -> Iterator[str]:
+    """Yield a line for each file that is left, another if it is not as written, and one for the names that are lost."""
+    if not left:
+        yield "    nothing"
+    expected = dict(written)
+    for path, content in left:
+        other = expected.pop(path, None)
+        if content is None:
+            yield f"    {path}/"
+            continue
+        yield f"    {path}: {quantity(len(content), 'byte')}, {format_bytes(content)}"
+        if other is not None and other != content:
+            yield f"        {format_difference(content, other)}"
+    if expected:
+        yield f"    lost: {', '.join(expected)}"
+
+
+def format_difference(left: bytes, written: bytes) -> str:
+    """The bytes from the first to the last one that differs."""
+    differing = [at for at, (one, other) in enumerate(zip(left, written, strict=False)) if one != other]
+    start = differing[0] if differing else min(len(left), len(written))
+    end = differing[-1] + 1 if len(left) == len(written) else None
+    found, right = (format_bytes(data[start:end]) if data[start:end] else "the end" for data in (left, written))
+    return f"at byte {start}: {found}, where the program had {right}"
+
+
+def format_bytes(data: bytes) -> str:
+    """The first bytes."""
+    return f"{data[:BYTES_SHOWN]!r}{'...' if len(data) > BYTES_SHOWN else ''}"
