@@ -61,21 +61,29 @@ def run(arguments: Namespace) -> int:
 
 
 def read_folder(arguments: Namespace) -> int:
-    """Judge a log by its folder. Returns 1 if a coordinator can't load it."""
+    """Judge a log by its folder. Returns 1 if a coordinator can't load it, and 2 if it ends within a batch."""
     with KafkaCoordinator({}) as coordinator:
         contents = load_folder(coordinator, arguments.folder)
     if arguments.json:
-        verdict = "violated" if contents.unreadable else "holds"
+        incomplete = contents.incomplete and contents.incomplete._asdict()
         unreadable = [record._asdict() for record in contents.unreadable]
-        print(json.dumps({"verdict": verdict} | contents._asdict() | {"unreadable": unreadable}))
+        print(
+            json.dumps(
+                {"verdict": contents.verdict}
+                | contents._asdict()
+                | {"unreadable": unreadable, "incomplete": incomplete}
+            )
+        )
     else:
         print("\n".join(contents_lines(arguments.folder, contents)))
-    return 1 if contents.unreadable else 0
+    return {"holds": 0, "violated": 1, "unknown": 2}[contents.verdict]
 
 
 def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
     """What the command prints of a log."""
     yield f"{folder}: {quantity(contents.records, 'record')} up to offset {contents.end_offset}"
+    if (cut := contents.incomplete) is not None:
+        yield f"{cut.file} ends within the batch at offset {cut.offset}: {quantity(cut.bytes, 'byte')} not judged"
     if contents.unreadable:
         yield f"violated: Apache Kafka {VERSION} can't load it, so no group of this partition has a coordinator"
         for record in contents.unreadable:
@@ -83,6 +91,9 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
             if (finding := finding_of(record.error)) is not None:
                 yield f"    see: logproof findings {finding}"
         yield f"without {quantity(len(contents.unreadable), 'group')}, it can be loaded:"
+    elif cut is not None:
+        yield "no verdict: if a broker was still writing that batch, copy the folder again"
+        yield f"Apache Kafka {VERSION} can load the records before it:"
     else:
         yield f"Apache Kafka {VERSION} can load it:"
     rows = [[str(group[name]) for name in COLUMNS] for group in contents.groups]

@@ -1,6 +1,7 @@
 """Reads the log of a partition of `__consumer_offsets` from its folder, and judges whether a coordinator can load it.
 
-The folder may be a copy of that of a running broker, whose last batch may be incomplete. Nothing is written.
+The folder may be a copy of that of a running broker, whose last batch may be incomplete. Then only the records before
+it are judged. Nothing is written.
 
 Source: CoordinatorLoaderImpl of Apache Kafka.
 Left out: indexes, which the coordinator needs only to find the beginning.
@@ -12,16 +13,18 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from logproof.checkers.verdict import UserError
+from logproof.checkers.verdict import UserError, VerdictName
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.log.records.batch import check_batch, read_header, records
 from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.corruption import CorruptBatch, TruncatedBatch
+from logproof.model.log.records.header import BATCH_LENGTH_MIN, LENGTH_AT, LENGTH_END, MAGIC, MAGIC_AT
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
 
 RECORDS_AT_ONCE = 5_000
 NO_PRODUCER = -1
 ENDS: Mapping[int, str] = {ControlType.COMMIT: "commit", ControlType.ABORT: "abort"}
+COPY_AGAIN = "copy the folder again"
 
 
 class StoredRecord(NamedTuple):
@@ -46,6 +49,21 @@ class StoredRecord(NamedTuple):
         return [self.key.hex(), value, *([] if self.producer_id == NO_PRODUCER else [self.producer_id])]
 
 
+class IncompleteBatch(NamedTuple):
+    """The batch within which the last segment ends: the first offset that it may have, and how much of it is there."""
+
+    file: str
+    offset: int
+    bytes: int
+
+
+class StoredLog(NamedTuple):
+    """The records of all complete batches, and the incomplete one after them, if there is one."""
+
+    records: list[StoredRecord]
+    incomplete: IncompleteBatch | None
+
+
 class Unreadable(NamedTuple):
     """A record that a coordinator can't read, so that it can't load the log."""
 
@@ -63,30 +81,83 @@ class Contents(NamedTuple):
     """The first unreadable record of each group that has one."""
     groups: tuple[Mapping[str, Any], ...]
     """All other groups, with their members and committed offsets."""
+    incomplete: IncompleteBatch | None = None
+
+    @property
+    def verdict(self) -> VerdictName:
+        """Whether the log can be loaded. What is missing of it might be unreadable."""
+        return "violated" if self.unreadable else "holds" if self.incomplete is None else "unknown"
 
 
-def read_log(folder: Path) -> Iterator[StoredRecord]:
-    """Yield all records of a log. Raises UserError with file and offset for damaged ones and those without a group."""
-    if not folder.is_dir():
-        raise UserError(f"{folder}: there is no such folder; choose one like __consumer_offsets-7 of a broker")
-    segments = sorted(path for path in folder.glob("*.log") if path.stem.isdecimal())
-    if not segments:
-        raise UserError(f"{folder}: has no segments of a log; choose a folder like __consumer_offsets-7 of a broker")
+def read_log(folder: Path) -> StoredLog:
+    """Read a log. Raises UserError with file and offset for damaged records and those without a group."""
+    segments, found, end = segments_in(folder), list[StoredRecord](), 0
     for path in segments:
-        data, at, offset = path.read_bytes(), 0, int(path.stem)
+        if int(path.stem) < end:
+            raise UserError(f"{path}: overlaps the segment before it, which ends at offset {end}; {COPY_AGAIN}")
+        data, at, end = read_segment(path), 0, int(path.stem)
         while at < len(data):
             try:
                 header = check_batch(data, at)
-                for record in read_batch(data, at):
-                    refuse_other_topic(path, record)
-                    yield record
+                if header.base_offset < end:
+                    raise CorruptBatch("the base offset", header.base_offset, f"at least {end}", at)
+                batch = list(read_batch(data, at))
             except TruncatedBatch:
-                if path == segments[-1]:
-                    return  # the broker was still writing it when the file was copied
-                raise UserError(f"{path}: ends within the batch at offset {offset}") from None
+                refuse_false_length(path, data, at, end)
+                if path != segments[-1]:
+                    raise UserError(f"{path}: ends within the batch at offset {end}") from None
+                return StoredLog(found, IncompleteBatch(path.name, end, len(data) - at))
             except CorruptBatch as error:
-                raise UserError(f"{path}: the batch at offset {offset} is damaged: {error}") from None
-            at, offset = at + header.size_bytes, header.next_offset
+                raise UserError(f"{path}: the batch at offset {end} is damaged: {error}") from None
+            for record in batch:
+                refuse_other_topic(path, record)
+            found += batch
+            at, end = at + header.size_bytes, header.next_offset
+    return StoredLog(found, None)
+
+
+def segments_in(folder: Path) -> list[Path]:
+    """The segments of a log in their order. Raises UserError if there are none, or if some are being replaced."""
+    if not folder.is_dir():
+        raise UserError(f"{folder}: there is no such folder; choose one like __consumer_offsets-7 of a broker")
+    if swapped := sorted(folder.glob("*.log.swap")):
+        raise UserError(f"{swapped[0]}: the cleaner was replacing segments by this one; {COPY_AGAIN}")
+    segments = sorted((path for path in folder.glob("*.log") if path.stem.isdecimal()), key=lambda path: int(path.stem))
+    if not segments:
+        raise UserError(f"{folder}: has no segments of a log; choose a folder like __consumer_offsets-7 of a broker")
+    return segments
+
+
+def read_segment(path: Path) -> bytes:
+    """The bytes of a segment. Raises UserError."""
+    try:
+        return path.read_bytes()
+    except OSError as error:
+        raise UserError(f"{path}: can't be read: {error.strerror}") from error
+
+
+def refuse_false_length(path: Path, data: bytes, at: int, offset: int) -> None:
+    """Raise UserError if the file does not really end within the batch at byte `at`. No CRC covers its length."""
+    rest = len(data) - at - LENGTH_END
+    if rest < BATCH_LENGTH_MIN:
+        return
+    length = int.from_bytes(data[at + LENGTH_AT : at + LENGTH_END], "big")
+    damaged = f"{path}: the batch at offset {offset} is damaged: byte {at + LENGTH_AT}: its length is {length:,}"
+    if is_batch(data[at : at + LENGTH_AT] + rest.to_bytes(4, "big") + data[at + LENGTH_END :], 0):
+        raise UserError(f"{damaged}, but its CRC is that of the {rest:,} bytes up to the end of the file")
+    magic = at + MAGIC_AT
+    while (magic := data.find(MAGIC, magic + 1)) >= 0:
+        if is_batch(data, magic - MAGIC_AT):
+            raise UserError(f"{damaged}, but another batch begins at byte {magic - MAGIC_AT}")
+
+
+def is_batch(data: bytes, at: int) -> bool:
+    """Whether a complete batch with a right CRC begins at a byte."""
+    try:
+        check_batch(data, at)
+    except CorruptBatch:
+        return False
+    return True
 
 
 def read_batch(data: bytes, at: int) -> Iterator[StoredRecord]:
@@ -114,7 +185,7 @@ def refuse_other_topic(path: Path, record: StoredRecord) -> None:
 
 def load_folder(coordinator: KafkaCoordinator, folder: Path) -> Contents:
     """Let a new coordinator load a log. If it fails, it tries again without the group that it can't read."""
-    log, unreadable = list(read_log(folder)), list[Unreadable]()
+    (log, incomplete), unreadable = read_log(folder), list[Unreadable]()
     left = log
     while (failed := load(coordinator, left)) is not None:
         unreadable.append(failed)
@@ -122,7 +193,7 @@ def load_folder(coordinator: KafkaCoordinator, folder: Path) -> Contents:
     coordinator.ask({"do": "serve"})
     groups = coordinator.ask({"do": "groups"})[0]["groups"]
     groups.sort(key=lambda group: str(group["group"]))
-    return Contents(len(log), log[-1].offset + 1 if log else 0, tuple(unreadable), tuple(groups))
+    return Contents(len(log), log[-1].offset + 1 if log else 0, tuple(unreadable), tuple(groups), incomplete)
 
 
 def load(coordinator: KafkaCoordinator, log: list[StoredRecord]) -> Unreadable | None:

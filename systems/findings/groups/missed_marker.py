@@ -55,8 +55,8 @@ class Transaction:
 def records_at(stage: Stage, broker: int) -> list[StoredRecord]:
     """What a broker has of the partition with the offsets. The cleaner may be replacing a file."""
     for _ in range(READS_MAX):
-        with suppress(FileNotFoundError, UserError):
-            return list(read_log(stage.cluster.folder / f"data-{broker}/{OFFSETS}-0"))
+        with suppress(UserError):
+            return read_log(stage.cluster.folder / f"data-{broker}/{OFFSETS}-0").records
     raise NoVerdict(f"the log of broker {broker} can't be read")
 
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
+from logproof.reports.cli import groups
 from logproof.reports.cli.groups import contents_lines
-from logproof.systems.group_coordinator.stored_log import Contents, Unreadable
+from logproof.systems.group_coordinator.stored_log import Contents, IncompleteBatch, Unreadable
 from tests.command_line import logproof
 
 GROUPS = (
@@ -37,6 +40,22 @@ def test_a_log_that_cannot_be_loaded_names_the_record_and_the_finding() -> None:
         "  group   type      state   members  offsets",
         "  orders  consumer  Stable  3        12",
     ]
+
+
+def test_a_log_that_ends_within_a_batch_has_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(groups, "KafkaCoordinator", nullcontext)
+    monkeypatch.setattr(groups, "load_folder", lambda *_: Contents(42, 99, (), GROUPS, IncompleteBatch("0.log", 99, 7)))
+    code, lines = logproof("groups", "offsets-7")
+    assert (code, lines[1:4]) == (
+        2,
+        [
+            "0.log ends within the batch at offset 99: 7 bytes not judged",
+            "no verdict: if a broker was still writing that batch, copy the folder again",
+            "Apache Kafka 4.4.0 can load the records before it:",
+        ],
+    )
+    found = json.loads(logproof("groups", "offsets-7", "--json")[1][0])
+    assert (found["verdict"], found["incomplete"]) == ("unknown", {"file": "0.log", "offset": 99, "bytes": 7})
 
 
 @pytest.mark.parametrize(

@@ -36,7 +36,7 @@ TOPIC_IDS = {UUID(bytes=urlsafe_b64decode(f"{text}==")): topic for topic, text i
 def records_of(group: str, names: GroupNames) -> list[Record]:
     """The records of a group, as the simulation has them."""
     reader, found = GroupLogReader(names), list[Record]()
-    for stored in read_log(FOLDER):
+    for stored in read_log(FOLDER).records:
         assert isinstance(stored.key, bytes)
         record = decode_record(stored.key, stored.value)
         assert encode_record(record) == (stored.key, stored.value)
