@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush
-from math import log
+from math import log, sqrt
 
 
 class UnstableQueue(ValueError):
@@ -83,11 +83,24 @@ def mmc(arrival_rate: float, service_rate: float, servers: int = 1) -> Queue:
     return Queue(arrival_rate, load, waiting_time, 1 / service_rate)
 
 
+OFFERED_MAX = 10_000_000_000
+"""The largest mean number of busy servers for which M/M/c is computed."""
+NEGLIGIBLE = 1e-300
+
+
 def erlang_c(offered: float, servers: int) -> float:
-    """The probability that a customer of M/M/c must wait, where `offered` is the number of servers kept busy."""
+    """The probability that a customer of M/M/c must wait, where `offered` is the number of servers kept busy.
+
+    Erlang's recursion forgets its start, and soon after `offered` its result vanishes. So it takes at most about
+    50 * sqrt(offered) steps, however many servers there are. Raises ValueError above OFFERED_MAX.
+    """
+    if offered > OFFERED_MAX:
+        raise ValueError(f"rate times service time is {offered:g} busy servers; it must be at most {OFFERED_MAX:,}")
     blocked = 1.0
-    for busy in range(1, servers + 1):
+    for busy in range(max(int(min(offered, servers) - 12 * sqrt(offered)), 1), servers + 1):
         blocked = offered * blocked / (busy + offered * blocked)
+        if blocked < NEGLIGIBLE:
+            return 0.0
     return servers * blocked / (servers - offered * (1 - blocked))
 
 
@@ -110,10 +123,9 @@ def mm1k(arrival_rate: float, service_rate: float, room: int) -> Queue:
     weights = [load ** (customers - likeliest) for customers in range(room + 1)]
     total = sum(weights)
     shares = [weight / total for weight in weights]
-    admitted = arrival_rate * (1 - shares[room])
-    customers = sum(number * share for number, share in enumerate(shares))
-    time = customers / admitted
-    return Queue(admitted, 1 - shares[0], time - 1 / service_rate, 1 / service_rate, shares[room])
+    admitted = arrival_rate * sum(shares[:room])
+    waiting = sum(number * share for number, share in enumerate(shares[1:]))
+    return Queue(admitted, sum(shares[1:]), waiting / admitted, 1 / service_rate, shares[room])
 
 
 def mg1(arrival_rate: float, service_time: float, service_deviation: float) -> Queue:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from logproof.reports.cli.model.units import positive_seconds, seconds, size
+from logproof.reports.cli.model.units import count, positive_seconds, rate, seconds, size
 
 
 class Topic(NamedTuple):
@@ -24,12 +24,12 @@ def add_nothing(parser: ArgumentParser) -> None:
 
 def add_queue(parser: ArgumentParser) -> None:
     """The arguments of a queue."""
-    parser.add_argument("--rate", type=float, required=True, metavar="N", help="requests per second, at random times")
+    parser.add_argument("--rate", type=rate, required=True, metavar="N", help="requests per second, at random times")
     parser.add_argument(
         "--service", type=positive_seconds, required=True, metavar="TIME", help="mean service time, such as 5ms"
     )
-    parser.add_argument("--servers", type=int, default=1, metavar="N", help="threads, disks or connections (1)")
-    parser.add_argument("--room", type=int, metavar="N", help="refuse requests while there are so many (no limit)")
+    parser.add_argument("--servers", type=count, default=1, metavar="N", help="threads, disks or connections (1)")
+    parser.add_argument("--room", type=count, metavar="N", help="refuse requests while there are so many (no limit)")
 
 
 def add_durability(parser: ArgumentParser) -> None:
@@ -44,12 +44,12 @@ def add_durability(parser: ArgumentParser) -> None:
         "--lost", type=float, default=0.05, metavar="SHARE",
         help="share of failures that lose records: broken disks, crashes of a machine before a flush (0.05)",
     )  # fmt: skip
-    parser.add_argument("--racks", type=int, default=3, metavar="N", help="the replicas are spread over N racks (3)")
+    parser.add_argument("--racks", type=count, default=3, metavar="N", help="the replicas are spread over N racks (3)")
 
 
 def add_throughput(parser: ArgumentParser) -> None:
     """The arguments of a topic and its hardware."""
-    for name, count, text in (
+    for name, number, text in (
         ("partitions", 12, "partitions of the topic"),
         ("brokers", 3, "brokers"),
         ("replicas", 3, "replication factor"),
@@ -57,7 +57,7 @@ def add_throughput(parser: ArgumentParser) -> None:
         ("consumers", 1, "members of the consumer group"),
         ("in-flight", 5, "max.in.flight.requests.per.connection"),
     ):
-        parser.add_argument(f"--{name}", type=int, default=count, metavar="N", help=f"{text} ({count})")
+        parser.add_argument(f"--{name}", type=count, default=number, metavar="N", help=f"{text} ({number})")
     for name, default, text in (
         ("batch", "16KiB", "batch.size; the batches are full"),
         ("fetch", "1MiB", "max.partition.fetch.bytes"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from argparse import Namespace
 
 from logproof.checkers.verdict import UserError
@@ -56,6 +57,6 @@ def row_of(scheme: Scheme, failures: Failures) -> tuple[str | float, ...]:
         scheme.replicas,
         needed,
         found.loss_within_a_year,
-        1 / found.losses_per_year if found.losses_per_year else "never",
+        1 / found.losses_per_year if found.losses_per_year >= sys.float_info.min else "never",
         found.unavailable * HOURS_PER_YEAR * SECONDS["h"],
     )

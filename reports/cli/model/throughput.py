@@ -65,5 +65,5 @@ def draw(topic: Topic, file: Path) -> None:
     try:
         from logproof.reports.cli.model.limits_plot import plot_limits  # noqa: PLC0415 - only this option needs it
     except ImportError as error:
-        raise UserError("--plot needs matplotlib: pip install 'logproof[plot]'") from error
+        raise UserError("--plot needs matplotlib: pip install matplotlib") from error
     plot_limits(topic, file)

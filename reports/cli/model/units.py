@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from argparse import ArgumentTypeError
 from collections.abc import Mapping
+from typing import TypeVar
 
+Number = TypeVar("Number", int, float)
 SECONDS: Mapping[str, float] = {
     "us": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600, "d": 86400, "y": 365.25 * 86400,
 }  # fmt: skip
@@ -13,14 +15,35 @@ BYTES: Mapping[str, float] = {
     "B": 1, "kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30,
 }  # fmt: skip
 NUMBER = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]*)")
+SMALLEST, LARGEST = 1e-18, 1e18
+"""The range of all counts, times, sizes and rates but 0. Within it, no formula leaves the range of floats."""
 
 
 def parse(text: str, units: Mapping[str, float], example: str) -> float:
     """A number with a unit. Only 0 needs none. Raises ArgumentTypeError."""
     found = NUMBER.fullmatch(text.strip())
+    base = next(f" {unit}" for unit, factor in units.items() if factor == 1)
     if found and (found[2] in units or (not found[2] and float(found[1]) == 0)):
-        return float(found[1]) * units.get(found[2], 1)
+        return within_range(float(found[1]) * units.get(found[2], 1), text, base)
     raise ArgumentTypeError(f"{text!r} needs a number and a unit, such as {example}; units are {', '.join(units)}")
+
+
+def within_range(value: Number, text: str, unit: str = "") -> Number:
+    """A number, unless it is too large or too small. Raises ArgumentTypeError."""
+    if value and not SMALLEST <= abs(value) <= LARGEST:
+        limit = f"at least {SMALLEST:g}" if abs(value) < SMALLEST else f"at most {LARGEST:g}"
+        raise ArgumentTypeError(f"{text!r} must be {limit}{unit}")
+    return value
+
+
+def count(text: str) -> int:
+    """A whole number."""
+    return within_range(int(text), text)
+
+
+def rate(text: str) -> float:
+    """A number per second."""
+    return within_range(float(text), text)
 
 
 def seconds(text: str) -> float:
@@ -48,9 +71,9 @@ def format_seconds(time: float) -> str:
     return f"{time / SECONDS['us']:.3g} µs" if time else "0"
 
 
-def format_size(count: float) -> str:
+def format_size(amount: float) -> str:
     """A size in the largest decimal unit of which there is at least one."""
     for unit in ("GB", "MB", "kB"):
-        if count >= BYTES[unit]:
-            return f"{count / BYTES[unit]:.3g} {unit}"
-    return f"{count:.3g} B"
+        if amount >= BYTES[unit]:
+            return f"{amount / BYTES[unit]:.3g} {unit}"
+    return f"{amount:.3g} B"

@@ -7,11 +7,13 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from scipy.stats import poisson
 from scipy.stats import t as student
 
 from logproof.model.theory.queueing import (
     UnstableQueue,
     customer_time,
+    erlang_c,
     md1,
     mg1,
     mm1k,
@@ -100,3 +102,10 @@ def test_formulas_lie_within_the_intervals_of_an_independent_simulator(servers: 
     half = student.ppf(0.9995, 19) * means.std(ddof=1) / 20**0.5
     assert 0 < half < formula.waiting_time / 5
     assert abs(means.mean() - formula.waiting_time) < half
+
+
+@pytest.mark.parametrize(("offered", "servers"), [(0.5, 1), (90, 100), (200.5, 201), (1e4, 10_500), (1e7, 10_003_000)])
+def test_erlang_c_agrees_with_the_poisson_distribution(offered: float, servers: int) -> None:
+    waiting = poisson.pmf(servers, offered) * servers / (servers - offered)
+    expected = waiting / (waiting + poisson.cdf(servers - 1, offered))
+    assert erlang_c(offered, servers) == pytest.approx(expected, rel=1e-6)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -17,11 +18,55 @@ from tests.command_line import logproof, logproof_json
         ("durability --lost 2", "the share of failures that lose records is 2; it must be 0 to 1"),
         ("throughput --replicas 4", "4 replicas need as many brokers, but there are 3"),
         ("throughput --in-flight 6", "6 requests are in flight; there must be 1 to 5"),
+        (
+            "queue --rate 1e11 --service 1s --servers 1000000000000",
+            "1e+11 busy servers; it must be at most 10,000,000,000",
+        ),
     ],
 )
 def test_what_makes_no_sense_is_refused(command: str, problem: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert (2, []) == logproof("model", *command.split())
     assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("command", "problem"),
+    [
+        (f"queue --rate 1 --service 1s --servers {10**400}", "must be at most 1e+18"),
+        ("queue --rate 1e-320 --service 1s", "'1e-320' must be at least 1e-18"),
+        (f"throughput --partitions {10**400}", "must be at most 1e+18"),
+        (f"throughput --jitter {10**400}s", "must be at most 1e+18 s"),
+        (f"durability --mttr 0.{'0' * 320}1s", "must be at least 1e-18 s"),
+    ],
+    ids=lambda text: text[:25],
+)
+def test_numbers_have_a_range(command: str, problem: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        logproof("model", *command.split())
+    assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "queue --rate 80 --service 10ms --servers 1000000000000",
+        "queue --rate 1e18 --service 1s --room 3",
+        "durability --lost 1e-320",
+    ],
+)
+def test_extreme_numbers_give_finite_answers(command: str) -> None:
+    code, tables = logproof_json("model", *command.split())
+    assert (code, "Infinity" in json.dumps(tables)) == (0, False)
+
+
+def test_causality_refuses_too_many_processes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("logproof.reports.cli.model.causality.PROCESSES_MAX", 2)
+    events = [{"process": process, "type": "invoke", "f": "write", "value": 1} for process in range(3)]
+    (tmp_path / "h.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    assert logproof("model", "causality", tmp_path / "h.jsonl") == (2, [])
+    assert "3 processes are too many; the limit is 2" in capsys.readouterr().err
 
 
 def test_json_has_numbers_with_their_units() -> None:
