@@ -6,6 +6,7 @@ Left out: verification of signatures beyond Maven's checksums.
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -50,10 +51,12 @@ def installed_jars(version: str = VERSION) -> Path:
 
 
 def java() -> str:
-    """The path of the java program. Raises UserError if there is none or it is too old."""
-    program = shutil.which("java")
+    """The java of JAVA_HOME or else of the path, as Maven chooses it. Raises UserError if it is missing or too old."""
+    home = os.environ.get("JAVA_HOME")
+    program = shutil.which(str(Path(home, "bin", "java")) if home else "java")
     if program is None:
-        raise UserError(f"java is not on the path; Apache Kafka {VERSION} needs Java {JAVA_MIN} or newer")
+        problem = f"JAVA_HOME is {home}, which has no bin/java" if home else "java is not on the path"
+        raise UserError(f"{problem}; Apache Kafka {VERSION} needs Java {JAVA_MIN} or newer")
     answer = subprocess.run([program, "-version"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
     found = re.search(r'version "(\d+)', answer.stderr + answer.stdout)
     if found is None or int(found[1]) < JAVA_MIN:
@@ -98,9 +101,13 @@ def install(tell: Callable[[str], None], version: str = VERSION) -> Path:
 
 
 def compile_java(source: Path, jars: Path, folder: Path) -> None:
-    """Compile a class that uses the given jars into a folder. Raises UserError, with the message of the compiler."""
+    """Compile a class that uses the given jars into a folder, so that every supported Java can run it.
+
+    Raises UserError, with the message of the compiler.
+    """
     path = ":".join(str(jar) for jar in sorted(jars.glob("*.jar")))
     command = [java(), "--module", "jdk.compiler/com.sun.tools.javac.Main", "-cp", path, "-d", str(folder)]
+    command += ["--release", str(JAVA_MIN), "-encoding", "UTF-8"]
     done = subprocess.run([*command, str(source)], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
     if done.returncode != 0:
         raise UserError(f"{source.name} can't be compiled; this needs a JDK: {(done.stdout + done.stderr).strip()}")

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple, Self
 from uuid import UUID
 
 from logproof.checkers.machine_code.cache_folder import cache_folder
-from logproof.systems.brokers.kafka_install import VERSION, compile_java, installed_jars, java
+from logproof.systems.brokers.kafka_install import JAVA_MIN, VERSION, compile_java, installed_jars, java
 
 PROGRAM = Path(__file__).with_name("KafkaCoordinator.java")
 MAIN = "org.apache.kafka.coordinator.group.KafkaCoordinator"
@@ -72,7 +72,7 @@ def compiled_classes(version: str = VERSION) -> Path:
     """The folder with the compiled program, for a version of Apache Kafka. Raises UserError."""
     jars = installed_jars(version)
     digest = hashlib.sha256(PROGRAM.read_bytes()).hexdigest()[:16]
-    folder = cache_folder() / f"kafka-coordinator-{version}-{digest}"
+    folder = cache_folder() / f"kafka-coordinator-{version}-java{JAVA_MIN}-{digest}"
     if not folder.is_dir():
         with TemporaryDirectory(dir=cache_folder()) as partial:
             compile_java(PROGRAM, jars, Path(partial))

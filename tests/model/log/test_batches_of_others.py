@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 import struct
 import subprocess
 from dataclasses import replace
@@ -134,11 +133,8 @@ def test_librdkafka_reads_what_is_written_here(name: str) -> None:
 @pytest.mark.real
 def test_apache_kafka_reads_what_is_written_here(tmp_path: Path) -> None:
     jars, source = kafka_install.installed_jars(), Path(__file__).parent / "batches" / "ApacheKafkaBatches.java"
-    compiler = shutil.which("javac")
-    if compiler is None:
-        pytest.skip("there is no program javac on the path")
+    kafka_install.compile_java(source, jars, tmp_path)
     path = f"{tmp_path}:{jars}/*"
-    subprocess.run([compiler, "-encoding", "UTF-8", "-d", tmp_path, "-cp", path, source], check=True)  # noqa: S603
     read = [kafka_install.java(), "-cp", path, "ApacheKafkaBatches", "read"]
     lines = "".join(f"{name}\t{encode(batch).hex()}\n" for name, batch in (OURS | COMPACTED).items())
     done = subprocess.run(read, input=lines, capture_output=True, text=True, check=True)  # noqa: S603
