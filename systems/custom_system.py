@@ -14,8 +14,9 @@ Loading a file runs its code. As with any Python program, load only files that y
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
 from pathlib import Path
 from typing import Any, cast
 
@@ -39,12 +40,14 @@ SETTING_OF: Mapping[str, str] = {
 """The methods of clients that not every workload needs, each with the setting that decides it."""
 METHODS = {name for name in vars(Client) if name[0] != "_"} | {"send"}
 """All methods of clients."""
+SYSTEM_METHODS = {name for name in vars(System) if name[0] != "_"}
 
 
 class CustomSystem:
     """A user's system. It may leave out all methods but `client`, and those for faults if it has none."""
 
     def __init__(self, system: Any) -> None:
+        refuse_deferred_methods(system, SYSTEM_METHODS)
         self._system = system
         self.name = str(getattr(system, "name", type(system).__name__))
         self.faults: Sequence[str] = tuple(getattr(system, "faults", ()))
@@ -78,6 +81,7 @@ class CustomClient:
     """A user's client. It may leave out `close`, `rewind` and `positions`, which follow from `assign` and `poll`."""
 
     def __init__(self, client: Any) -> None:
+        refuse_deferred_methods(client, METHODS)
         self._client = client
         self._positions: dict[str, int] = {}
 
@@ -117,6 +121,21 @@ class CustomClient:
     def close(self) -> None:
         """Release all resources."""
         call_if_there(self._client, "close")
+
+
+def refuse_deferred_methods(owner: Any, names: Collection[str]) -> None:
+    """Raise UserError for a method whose body does not run when it is called. `send` may yield its results."""
+    for name in sorted(names):
+        method = getattr(owner, name, None)
+        if (
+            iscoroutinefunction(method)
+            or isasyncgenfunction(method)
+            or (isgeneratorfunction(method) and name != "send")
+        ):
+            raise UserError(
+                f"{type(owner).__name__}.{name} is async or a generator, so its body would never run: write a plain "
+                "method that waits for the result, for example with asyncio.run_coroutine_threadsafe"
+            )
 
 
 def call_if_there(owner: Any, name: str, *arguments: object) -> None:

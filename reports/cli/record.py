@@ -25,7 +25,7 @@ from logproof.systems.system import System
 from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe
 from logproof.systems.workload.record import Recording, record
 from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
-from logproof.systems.workload.settings import draw_workload, format_workload
+from logproof.systems.workload.settings import check_acks, draw_workload, format_workload
 
 OPERATIONS = 1_000
 INCOMPLETE = 2
@@ -133,10 +133,10 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
         return None
     if arguments.out is None:
         raise UserError("--out FILE is missing: it names the file to which the history is written")
+    if file is None:
+        check_acks(workload)
     if not arguments.json:
-        print(f"{system.name}, with" if recipe is None else f"starting {system.name}")
-        if recipe is None:
-            print(format_workload(workload))
+        print(f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}")
     with interrupt_on_sigterm(), report_errors_in(file) if file else nullcontext():
         return _record(system, plan, arguments)
 

@@ -17,6 +17,7 @@ from contextlib import suppress
 from typing import Literal
 
 from logproof.checkers.clock import now
+from logproof.checkers.verdict import UserError
 from logproof.systems.kafka_client.errors import outcome_of_error
 from logproof.systems.kafka_client.library import Endpoint, Foreign, library
 from logproof.systems.kafka_client.settings import consumer_settings, producer_settings
@@ -59,8 +60,11 @@ class KafkaClient:
         self._positions: dict[str, int] = {}
         self._prefix = at.prefix
         common = at.config() | {"client.id": settings.name}
-        self._producer = self._kafka.Producer(common | producer_settings(settings, at.prefix))
-        self._consumer = self._kafka.Consumer(common | consumer_settings(settings, at.prefix))
+        try:
+            self._producer = self._kafka.Producer(common | producer_settings(settings, at.prefix))
+            self._consumer = self._kafka.Consumer(common | consumer_settings(settings, at.prefix))
+        except self._kafka.KafkaException as error:
+            raise UserError(f"librdkafka refuses the settings of {settings.name}: {error.args[0].str()}") from error
         self._is_subscribed = False
         self._member = ""
         self._was_revoked = False
@@ -86,7 +90,7 @@ class KafkaClient:
             except BufferError:
                 results[number] = SendResult("fail", error="_QUEUE_FULL")
             except self._kafka.KafkaException as error:
-                results[number] = self._failed_send(error.args[0])
+                results[number] = failed_send(error.args[0], may_be_retry=False)  # it was not queued
         end = now() + 2 * self._settings.timeout_seconds
         while None in results and now() < end:
             try:
@@ -101,13 +105,9 @@ class KafkaClient:
                 offset = message.offset()
                 results[number] = SendResult("ok", offset if offset >= 0 else None)
             else:
-                results[number] = self._failed_send(error)
+                results[number] = failed_send(error, may_be_retry=True)
 
         return report
-
-    def _failed_send(self, error: Foreign) -> SendResult:
-        may_be_retry = self._settings.idempotent or self._settings.transactional or self._settings.retries > 0
-        return SendResult(outcome_of_error(error.name(), may_be_retry=may_be_retry), error=error.name())
 
     def begin(self) -> None:
         """Begin a transaction."""
@@ -275,6 +275,11 @@ class KafkaClient:
             if outcome_of_error(name, may_be_retry=True) == "fail":
                 raise Refused(name) from error
             raise OutcomeUnknown(name) from error
+
+
+def failed_send(error: Foreign, *, may_be_retry: bool) -> SendResult:
+    """The outcome of a record for which the library reports an error."""
+    return SendResult(outcome_of_error(error.name(), may_be_retry=may_be_retry), error=error.name())
 
 
 def decode_value(content: bytes | None) -> int | str | None:

@@ -1,15 +1,18 @@
 """Decides whether an operation that failed with an error of a Kafka client certainly did not take effect.
 
-The rule: the outcome is "fail" only if no copy of the record was appended and none will be. If the error depends on a
-temporary state of the broker (too few replicas, a gap in the sequence), this is certain only if the producer has not
-tried before, since an earlier attempt whose answer was lost may have been appended. It is never certain after a
-timeout: such writes were observed to take effect.
+The rule: the outcome is "fail" only if no copy of the record was appended and none will be. If the error depends on
+something that can change (the replicas in sync, the bytes on the wire, the batch, a setting, a right), this is certain
+only if the producer has not tried before, since an earlier attempt whose answer was lost may have been appended. It is
+never certain after a timeout: such writes were observed to take effect.
+
+Even with `retries=0`, librdkafka may have tried before: it sends a record again after NOT_LEADER_FOR_PARTITION, without
+counting that. So only an error of `produce` itself is known to concern a first try.
 
 If committing a transaction raises an error, the outcome is always unknown, because the client retries by itself and the
 error may be the answer to its second request. If aborting raises an error, the transaction has still failed, since only
 a commit makes it visible.
 
-Source: org.apache.kafka.common.protocol.Errors; rd_kafka_resp_err_t and RD_KAFKA_MSG_STATUS of librdkafka.
+Source: org.apache.kafka.common.protocol.Errors; rd_kafka_err_action and rd_kafka_handle_Produce_error of librdkafka.
 """
 
 from __future__ import annotations
@@ -28,19 +31,10 @@ NEVER_SENT: Mapping[str, str] = {
 """Errors of the client itself, before it has sent anything."""
 
 REFUSED_ALWAYS: Mapping[str, str] = {
-    "MSG_SIZE_TOO_LARGE": "too large for the broker, at each try",
-    "RECORD_LIST_TOO_LARGE": "larger than a segment, at each try",
-    "INVALID_MSG": "the batch's checksum or form is wrong: checked before appending",
-    "INVALID_RECORD": "the record breaks a rule of the topic: checked before appending",
     "INVALID_REQUIRED_ACKS": "checked before appending, the same at each try",
-    "INVALID_TIMESTAMP": "checked before appending, the same at each try",
-    "UNSUPPORTED_FOR_MESSAGE_FORMAT": "checked before appending, the same at each try",
-    "POLICY_VIOLATION": "checked before appending, the same at each try",
-    "TOPIC_AUTHORIZATION_FAILED": "no right to write, at each try",
-    "CLUSTER_AUTHORIZATION_FAILED": "no right to write, at each try",
     "TOPIC_EXCEPTION": "the topic's name is not valid, at each try",
 }
-"""Refusals by a broker because of the record or the client. Every attempt would have been refused."""
+"""Refusals by a broker that depend on nothing that can change. Every attempt would have been refused."""
 
 REFUSED_ON_FIRST_TRY: Mapping[str, str] = {
     "_UNKNOWN_TOPIC": "the topic is not there: no broker was asked to append",
@@ -48,10 +42,18 @@ REFUSED_ON_FIRST_TRY: Mapping[str, str] = {
     "NOT_ENOUGH_REPLICAS": "fewer in sync than min.insync.replicas: checked before appending",
     "OUT_OF_ORDER_SEQUENCE_NUMBER": "checked before appending",
     "INVALID_PRODUCER_EPOCH": "the producer is fenced: checked before appending",
+    "INVALID_MSG": "the checksum is wrong; the bytes of another try may have arrived intact",
+    "MSG_SIZE_TOO_LARGE": "another try may have been in a smaller batch, or under another limit",
+    "RECORD_LIST_TOO_LARGE": "larger than a segment; the same",
+    "INVALID_RECORD": "some record of this batch breaks a rule that the topic has now",
+    "INVALID_TIMESTAMP": "too far from this broker's clock, which moves on",
+    "UNSUPPORTED_FOR_MESSAGE_FORMAT": "the format that this broker has now",
+    "POLICY_VIOLATION": "the policy that this broker has now",
+    "TOPIC_AUTHORIZATION_FAILED": "no right to write; it may have been taken away after another try",
+    "CLUSTER_AUTHORIZATION_FAILED": "the same",
 }
-"""Refusals because of a temporary state. They are certain only if the producer doesn't retry.  NOT_LEADER_FOR_PARTITION
-is not among them: a leader that has appended the record, and loses its leadership while it waits for the followers,
-answers with the same error."""
+"""Refusals of one try, which say nothing about an earlier one. NOT_LEADER_FOR_PARTITION is not among them: a leader
+that has appended the record, and loses its leadership while it waits for the followers, answers with the same error."""
 
 
 def outcome_of_error(error: str, *, may_be_retry: bool) -> Completion:

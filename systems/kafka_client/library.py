@@ -47,7 +47,7 @@ def library() -> Foreign:
         return import_module("confluent_kafka")
     except ImportError as error:
         raise UserError(
-            f"confluent-kafka, the client for Kafka's protocol, can't be imported ({error}): pip install '.[kafka]'"
+            f"the client for Kafka's protocol can't be imported ({error}): pip install confluent-kafka"
         ) from error
 
 

@@ -10,12 +10,14 @@ from typing import Any
 from logproof.systems.system import ClientSettings
 
 TRANSACTION_MILLISECONDS_MIN = 5_000
+TRY_MILLISECONDS_MIN = 10
+"""The least socket.timeout.ms that the library takes."""
 
 
 def producer_settings(settings: ClientSettings, prefix: str) -> dict[str, Any]:
     """The settings of librdkafka for a producer."""
     milliseconds = round(settings.timeout_seconds * 1000)
-    try_milliseconds = milliseconds // (settings.retries + 1)
+    try_milliseconds = max(milliseconds // (settings.retries + 1), TRY_MILLISECONDS_MIN)
     transaction_milliseconds = round(settings.transaction_timeout_seconds * 1000)
     common: dict[str, Any] = {
         "acks": settings.acks,

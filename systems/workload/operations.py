@@ -111,7 +111,7 @@ def _poll_value(records: Sequence[Record]) -> Json:
 
 def _send_all(client: Sender, pairs: list[tuple[str, int]], done: list[Any], first: int) -> list[SendResult]:
     """Send records, and write their outcomes into `done`, from position `first` on."""
-    sent = client.send(pairs)
+    sent = list(client.send(pairs))
     for number, ((key, value), result) in enumerate(zip(pairs, sent, strict=True), first):
         done[number] = ["send", key, [result.offset, value]]
     return sent

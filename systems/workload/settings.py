@@ -103,6 +103,9 @@ DRAWS: Mapping[str, Draw] = {
 """How settings are drawn if they are not given, in this order. What depends on the system, or on its guarantees, is
 fixed."""
 
+WITHOUT_ACKS_ALL: Mapping[str, object] = {"idempotent": False, "transactional_share": 0.0}
+"""Kafka has idempotence and transactions only with acks=all."""
+
 LIMITS: Mapping[str, tuple[float, float]] = {
     "seed": (0, 2**63 - 1),
     "operations": (1, 10_000_000),
@@ -129,8 +132,8 @@ CHOICES: Mapping[str, Sequence[str]] = {
 def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds: Sequence[str] = ()) -> Workload:
     """Draw the configuration for a seed. Given settings replace drawn ones, and don't affect the others.
 
-    `given` has the values of settings, or their texts. `kinds` are the faults that the system supports. Raises
-    UserError for an unknown setting or an invalid value.
+    The exception is acks=0 or 1, which implies WITHOUT_ACKS_ALL. `given` has the values of settings, or their texts.
+    `kinds` are the faults that the system supports. Raises UserError for an unknown setting or an invalid value.
     """
     own = dict(given)
     names = [entry.name for entry in fields(Workload)]
@@ -140,11 +143,23 @@ def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds
     rng = np.random.default_rng([0, _check_limits("seed", seed)])
     settings: dict[str, object] = {"seed": seed, "operations": _check_limits("operations", operations)}
     settings |= {name: draw(rng) for name, draw in DRAWS.items()}
+    if str(own.get("acks", "all")) != "all":
+        settings |= WITHOUT_ACKS_ALL
     settings |= {name: _parse_setting(name, value, type(settings[name])) for name, value in own.items()}
     settings["fault_kinds"] = _parse_fault_kinds(str(settings["fault_kinds"]), kinds)
     if not settings["fault_kinds"]:
         settings["faults"] = 0
     return Workload(**{name: settings[name] for name in names})  # type: ignore[arg-type]
+
+
+def check_acks(workload: Workload) -> None:
+    """Raise UserError if Kafka's clients can't have a workload's acks."""
+    for name, right in WITHOUT_ACKS_ALL.items() if workload.acks != "all" else ():
+        if (value := getattr(workload, name)) != right:
+            raise UserError(
+                f"acks={workload.acks} and {name}={json.dumps(value)}: idempotent producers need acks=all, and so do "
+                f"transactions; use --set {name}={json.dumps(right)}"
+            )
 
 
 def _parse_setting(name: str, value: object, kind: type) -> object:

@@ -24,7 +24,7 @@ from logproof.model.cluster.client_nodes import Clients
 from logproof.model.cluster.settings import Settings as ClusterSettings
 from logproof.model.group.settings import BROKERS, Settings
 from logproof.systems.workload.schedule import draw_plan
-from logproof.systems.workload.settings import Workload
+from logproof.systems.workload.settings import Workload, check_acks
 
 ACKS: Final = {"0": 0, "1": 1, "all": ACKS_ALL}
 FETCH_SIZE: Final = 1000
@@ -86,8 +86,7 @@ def scenario_of(workload: Workload) -> Scenario:
     consumers = min(max(round(workload.clients * workload.poll_share), 1), workload.clients - 1)
     producers = workload.clients - consumers
     sending = 1 - workload.poll_share
-    if workload.idempotent and workload.acks != "all":
-        raise UserError(f"acks={workload.acks} and idempotent=true: idempotent producers need acks=all")
+    check_acks(workload)
     producer = ProducerSettings(acks=ACKS[workload.acks], enable_idempotence=workload.idempotent)
     if workload.retries:
         try_ms = round(workload.timeout_seconds * 1000) // (workload.retries + 1)

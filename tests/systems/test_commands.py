@@ -97,6 +97,8 @@ def test_a_plan_is_printed_without_recording(toy: ToyLog) -> None:
         (["toy", "--client", "a=b"], "--client can be used only with --bootstrap"),
         (["toy", "--set", "clients"], "--set clients: must be NAME=VALUE"),
         (["toy", "--set", "clients=0"], "clients = 0: must be from 1 to 64"),
+        (["toy", "--out", "h", "--set", "acks=1", "--set", "idempotent=true"], "need acks=all.*--set idempotent=false"),
+        (["toy", "--out", "h", "--set", "acks=0", "--set", "transactional_share=1"], "--set transactional_share=0"),
         (["toy", "--operations", "0"], "operations = 0: must be from 1 to"),
         (["toy", "--seed", "-1"], "seed = -1: must be from 0 to"),
     ],
@@ -292,6 +294,7 @@ def test_systems_are_listed_with_what_is_missing(monkeypatch: pytest.MonkeyPatch
 def test_installing_without_java_or_maven_says_what_is_missing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path / "cache"))
     monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv("JAVA_HOME", raising=False)
     with pytest.raises(UserError, match=r"java is not on the path; Apache Kafka .* needs Java 17 or newer"):
         call(systems, "install", "kafka")
     script(tmp_path / "java", 'echo "openjdk version \\"11.0.2\\""')
@@ -305,6 +308,25 @@ def test_installing_without_java_or_maven_says_what_is_missing(monkeypatch: pyte
         call(systems, "install", "kafka")
 
 
+def test_the_java_of_java_home_compiles_for_the_oldest_java(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("JAVA_HOME", str(tmp_path))
+    with pytest.raises(UserError, match=f"JAVA_HOME is {tmp_path}, which has no bin/java"):
+        kafka_install.java()
+    (tmp_path / "bin").mkdir()
+    script(tmp_path / "bin" / "java", f'echo "$@" > {tmp_path}/arguments; echo "openjdk version \\"25\\""')
+    kafka_install.compile_java(tmp_path / "A.java", tmp_path, tmp_path)
+    assert " --release 17 " in (tmp_path / "arguments").read_text()
+
+
 def script(path: Path, text: str) -> None:
     path.write_text(f"#!/bin/sh\n{text}\n", encoding="utf-8")
     path.chmod(0o700)
+
+
+@pytest.mark.parametrize(("method", "owner"), [("start", "Broker"), ("close", "Client")])
+def test_a_method_of_a_custom_system_that_would_never_run_is_refused(tmp_path: Path, method: str, owner: str) -> None:
+    text = "class Client:\n    def close(self): ...\nclass Broker:\n    def start(self): ...\n"
+    text += "    def client(self, settings): return Client()\n"
+    (tmp_path / "own.py").write_text(text.replace(f"def {method}", f"async def {method}"))
+    with pytest.raises(UserError, match=f"{owner}.{method} is async or a generator, so its body would never run"):
+        call(record, f"{tmp_path}/own.py:Broker", "--out", str(tmp_path / "h"))

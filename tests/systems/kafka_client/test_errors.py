@@ -13,8 +13,11 @@ NAMES = [*NEVER_SENT, *REFUSED_ALWAYS, *REFUSED_ON_FIRST_TRY]
     ("error", "first_try", "later_try"),
     [
         ("_QUEUE_FULL", "fail", "fail"),  # never left the client
-        ("MSG_SIZE_TOO_LARGE", "fail", "fail"),  # no try can succeed
-        ("TOPIC_AUTHORIZATION_FAILED", "fail", "fail"),
+        ("TOPIC_EXCEPTION", "fail", "fail"),  # no try can succeed
+        ("INVALID_MSG", "fail", "info"),  # only the bytes of this try were damaged
+        ("MSG_SIZE_TOO_LARGE", "fail", "info"),  # a retry makes a new batch
+        ("INVALID_TIMESTAMP", "fail", "info"),  # the record has grown older
+        ("TOPIC_AUTHORIZATION_FAILED", "fail", "info"),  # the right was taken away meanwhile
         ("NOT_ENOUGH_REPLICAS", "fail", "info"),  # an earlier try may have been appended
         ("OUT_OF_ORDER_SEQUENCE_NUMBER", "fail", "info"),
         ("INVALID_PRODUCER_EPOCH", "fail", "info"),

@@ -61,6 +61,11 @@ def test_faults_are_spread_over_the_operations() -> None:
     assert () == draw_plan(draw_workload(1, 300, {})).faults
 
 
+def test_weaker_acks_switch_off_idempotence_and_transactions() -> None:
+    drawn = [draw_workload(seed, 1, {"acks": "1"}) for seed in range(10)]
+    assert {(workload.idempotent, workload.transactional_share) for workload in drawn} == {(False, 0)}
+
+
 def test_settings_are_read_from_their_texts() -> None:
     given = {"acks": "1", "idempotent": "false", "timeout_seconds": "2.5", "retries": "3"}
     workload = draw_workload(0, 1, given)
