@@ -16,6 +16,7 @@ from logproof.checkers.explore import explore as exploring
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.symmetry.scalarsets import check_code
 from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult
 from logproof.checkers.history.check_history import check_history as check_recorded_history
@@ -97,6 +98,7 @@ def check_history(
     model: str | Spec | None = None,
     initial: Json = None,
     level: str | None = None,
+    max_size: int = UNPACKED_BYTES_MAX,
 ) -> CheckResult:
     """Check a recorded history: linearizability, and for logs also Kafka's anomalies.
 
@@ -107,6 +109,7 @@ def check_history(
             "path/to/own_spec.py:SPEC". By default, all models that have these operations.
         initial: The initial value of registers, counters, sets or keys of a store.
         level: A consistency level of logs to check as well.
+        max_size: A file that has more bytes when it is unpacked is refused.
 
     Returns:
         The result. Its `verdict` is "holds", "violated" or "unknown"; `linearizability` and `anomalies` say why.
@@ -130,7 +133,7 @@ def check_history(
     if level is not None and level not in LEVELS:
         raise UserError(f"unknown consistency level {level!r}; choose from {', '.join(LEVELS)}")
     if isinstance(history, str | Path):
-        events = read_history(Path(history))
+        events = read_history(Path(history), bytes_max=max_size)
     elif isinstance(history, History):
         events = history
     else:

@@ -1,17 +1,20 @@
 """Reads recordings from a file or stdin: plain text, gzip or zstd, which the first bytes tell apart.
 
-Only a part of the data is in memory at a time, so a small file that decompresses to a huge one does no harm. Only a
-line that is too long is refused.
+The text comes out as UTF-8 with line feeds, also if it was saved as UTF-16 or UTF-32, or with carriage returns alone.
+Only a part of it is in memory at a time. A file that unpacks to more than the limit is refused before it is parsed;
+a pipe can't be measured beforehand, and is refused when it reaches the limit.
 """
 
 from __future__ import annotations
 
+import codecs
 import sys
 import zlib
-from collections.abc import Iterable, Iterator
-from contextlib import nullcontext
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import nullcontext, suppress
 from gzip import BadGzipFile, GzipFile
 from io import BufferedIOBase, BufferedReader
+from itertools import chain
 from pathlib import Path
 from typing import cast
 
@@ -23,23 +26,86 @@ from logproof.checkers.verdict import UserError
 BLOCK_BYTES = 1 << 18
 """About how much data is processed at a time."""
 GZIP, ZSTD = b"\x1f\x8b", b"\x28\xb5\x2f\xfd"
-BYTE_ORDER_MARK = b"\xef\xbb\xbf"
+UNPACKED_BYTES_MAX = 8 << 30
+"""The default limit for a file. Ten million operations of `logproof record` with transactions have about 4.9 GB."""
+GZIP_RATIO_MAX = 1032
+"""How many bytes one byte of gzip can stand for."""
+SAMPLE_BYTES, RATIO_MAX = 1 << 27, 200
+"""gzip unpacks slowly. So a file whose start is packed more tightly than any history is judged by this ratio."""
+ENCODINGS = (
+    (codecs.BOM_UTF32_LE, "utf-32"),
+    (codecs.BOM_UTF32_BE, "utf-32"),
+    (codecs.BOM_UTF16_LE, "utf-16"),
+    (codecs.BOM_UTF16_BE, "utf-16"),
+)
+"""The encodings by their byte order marks. That of UTF-32 begins like that of UTF-16."""
+START_BYTES = 1 << 12
+"""The number of bytes from which the encoding and the line ends are told."""
 ZSTD_INPUT_BYTES = 1 << 10
 """Small, because 4 bytes of zstd can decompress to 128 KiB."""
 ZSTD_WINDOW_BYTES_MAX = 1 << 27
 STDIN = "-"
+DAMAGE = (BadGzipFile, EOFError, zlib.error, zstandard.ZstdError)
 
 
-def read_chunks(path: Path) -> Iterator[bytes]:
-    """The decompressed content of a file, or of stdin for "-", in chunks of any size.
+def read_chunks(
+    path: Path, bytes_max: int = UNPACKED_BYTES_MAX, progress: Callable[[float | None], None] | None = None
+) -> Iterator[bytes]:
+    """The text of a file, or of stdin for "-", in chunks of any size.
 
-    Raises UserError if the file can't be read or decompressed.
+    `progress` is told after each chunk which share of the file has been read, or None if its size is not known. Raises
+    UserError if the file can't be read or decompressed, or has more than `bytes_max` bytes when it is unpacked.
     """
+    name = str(path)
     try:
-        with nullcontext(cast("BufferedReader", sys.stdin.buffer)) if str(path) == STDIN else path.open("rb") as file:
-            yield from decompress(file, str(path))
+        with nullcontext(cast("BufferedReader", sys.stdin.buffer)) if name == STDIN else path.open("rb") as file:
+            size = path.stat().st_size if name != STDIN and path.is_file() else 0
+            if size and _unpacks_to_more(file, size, bytes_max):
+                raise _too_large(name, bytes_max)
+            for chunk in _as_utf8(_limited(decompress(file, name), name, bytes_max), name):
+                yield chunk
+                if progress is not None:
+                    progress(file.tell() / size if size else None)
     except (OSError, ValueError) as error:
         raise UserError(f"{path}: can't be read: {getattr(error, 'strerror', None) or error}") from error
+
+
+def _too_large(name: str, bytes_max: int) -> UserError:
+    limit = f"{bytes_max >> 30} GiB" if bytes_max % (1 << 30) == 0 else f"{bytes_max:,} bytes"
+    return UserError(
+        f"{name}: is larger than the limit of {limit} when it is unpacked; raise the limit with --max-size, or with "
+        "max_size in Python"
+    )
+
+
+def _unpacks_to_more(file: BufferedReader, size: int, bytes_max: int) -> bool:
+    """Whether a file of `size` bytes is too large. Unpacking alone is far faster than parsing. If not, rewinds it."""
+    magic = file.peek(len(ZSTD))
+    if magic.startswith(ZSTD):
+        decompressor = zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
+        read = decompressor.stream_reader(file, read_across_frames=True, closefd=False).read
+    elif magic.startswith(GZIP) and size * GZIP_RATIO_MAX > bytes_max:
+        read = GzipFile(fileobj=file).read
+    else:
+        return size > bytes_max
+    unpacked = 0
+    with suppress(*DAMAGE):  # which is reported when the file is read
+        while unpacked <= bytes_max and (block := read(BLOCK_BYTES)):
+            unpacked += len(block)
+            ratio = unpacked / file.tell()
+            if magic.startswith(GZIP) and unpacked > SAMPLE_BYTES and ratio > max(RATIO_MAX, bytes_max / size):
+                return True
+    file.seek(0)
+    return unpacked > bytes_max
+
+
+def _limited(chunks: Iterable[bytes], name: str, bytes_max: int) -> Iterator[bytes]:
+    size = 0
+    for chunk in chunks:
+        size += len(chunk)
+        if size > bytes_max:
+            raise _too_large(name, bytes_max)
+        yield chunk
 
 
 def decompress(file: BufferedReader, name: str) -> Iterator[bytes]:
@@ -47,12 +113,12 @@ def decompress(file: BufferedReader, name: str) -> Iterator[bytes]:
     magic = file.peek(len(ZSTD))
     try:
         if magic.startswith(GZIP):
-            yield from _strip_byte_order_mark(_blocks(GzipFile(fileobj=file)))
+            yield from _blocks(GzipFile(fileobj=file))
         elif magic.startswith(ZSTD):
-            yield from _strip_byte_order_mark(_zstd(file))
+            yield from _zstd(file)
         else:
-            yield from _strip_byte_order_mark(_blocks(file))
-    except (BadGzipFile, EOFError, zlib.error, zstandard.ZstdError) as error:
+            yield from _blocks(file)
+    except DAMAGE as error:
         raise UserError(f"{name}: can't be decompressed: {error}") from error
 
 
@@ -75,15 +141,45 @@ def _zstd(file: BufferedReader) -> Iterator[bytes]:
         raise EOFError(message)
 
 
-def _strip_byte_order_mark(chunks: Iterator[bytes]) -> Iterator[bytes]:
-    """The chunks without the byte order mark that some editors write at the start of UTF-8 files."""
-    start = b""
+def peek(chunks: Iterator[bytes], size: int) -> tuple[bytes, Iterator[bytes]]:
+    """The first `size` bytes, and an iterator over all chunks including them."""
+    buffered, length = [], 0
     for chunk in chunks:
-        start += chunk
-        if len(start) >= len(BYTE_ORDER_MARK):
+        buffered.append(chunk)
+        length += len(chunk)
+        if length >= size:
             break
-    yield start.removeprefix(BYTE_ORDER_MARK)
-    yield from chunks
+    start = b"".join(buffered)
+    return start[:size], chain([start], chunks)
+
+
+def _as_utf8(chunks: Iterator[bytes], name: str) -> Iterator[bytes]:
+    """A text as UTF-8 without a byte order mark, in which a carriage return alone ends no line."""
+    start, chunks = peek(chunks, START_BYTES)
+    encoding = _encoding_of(start)
+    if encoding is not None:
+        start, chunks = peek(_transcode(chunks, encoding, name), START_BYTES)
+    chunks = chain([next(chunks).removeprefix(codecs.BOM_UTF8)], chunks)
+    if b"\r" in start[:-1] and b"\n" not in start:
+        return (chunk.replace(b"\r", b"\n") for chunk in chunks)
+    return chunks
+
+
+def _encoding_of(start: bytes) -> str | None:
+    """The encoding of a text, by its byte order mark or by two characters of ASCII at its start. None for UTF-8."""
+    zeros = tuple(byte == 0 for byte in start[:4])
+    unmarked: dict[tuple[bool, ...], str] = {
+        (False, True, False, True): "utf-16-le",
+        (True, False, True, False): "utf-16-be",
+    }
+    return next((encoding for mark, encoding in ENCODINGS if start.startswith(mark)), unmarked.get(zeros))
+
+
+def _transcode(chunks: Iterable[bytes], encoding: str, name: str) -> Iterator[bytes]:
+    try:
+        yield from (text.encode() for text in codecs.iterdecode(chunks, encoding))
+    except UnicodeDecodeError as error:
+        raise UserError(f"{name}: begins as {encoding.upper()}, but does not go on so: {error.reason}") from error
 
 
 def whole_lines(chunks: Iterable[bytes], name: str) -> Iterator[bytes]:

@@ -9,7 +9,7 @@ Source: RFC 8259. Python's parser accepts repeated keys, NaN and Infinity; this 
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
@@ -121,13 +121,20 @@ def parse_json(data: bytes, file: str) -> Node:
         raise UserError(f"{file}: is not JSON that can be read: {str(error).partition(';')[0]}") from error
 
 
+def first_repeated(names: Iterable[str]) -> str | None:
+    """The first name that occurs a second time; None if all are different. Takes linear time."""
+    seen: set[str] = set()
+    for name in names:
+        if name in seen:
+            return name
+        seen.add(name)
+    return None
+
+
 def _object(pairs: list[tuple[str, object]]) -> dict[str, object]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        keys = [key for key, _ in pairs]
-        message = (
-            f"the key {shorten_value(next(key for key in keys if keys.count(key) > 1))} is there twice in one object"
-        )
+        message = f"the key {shorten_value(first_repeated(key for key, _ in pairs))} is there twice in one object"
         raise ValueError(message)
     return found
 

@@ -7,7 +7,8 @@ from argparse import ArgumentParser, Namespace
 from dataclasses import replace
 from pathlib import Path
 
-from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
 from logproof.checkers.history.consistency.hierarchy import LEVELS
@@ -22,6 +23,7 @@ from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.reports.cli.history_verdict.json_form import SHOWN_JSON, as_json, losses_in
 from logproof.reports.cli.history_verdict.text import SHOWN, page_headline, remarks, report
+from logproof.reports.cli.model.units import size
 from logproof.reports.cli.spec_arguments import parse_bound
 from logproof.specs.language.instance import Instance
 
@@ -38,6 +40,13 @@ def add(parser: ArgumentParser) -> None:
         help="the recording, which may be compressed (.gz, .zst); - reads standard input",
     )
     parser.add_argument("--format", choices=FORMATS, default=AUTO, help="the format of the recording (default: auto)")
+    parser.add_argument(
+        "--max-size",
+        type=size,
+        default=UNPACKED_BYTES_MAX,
+        metavar="SIZE",
+        help=f"refuse a file that is larger when it is unpacked (default: {UNPACKED_BYTES_MAX >> 30}GiB)",
+    )
     add_recording_arguments(parser)
     parser.add_argument(
         "--ww-deps", action="store_true", help="treat the order of records in a log as an order of their transactions"
@@ -117,7 +126,8 @@ def parse_value(text: str) -> Json:
 def run(arguments: Namespace) -> int:
     """Check a history. Returns 0 if nothing was found that counts, 1 if something was, and 2 if this is unknown."""
     rule = parse_failure_rule(arguments.fail_on)
-    history = read_history(arguments.file, arguments.format)
+    refuse_unwritable(arguments.html)
+    history = read_history(arguments.file, arguments.format, int(arguments.max_size))
     recorded = settings_of(history)
     settings = replace(
         recorded,

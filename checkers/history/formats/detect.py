@@ -7,13 +7,12 @@ from the name.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from itertools import chain
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
 import msgspec
 
-from logproof.checkers.files.decompress import read_chunks
+from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX, peek, read_chunks
 from logproof.checkers.files.json_input import shorten_value
 from logproof.checkers.history.formats.jepsen_edn import read_edn
 from logproof.checkers.history.formats.jepsen_text import EVENT, LOGGED_EVENT, read_log, read_text
@@ -40,12 +39,11 @@ DETECTION_BYTES = 1 << 16
 """The number of bytes at the start of a file from which its format is detected."""
 
 
-def read_history(path: Path, format: str = AUTO) -> History:  # noqa: A002 - as the option is called
+def read_history(path: Path, format: str = AUTO, bytes_max: int = UNPACKED_BYTES_MAX) -> History:  # noqa: A002
     """The history in a file. Raises UserError, with the place, if it can't be read, is malformed or has no events."""
     if format not in FORMATS:
         raise UserError(f"unknown format {shorten_value(format)}; choose from {', '.join(FORMATS)}")
-    chunks = read_chunks(path)
-    start, chunks = _peek(chunks)
+    start, chunks = peek(read_chunks(path, bytes_max), DETECTION_BYTES)
     reader = READERS[detect_format(start, str(path)) if format == AUTO else format]
     history = reader(chunks, str(path))
     if not len(history):
@@ -92,14 +90,3 @@ def _detect_json_format(start: bytes, name: str) -> str:
             "(s2-verification) judges it"
         )
     return "json" if is_array or b"\n" in text else "json-lines"
-
-
-def _peek(chunks: Iterator[bytes]) -> tuple[bytes, Iterator[bytes]]:
-    """The first bytes, and an iterator over all chunks including them."""
-    buffered, size = [], 0
-    for chunk in chunks:
-        buffered.append(chunk)
-        size += len(chunk)
-        if size >= DETECTION_BYTES:
-            break
-    return b"".join(buffered)[:DETECTION_BYTES], chain(buffered, chunks)

@@ -74,14 +74,14 @@ from typing import NoReturn
 import msgspec
 
 from logproof.checkers.files.decompress import whole_lines
-from logproof.checkers.files.json_input import shorten_value
+from logproof.checkers.files.json_input import first_repeated, shorten_value
 from logproof.checkers.history.builder import HistoryBuilder
 from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
 from logproof.checkers.history.formats.json_objects import JsonObjects
-from logproof.checkers.history.formats.limits import NESTING_MAX, first_repeated
+from logproof.checkers.history.formats.limits import NESTING_MAX
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.verdict import UserError
 

@@ -69,3 +69,20 @@ def test_places_are_written_as_in_a_spec() -> None:
 def test_a_refusal_without_a_place_names_the_file() -> None:
     with pytest.raises(UserError, match=r"^f: must be an object$"):
         parse_json(b"3", "f").mapping()
+
+
+def test_a_repeated_key_is_found_with_few_comparisons() -> None:
+    comparisons = 0
+
+    class Key(str):
+        __slots__ = ()
+        __hash__ = str.__hash__
+
+        def __eq__(self, other: object) -> bool:
+            nonlocal comparisons
+            comparisons += 1
+            return super().__eq__(other)
+
+    with pytest.raises(ValueError, match='the key "999" is there twice'):
+        strict_json._object([(Key(number), 0) for number in (*range(1000), 999)])
+    assert comparisons < 1000
