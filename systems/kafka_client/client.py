@@ -102,8 +102,8 @@ class KafkaClient:
     def _delivery_callback(self, results: list[SendResult | None], number: int) -> Callable[[Foreign, Foreign], None]:
         def report(error: Foreign, message: Foreign) -> None:
             if error is None:
-                offset = message.offset()
-                results[number] = SendResult("ok", offset if offset >= 0 else None)
+                offset = message.offset()  # None with acks=0
+                results[number] = SendResult("ok", None if offset is None or offset < 0 else offset)
             else:
                 results[number] = failed_send(error, may_be_retry=True)
 

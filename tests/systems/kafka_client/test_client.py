@@ -55,6 +55,11 @@ def test_even_without_retries_an_error_may_concern_a_second_try(mock: Mock, erro
         assert client.send([(format_key("t", 0), 1)]) == [SendResult("info", error=error)]
 
 
+def test_without_acks_a_send_has_no_offset(mock: Mock) -> None:
+    with closing(connect(mock[0], replace(PLAIN, acks="0"))) as client:
+        assert client.send([(format_key("t", 0), 1)]) == [SendResult("ok", None)]
+
+
 def test_settings_that_the_library_refuses_are_named(mock: Mock) -> None:
     with pytest.raises(UserError, match=r"librdkafka refuses the settings of .*`acks` must be set to `all`"):
         connect(mock[0], replace(PLAIN, acks="1", idempotent=True))
