@@ -132,7 +132,8 @@ def test_librdkafka_reads_what_is_written_here(name: str) -> None:
 
 @pytest.mark.real
 def test_apache_kafka_reads_what_is_written_here(tmp_path: Path) -> None:
-    jars, source = kafka_install.installed_jars(), Path(__file__).parent / "batches" / "ApacheKafkaBatches.java"
+    jars = kafka_install.installed_jars("4.1.0")  # later versions have moved the classes that the program uses
+    source = Path(__file__).parent / "batches" / "ApacheKafkaBatches.java"
     kafka_install.compile_java(source, jars, tmp_path)
     path = f"{tmp_path}:{jars}/*"
     read = [kafka_install.java(), "-cp", path, "ApacheKafkaBatches", "read"]
