@@ -6,8 +6,9 @@ Source: GitHub Docs, "Workflow commands for GitHub Actions". The runner takes a 
 
 from __future__ import annotations
 
+import os
 import re
-from typing import Final
+from typing import Final, TextIO
 
 UNPRINTABLE: Final = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff\ufffe\uffff]")
 """Control characters, line separators, changes of the writing direction, and what is no character."""
@@ -24,3 +25,8 @@ def printable(text: object) -> str:
 def printable_lines(text: object) -> str:
     """The same for a text of several lines, whose line feeds stay."""
     return "\n".join(map(printable, str(text).split("\n")))
+
+
+def wants_colour(stream: TextIO) -> bool:
+    """Whether a stream is a terminal and the user has not disabled colours (NO_COLOR, https://no-color.org)."""
+    return stream.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"

@@ -6,13 +6,13 @@ first.
 
 from __future__ import annotations
 
-import os
 import shutil
 import sys
 from dataclasses import dataclass
-from typing import TextIO, cast
+from typing import cast
 
 from logproof.checkers.load_spec import describe_ablations
+from logproof.checkers.printable import printable, wants_colour
 from logproof.checkers.quantity import quantity
 from logproof.checkers.refinement.steps import RefinementCheck
 from logproof.checkers.verdict import Trace, Violated
@@ -36,11 +36,6 @@ class Look:
     colour: bool = False
 
 
-def wants_colour(stream: TextIO) -> bool:
-    """Whether a stream is a terminal and the user has not disabled colours (NO_COLOR, https://no-color.org)."""
-    return stream.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
-
-
 def terminal_look(*, full: bool = False) -> Look:
     """The options for standard output: as wide as the terminal, and with colours if it supports them."""
     width = shutil.get_terminal_size((WIDTH, 0)).columns
@@ -60,7 +55,7 @@ def draw(instance: Instance, violated: Violated, look: Look | None = None) -> st
 def _wrap_indented(text: str, width: int) -> list[str]:
     """Wrap a text. The first line keeps its indentation, and further ones are indented a little more."""
     indent = " " * (len(text) - len(text.lstrip(" ")))
-    first, *rest = wrap(text.strip(), max(width - len(indent) - 2, 20))
+    first, *rest = wrap(printable(text.strip()), max(width - len(indent) - 2, 20))
     return [indent + first, *(f"{indent}  {line}" for line in rest)]
 
 
@@ -168,6 +163,7 @@ def _table(instance: Instance, trace: Trace, look: Look) -> list[str]:
     for number, entry in enumerate(trace.steps, 1):
         rows.append((str(number), str(entry.step), *_cells(cells, before, entry.state, look)))
         before = entry.state
+    head, rows = tuple(map(printable, head)), [tuple(map(printable, row)) for row in rows]
     if columns.titles and not any(row[2] for row in rows):
         head, rows = _without_shared(head), [_without_shared(row) for row in rows]
     marked = [Row(head, " " * margin, ""), *(_mark_loop(row, index, trace.loop) for index, row in enumerate(rows))]

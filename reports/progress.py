@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from logproof.checkers.clock import now
 from logproof.checkers.explore.options import Progress
+from logproof.checkers.printable import printable
 
 if TYPE_CHECKING:  # a search needs no checks
     from logproof.checkers.evidence.results.runner import Result
@@ -68,7 +69,7 @@ class CheckProgress:
 
     def __init__(self, total: int, show: Callable[[str], None]) -> None:
         self._total, self._show, self._started = total, show, now()
-        self._done = self._failed = self._kept = 0
+        self._done = self._failed = self._unknown = self._kept = 0
         self._last = self._printed = ""
         self._silence = 0
 
@@ -78,13 +79,15 @@ class CheckProgress:
         self._kept += result.is_kept
         self._last = result.check.name
         if result.outcome.complaint is not None:
-            self._failed += 1
+            self._failed += result.outcome.exit_code == 1
+            self._unknown += result.outcome.exit_code == 2
             self.print_line(f"{result.check.name}: {result.outcome.complaint}".partition("\n")[0])
 
     def __str__(self) -> str:
         kept = f", {self._kept} unchanged" if self._kept else ""
         last = f"; last {self._last}" if self._last else ""
-        return f"{self._done} of {self._total} checks done{kept}, {self._failed} failed{last}"
+        unknown = f", {self._unknown} unknown" if self._unknown else ""
+        return f"{self._done} of {self._total} checks done{kept}, {self._failed} failed{unknown}{last}"
 
     def print_counts(self) -> None:
         """Print a line with the counts, most times only if they have changed."""
@@ -96,7 +99,7 @@ class CheckProgress:
 
     def print_line(self, text: str) -> None:
         """Print a line with the time."""
-        self._show(f"{now() - self._started:6.0f} s  {text}")
+        self._show(f"{now() - self._started:6.0f} s  {printable(text)}")
 
 
 @contextmanager

@@ -15,7 +15,7 @@ from logproof.specs.language import NONE
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.schema import Scalar, Shape, Vector
 
-EXACT_MAX = 2**53
+EXACT_MAX = 2**53 - 1
 """The largest magnitude of a JSON number that every reader keeps exactly."""
 
 

@@ -23,6 +23,7 @@ import pydot
 from logproof.checkers.explore.liveness.state_graph import StateGraph, search_for_graph, state_graph
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.printable import printable
 from logproof.checkers.verdict import UserError, Violated
 from logproof.specs.language.instance import Instance
 
@@ -44,9 +45,7 @@ def export_graph(instance: Instance, path: Path, options: SearchOptions | None =
     Raises UserError for another file name extension, for more than `STATES_MAX` states, for a fault in the spec, and if
     the file can't be written.
     """
-    writer = WRITERS.get(path.suffix)
-    if writer is None:
-        raise UserError(f"--graph {path}: the file must end in {' or '.join(WRITERS)}")
+    writer = writer_of(path)
     options = replace(options or SearchOptions(), properties=(), deadlock=False, checkpoint=None)
     options = replace(options, max_states=STATES_MAX + 1)
     search, exploration = search_for_graph(instance, options)
@@ -57,6 +56,13 @@ def export_graph(instance: Instance, path: Path, options: SearchOptions | None =
     graph = to_networkx(state_graph(search, stutters=True))
     write_atomically(path, writer(graph))
     return ExportedGraph(path, graph.number_of_nodes(), graph.number_of_edges())
+
+
+def writer_of(path: Path) -> Callable[[nx.MultiDiGraph[int]], bytes]:
+    """The function that formats a graph for a file. Raises UserError for an unknown file name extension."""
+    if path.suffix not in WRITERS:
+        raise UserError(f"--graph {path}: the file must end in {' or '.join(WRITERS)}")
+    return WRITERS[path.suffix]
 
 
 def to_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
@@ -70,7 +76,7 @@ def to_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
     for node in order.tolist():
         result.add_node(
             int(number[node]),
-            label=graph.instance.struct.show(graph.state(node)),
+            label=printable(graph.instance.struct.show(graph.state(node))),
             words=",".join(f"{int(word):016x}" for word in graph.states[node]),
             depth=int(depths[node]),
             initial=node in initial,
@@ -79,7 +85,7 @@ def to_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
     for node in order.tolist():
         for edge in range(int(indptr[node]), int(indptr[node + 1])):
             step = graph.steps[graph.graph.labels[edge]]
-            result.add_edge(int(number[node]), int(number[graph.graph.targets[edge]]), label=str(step))
+            result.add_edge(int(number[node]), int(number[graph.graph.targets[edge]]), label=printable(step))
     return result
 
 
@@ -105,8 +111,9 @@ def dot(graph: nx.MultiDiGraph[int]) -> bytes:
 
 
 def quote_attributes(data: Mapping[str, Any]) -> dict[str, Any]:
-    """Quote the attributes of a node or an edge for DOT."""
-    return {name: '"' + str(value).replace('"', '\\"') + '"' for name, value in data.items()}
+    """Quote the attributes of a node or an edge for DOT, where a label may have escapes and entities of HTML."""
+    escapes = str.maketrans({'"': '\\"', "\\": "\\\\", "&": "&amp;"})
+    return {name: f'"{str(value).translate(escapes)}"' for name, value in data.items()}
 
 
 WRITERS: Mapping[str, Callable[[nx.MultiDiGraph[int]], bytes]] = {".graphml": graphml, ".dot": dot}

@@ -19,6 +19,7 @@ from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.memory import peak_rss_bytes
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.load_spec import describe_ablations, further_ablations
+from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import EXIT_CODES, Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.reports.cli.interruption import on_interrupt
@@ -66,6 +67,10 @@ def run(arguments: Namespace) -> int:
     """Explore a spec. Returns 0 if it holds, 1 if it is violated, and 2 if this is unknown."""
     for path in (arguments.save, arguments.graph):
         refuse_unwritable(path)
+    if arguments.graph is not None:
+        from logproof.checkers.explore import export  # noqa: PLC0415 - networkx takes its time
+
+        export.writer_of(arguments.graph)
     instance = instance_of(arguments)
     show, stop = progress_line() if not arguments.json else (None, lambda: None)
     started: list[Callable[[Verdict], Exploration]] = [partial(nothing_explored, instance)]
@@ -85,9 +90,7 @@ def run(arguments: Namespace) -> int:
     print(as_text(arguments, instance, result))
     if arguments.graph is not None:
         on_interrupt(lambda: "")  # the result is printed
-        from logproof.checkers.explore.export import export_graph  # noqa: PLC0415 - networkx takes its time
-
-        export_graph(instance, arguments.graph, options)
+        export.export_graph(instance, arguments.graph, options)
     return EXIT_CODES[result.verdict.verdict]
 
 
@@ -110,7 +113,7 @@ def as_text(arguments: Namespace, instance: Instance, result: Exploration) -> st
     if arguments.json:
         return json.dumps(as_json(arguments, instance, result))
     drawing = draw_violation(arguments, instance, result.verdict) if isinstance(result.verdict, Violated) else []
-    return "\n".join([*lines(arguments, instance, result), *drawing])
+    return "\n".join([*map(printable, lines(arguments, instance, result)), *drawing])
 
 
 def draw_violation(arguments: Namespace, instance: Instance, violated: Violated) -> list[str]:

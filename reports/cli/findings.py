@@ -19,7 +19,7 @@ from pathlib import Path
 from textwrap import wrap
 from typing import Any
 
-from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.verdict import UserError
 from logproof.reports.cli.bugs import command_for
 from logproof.reports.counterexample import draw, terminal_look
@@ -68,6 +68,8 @@ def run(arguments: Namespace) -> int:
             print(f"{finding.name}\n    {finding.title}")
         return 0
     finding = find(arguments.name)
+    for path in (arguments.html, arguments.out):
+        refuse_unwritable(path)
     if arguments.reproduce:
         from logproof.reports.cli.recording.reproduction import show_on_cluster  # noqa: PLC0415 - --help starts without
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
-from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.quantity import quantity
 from logproof.reports.gallery import FOLDER
 
@@ -33,6 +33,7 @@ def run(arguments: Namespace) -> int:
     from logproof.reports.pages.counterexample import counterexample_page, index_page  # noqa: PLC0415 - few need pages
 
     arguments.html.mkdir(parents=True, exist_ok=True)
+    refuse_unwritable(arguments.html / "index.html")
     entries = []
     for name in names:
         found = replay(load(FOLDER / f"{name}.json"))

@@ -12,7 +12,9 @@ from textwrap import TextWrapper
 from typing import Protocol, cast
 
 from logproof.checkers.files.user_code import user_code_location
+from logproof.checkers.printable import printable_lines
 from logproof.checkers.verdict import UserError
+from logproof.reports.cli.terminal import guarded_output
 from logproof.specs.language import SpecError
 
 COMMANDS: Mapping[str, str] = {
@@ -180,15 +182,16 @@ def main(arguments: Sequence[str]) -> int:
     Errors are printed to standard error, on one line each. An internal error is never a verdict.
     """
     try:
-        parsed = make_parser(next(iter(arguments), None)).parse_args(arguments)
-        return import_command(parsed.command).run(parsed)
+        with guarded_output():
+            parsed = make_parser(next(iter(arguments), None)).parse_args(arguments)
+            return import_command(parsed.command).run(parsed)
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 141
     except KeyboardInterrupt:
         return 130
     except Exception as error:  # noqa: BLE001 - whatever it is, it is no verdict
-        print(f"logproof: {complaint(error)}", file=sys.stderr)
+        print(f"logproof: {printable_lines(complaint(error))}", file=sys.stderr)
         return 2
 
 

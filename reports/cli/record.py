@@ -14,6 +14,7 @@ from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from types import FrameType
 
+from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.verdict import UserError
 from logproof.reports.cli.recording import SIMULATION
@@ -73,6 +74,7 @@ def run(arguments: Namespace) -> int:
 
     With a recipe, it is also 1 or 2 if the history does not show what the recipe promises (see `Outcome`).
     """
+    refuse_unwritable(arguments.out)
     recipe = None if arguments.recipe is None else find_recipe(arguments.recipe)
     if arguments.operations is None:
         arguments.operations = recipe.operations if recipe else OPERATIONS

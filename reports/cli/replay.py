@@ -12,7 +12,7 @@ from shlex import quote
 from logproof.checkers.counterexample.file_format import from_json
 from logproof.checkers.counterexample.itf import to_itf
 from logproof.checkers.counterexample.replay import Stale, replay
-from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.files.json_input import read_json
 from logproof.checkers.load_spec import relative_subject
 from logproof.checkers.verdict import UserError, Violated
@@ -40,6 +40,8 @@ def add(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace) -> int:
     """Replay a counterexample. Returns 1 if it still violates the property, and 2 if it no longer applies."""
+    for path in (arguments.html, arguments.svg, arguments.itf, arguments.save):
+        refuse_unwritable(path)
     committed = FOLDER / f"{arguments.file}.json"
     node = read_json(committed if committed.is_file() else arguments.file)
     if isinstance(node.value, dict) and node.value.get("kind") == "cluster":

@@ -21,9 +21,10 @@ from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomic
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.reports.cli.interruption import on_interrupt
+from logproof.reports.cli.terminal import print_command
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
 from logproof.reports.evidence.machine_readable import as_json, as_junit
-from logproof.reports.evidence.text import failures, report
+from logproof.reports.evidence.text import count_problems, failures, report
 from logproof.reports.progress import check_progress
 from logproof.specs.guarantees import AREAS, GUARANTEES
 
@@ -136,9 +137,8 @@ def run_all(checks: Sequence[Check], resources: Resources, kept: KeptResults) ->
 
 def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:
     """The number of checks that were run before Ctrl-C, and the failed ones."""
-    failed = failures(results)
-    counts = f"{len(results)} of {quantity(checks, 'check')} done, {len(failed)} failed"
-    return "\n".join([*failed, f"interrupted (Ctrl-C): {counts}"])
+    counts = f"{len(results)} of {quantity(checks, 'check')} done, {count_problems(results)}"
+    return "\n".join([*failures(results), f"interrupted (Ctrl-C): {counts}"])
 
 
 def print_results(form: str, covered: Sequence[Coverage], results: Sequence[Result]) -> None:
@@ -148,7 +148,8 @@ def print_results(form: str, covered: Sequence[Coverage], results: Sequence[Resu
         return
     print("\n".join(report(covered, results)))
     if form == "github":
-        print("\n".join(annotate(results)))
+        for line in annotate(results):
+            print_command(line)
         if os.environ.get(SUMMARY_VARIABLE):
             with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8") as file:
                 file.write(job_summary(covered, results))

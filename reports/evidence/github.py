@@ -10,12 +10,13 @@ from collections.abc import Iterator, Sequence
 
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.printable import printable_lines
 from logproof.reports.evidence.text import summary
 from logproof.specs.guarantees import KINDS
 
 SUMMARY_VARIABLE = "GITHUB_STEP_SUMMARY"
 """The environment variable that names the file of the summary."""
-ESCAPED_IN_MESSAGES = {"%": "%25", "\r": "%0D", "\n": "%0A"}
+ESCAPED_IN_MESSAGES = {"%": "%25", "\n": "%0A"}
 ESCAPED_IN_TITLES = {**ESCAPED_IN_MESSAGES, ":": "%3A", ",": "%2C"}
 
 
@@ -31,7 +32,7 @@ def annotate(results: Sequence[Result]) -> Iterator[str]:
 
 def escape(text: str, replacements: dict[str, str]) -> str:
     """Write a text so that a workflow command can hold it."""
-    return text.translate(str.maketrans(replacements))
+    return printable_lines(text.replace("\r", "\n")).translate(str.maketrans(replacements))
 
 
 def job_summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:

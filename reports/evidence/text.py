@@ -75,16 +75,20 @@ def describe(check: Check, outcome: Outcome) -> str:
     return f"{said}: {outcome.complaint}; see {check.command}"
 
 
+def count_problems(results: Sequence[Result]) -> str:
+    """How many checks have failed, and how many have no verdict."""
+    failed, unknown = (sum(result.outcome.exit_code == code for result in results) for code in (1, 2))
+    return f"{failed} failed{f', {unknown} unknown' if unknown else ''}"
+
+
 def summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """The counts of checks and guarantees."""
     with_evidence = sum(1 for one in covered if one.evidence)
     complete = sum(1 for one in covered if not one.missing)
     kept = sum(result.is_kept for result in results)
     checks = f"{quantity(len(results), 'check')}{f' ({kept:,} unchanged since an earlier run)' if kept else ''}"
-    unknown = sum(result.outcome.exit_code == 2 for result in results)
-    failed = sum(result.outcome.exit_code == 1 for result in results)
     return (
-        f"{checks}, {failed} failed{f', {unknown} unknown' if unknown else ''}; "
+        f"{checks}, {count_problems(results)}; "
         f"{quantity(len(covered), 'guarantee')}: {complete} with all the evidence they need, "
         f"{with_evidence - complete} with some, {len(covered) - with_evidence} with none yet"
     )

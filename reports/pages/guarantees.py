@@ -21,7 +21,7 @@ class Cell:
     """One kind of evidence for one guarantee."""
 
     state: str
-    """there, failed, missing, or not-needed."""
+    """there, failed, unknown, missing, or not-needed."""
     holds: tuple[str, ...] = ()
     """The results of the checks that must hold."""
     caught: int = 0
@@ -67,7 +67,7 @@ def cell_of(one: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
     fine = [r.outcome for r in ours if r.outcome.complaint is None]
     holds = tuple(outcome.summary for outcome in fine if outcome.caught is None)
     if problems:
-        state = "failed"
+        state = "failed" if any(r.outcome.exit_code == 1 for r in ours) else "unknown"
     elif kind in one.missing:
         state = "missing"
     else:

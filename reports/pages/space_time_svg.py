@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from textwrap import wrap
 
+from logproof.checkers.printable import printable
 from logproof.reports.pages.page import environment
 from logproof.reports.pages.space_time import Row, SpaceTime
 
@@ -26,6 +27,7 @@ def as_svg(diagram: SpaceTime, title: str) -> str:
     width = TEXT_LEFT + diagram.width + CHARACTERS * CHARACTER_WIDTH
     return (
         environment()
+        .overlay(finalize=in_xml)
         .get_template("space_time.svg")
         .render(
             title=title,
@@ -38,6 +40,11 @@ def as_svg(diagram: SpaceTime, title: str) -> str:
             height=top,
         )
     )
+
+
+def in_xml(value: object) -> object:
+    """A value for the template. XML allows no control characters, not even as references."""
+    return printable(value) if type(value) is str else value
 
 
 def lines_of(row: Row, diagram: SpaceTime) -> Iterator[tuple[str, str]]:

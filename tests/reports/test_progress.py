@@ -36,3 +36,9 @@ def test_checks_are_counted_and_failures_told_at_once() -> None:
         "two: lost",
         "2 of 3 checks done, 1 unchanged, 1 failed; last two",
     ]
+
+
+def test_a_check_that_was_not_finished_has_not_failed():
+    progress = CheckProgress(2, lambda _: None)
+    progress.add(Result(Check("one", "", "", (), int), Outcome("unknown", "", "not done within 1 s")))
+    assert str(progress) == "1 of 2 checks done, 0 failed, 1 unknown; last one"

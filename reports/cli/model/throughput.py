@@ -5,6 +5,7 @@ from __future__ import annotations
 from argparse import Namespace
 from pathlib import Path
 
+from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.verdict import UserError
 from logproof.model.theory.capacity import Topic, doublings, limits
 from logproof.model.theory.performance import Hardware, latency_percentile
@@ -62,6 +63,7 @@ def latency_note(arguments: Namespace, topic: Topic) -> str:
 
 def draw(topic: Topic, file: Path) -> None:
     """Draw the limits by batch size. Raises UserError without matplotlib."""
+    refuse_unwritable(file)
     try:
         from logproof.reports.cli.model.limits_plot import plot_limits  # noqa: PLC0415 - only this option needs it
     except ImportError as error:
