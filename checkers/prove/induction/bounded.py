@@ -38,6 +38,7 @@ RLIMIT = 100_000_000
 """The cost at which Z3 gives up a question; the answer is then unknown."""
 RLIMIT_INDUCTION = 10_000_000
 """The same for a step of the induction, which often fails and is asked again with one state more."""
+CHANGE = "a step that changes the state"
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +121,8 @@ def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
         if number > 0:
             asked.add(unrolling.step(number - 1))
         missing = {name: term for name, term in missing.items() if asked.check(unrolling.at(number, term)) != z3.sat}
-    return f"vacuous: no trace of up to {quantity(steps_max, 'step')} has {', '.join(missing)}" if missing else None
+    names = [name for name in missing if name != CHANGE] or list(missing)
+    return f"vacuous: no trace of up to {quantity(steps_max, 'step')} has {', '.join(names)}" if missing else None
 
 
 class Unrolling:
@@ -197,14 +199,20 @@ class Unrolling:
         return bool(inductive.check(z3.Not(is_good)) == z3.unsat)
 
     def possibilities(self) -> dict[str, z3.BoolRef]:
-        """For each action the condition that it can be taken, and for each reachable predicate that it holds."""
+        """The conditions that each action can be taken, each reachable predicate holds, and the state can change."""
         impossible = self.instance.impossible
         taken = {
             step.action.name: z3.And(*step.in_range, step.enabled, self.symbolic.ranges(self.state, step.after))
             for step in self.steps
         }
         met = {m.name: self.symbolic.member_holds(m, self.state) for m in self.instance.reachable}
-        return {name: term for name, term in (taken | met).items() if name.partition("(")[0] not in impossible}
+        needed = {name: term for name, term in (taken | met).items() if name.partition("(")[0] not in impossible}
+        changes = (z3.And(taken[step.action.name], self.is_changed(step.after)) for step in self.steps)
+        return needed | {CHANGE: z3.Or(*changes)}
+
+    def is_changed(self, after: Sequence[Any]) -> z3.BoolRef:
+        """The condition that new values for the cells of the unknown state are not the old ones."""
+        return z3.Or(*(old != new for old, new in replacements(self.state, after)))
 
     def differ(self, one: int, other: int) -> z3.BoolRef:
         """The condition that two states are different."""

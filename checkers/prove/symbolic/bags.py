@@ -1,21 +1,24 @@
-"""Blanks the unused slots of sequences and bags, which are blank in every state of the library too.
+"""The canonical form of a symbolic state: unused slots of sequences and bags are blank, and messages are sorted.
 
-Left out: the library keeps the messages of a bag in one fixed order; a symbolic state allows any order. Specs must not
-depend on that order anyway.
+Every state of the other engines has this form (`specs.language.encoding`), and code can tell: by an index into a bag,
+or by comparing two bags.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import Any
 
 import z3
 
 from logproof.checkers.prove.symbolic.cells import Cell
-from logproof.checkers.prove.symbolic.merging import if_then_else, matching_terms
+from logproof.checkers.prove.symbolic.merging import as_set, if_then_else, matching_terms
 from logproof.checkers.prove.symbolic.state import SymbolicArray, SymbolicRecord, SymbolicSequence, cells_of
 from logproof.checkers.prove.symbolic.steps import SymbolicState
-from logproof.checkers.prove.symbolic.values import bool_term
+from logproof.checkers.prove.symbolic.values import SymbolicSet, bool_term
+from logproof.specs.language.encoding import BagSlots
+from logproof.specs.language.schema import Path
 
 
 def slots_beyond_count(node: Any) -> Iterator[tuple[z3.BoolRef, Cell]]:
@@ -37,8 +40,10 @@ def slots_beyond_count(node: Any) -> Iterator[tuple[z3.BoolRef, Cell]]:
             yield from slots_beyond_count(inner)
 
 
-def blank_conditions(record: SymbolicRecord) -> Iterator[z3.BoolRef]:
-    """The conditions that unused slots are blank."""
+def canonical_conditions(record: SymbolicRecord, bags: Sequence[BagSlots]) -> Iterator[z3.BoolRef]:
+    """The conditions that unused slots are blank, and that messages are sorted."""
+    for bag in bags:
+        yield from (z3.Not(is_out_of_order(*pair)) for pair in neighbours(record, bag))
     for past, cell in slots_beyond_count(record):
         yield from (z3.Implies(past, a == b) for a, b in matching_terms(cell.value, cell.scalar.default()))
 
@@ -49,12 +54,69 @@ def make_blank(record: SymbolicRecord) -> None:
         cell.value = if_then_else(past, cell.scalar.default(), cell.value)
 
 
-def values_with_blanks(state: SymbolicState, values: Sequence[Any]) -> tuple[Any, ...]:
-    """The values of a state's cells after the unused slots are blanked."""
+Neighbours = tuple[z3.BoolRef, list[Cell], list[Cell]]
+"""The condition that two slots of a bag are both used, and the cells of each, the least significant first."""
+
+
+def neighbours(record: SymbolicRecord, bag: BagSlots) -> list[Neighbours]:
+    """Each slot of a bag with the next one."""
+    holder = node_at(record, bag.path)
+    slots = [[node_at(slot, leaf.path) for leaf in bag.leaves] for slot in holder.values["items"].elements[:-1]]
+    return [(bool_term(holder.count > k), *pair) for k, pair in enumerate(pairwise(slots), 1)]
+
+
+def node_at(node: Any, path: Path) -> Any:
+    """The cell, record or array at the end of a path."""
+    for step in path:
+        node = node.elements[step] if isinstance(step, int) else node.values[step]
+    return node
+
+
+def is_out_of_order(are_used: z3.BoolRef, first: list[Cell], second: list[Cell]) -> z3.BoolRef:
+    """The condition that the second of two messages has the smaller key."""
+    is_less = z3.BoolVal(val=False)
+    for one, other in zip(second, first, strict=True):
+        for below, above in comparisons(one, other):
+            is_less = z3.Or(below, z3.And(z3.Not(above), is_less))
+    return z3.simplify(z3.And(are_used, is_less))
+
+
+def comparisons(one: Cell, other: Cell) -> Iterator[tuple[z3.BoolRef, z3.BoolRef]]:
+    """For each digit of two values, the least significant first: whether that of `one` is less, and whether greater."""
+    if one.scalar.kind in ("bool", "set"):
+        for a, b in zip(digits(one), digits(other), strict=True):
+            yield z3.And(z3.Not(a), b), z3.And(a, z3.Not(b))
+    else:
+        yield bool_term(one.value < other.value), bool_term(one.value > other.value)
+
+
+def digits(cell: Cell) -> list[z3.BoolRef]:
+    """A bool or a set in binary, the least significant digit first. NONE is less than every set."""
+    if cell.scalar.kind == "bool":
+        return [bool_term(cell.value)]
+    members = as_set(SymbolicSet((z3.BoolVal(val=False),) * cell.scalar.high.bit_length()), cell.value)
+    is_there = z3.Not(members.is_none())
+    return [*(z3.And(is_there, term) for term in members.terms), is_there]
+
+
+def sort_messages(record: SymbolicRecord, bag: BagSlots) -> None:
+    """Sort a bag by exchanging neighbours (bubble sort as a network)."""
+    pairs = neighbours(record, bag)
+    for end in range(len(pairs), 0, -1):
+        for are_used, first, second in pairs[:end]:
+            swap = is_out_of_order(are_used, first, second)
+            for a, b in zip(first, second, strict=True):
+                a.value, b.value = if_then_else(swap, b.value, a.value), if_then_else(swap, a.value, b.value)
+
+
+def canonical_values(state: SymbolicState, values: Sequence[Any], bags: Sequence[BagSlots]) -> tuple[Any, ...]:
+    """The values of a state's cells after the unused slots are blanked and the messages are sorted."""
     before = [c.value for c in state.cells]
     for cell, value in zip(state.cells, values, strict=True):
         cell.value = value
     make_blank(state.record)
+    for bag in bags:
+        sort_messages(state.record, bag)
     after = tuple(c.value for c in state.cells)
     for cell, value in zip(state.cells, before, strict=True):
         cell.value = value

@@ -21,7 +21,7 @@ import z3
 from logproof.checkers.explore.translation.translate import Translator
 from logproof.checkers.prove.symbolic import arithmetic, merging
 from logproof.checkers.prove.symbolic import operators as operations
-from logproof.checkers.prove.symbolic.bags import blank_conditions, values_with_blanks
+from logproof.checkers.prove.symbolic.bags import canonical_conditions, canonical_values
 from logproof.checkers.prove.symbolic.cells import Cell
 from logproof.checkers.prove.symbolic.merging import Column
 from logproof.checkers.prove.symbolic.paths import Outcome, Paths
@@ -86,6 +86,7 @@ class SymbolicInstance:
         ablations = instance.spec.ablations
         self._language = Translator(instance.bounds, tuple(a.name for a in ablations))
         self._language.accepting.add(cast("FunctionType", instance.spec.initial))
+        self._bags = instance.packing.bags
         self._rebound: dict[FunctionType, FunctionType] = {}
         self._paths: Paths | None = None
         self.paths_run = 0
@@ -108,7 +109,7 @@ class SymbolicInstance:
         record = SymbolicRecord(self.instance.struct, UnknownValues(self, suffix))
         cells = tuple(cells_of(record))
         limits = (t for c in cells for t in self.limits(c.declared, c.scalar, c.value))
-        return SymbolicState(record, cells, (*self.open_bounds, *limits, *blank_conditions(record)))
+        return SymbolicState(record, cells, (*self.open_bounds, *limits, *canonical_conditions(record, self._bags)))
 
     def limits(self, declared: Any, scalar: Scalar, value: Any) -> Iterator[z3.BoolRef]:
         """The conditions that a value is in the range of its type."""
@@ -130,9 +131,8 @@ class SymbolicInstance:
             outcomes = self._run(paths, function, state.record, *(value for _, value in parameters))
             fired = [done for o in outcomes for done in paths_that_return(o)]
             enabled = z3.simplify(z3.Or(*(z3.And(*o.condition) for o in fired)))
-            after = (
-                values_with_blanks(state, Paths.merge(fired).written) if fired else tuple(c.value for c in state.cells)
-            )
+            unchanged = tuple(c.value for c in state.cells)
+            after = canonical_values(state, Paths.merge(fired).written, self._bags) if fired else unchanged
         self.paths_run += paths.paths_run
         return SymbolicStep(action, parameters, limits, enabled, after, tuple(paths.faults), paths.paths_run)
 
@@ -162,7 +162,7 @@ class SymbolicInstance:
             if not paths.faults:
                 self.refuse_without_initial_state(*self.open_bounds, *limits, accepted)
             values = Paths.merge(made).written if made else tuple(self.default(c) for c in state.cells)
-            written = values_with_blanks(state, values)
+            written = canonical_values(state, values, self._bags)
         self.paths_run += paths.paths_run
         return InitialStates(limits, accepted, written, tuple(paths.faults))
 

@@ -53,7 +53,7 @@ def matching_terms(place: Any, value: Any) -> Iterator[tuple[Any, Any]]:
     elif isinstance(place, SymbolicBool):
         converted = SymbolicBool(bool_term(value))
     elif isinstance(place, SymbolicSet):
-        converted = place.convert(value)
+        converted = place.convert(as_set(place, value) if isinstance(value, SymbolicInt) else value)
         none = None if place.absent is None else converted.is_none()
         converted = SymbolicSet(converted.terms, none)
     else:

@@ -192,8 +192,6 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
         raise SpecError(f"{left!r} can't be compared with {right!r}, which has a different type")
     if isinstance(left, SymbolicArray):
         return z3.And(*(equal(read(a), read(b)) for a, b in zip(left.elements, right.elements, strict=True)))
-    if left._struct.is_bag:
-        raise SpecError("bags can't be compared, because their messages have no order")
     if isinstance(left, SymbolicSequence):
         elements = zip(left.present(), right.present(), strict=False)
         each = (z3.Implies(there, equal(a, b)) for (there, a), (_, b) in elements)

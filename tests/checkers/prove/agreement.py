@@ -27,7 +27,6 @@ from logproof.checkers.prove.symbolic.state import SymbolicRecord
 from logproof.checkers.prove.symbolic.steps import SymbolicStep
 from logproof.specs.language import Items, Record
 from logproof.specs.language.instance import BoundAction, Instance
-from logproof.specs.language.schema import make_blank
 
 Pairs = list[tuple[Any, Any]]
 
@@ -179,16 +178,12 @@ def has_quantifier(term: z3.ExprRef) -> bool:
 def fired_plainly(
     instance: Instance, action: BoundAction, state: Record, binding: tuple[int, ...]
 ) -> tuple[str, Record | None]:
-    """What an action does in plain Python, and the state after it, its messages in the order in which it left them."""
-    after = instance.struct.stored_copy(state, "state")
+    """What an action does in plain Python, and the state after it."""
     try:
-        if not action.function(after, *binding):
-            return "disabled", None
-        instance.encode(after)
+        after = instance.fire(state, action, binding)
     except FAULT_ERRORS:
         return "fault", None
-    make_blank(instance.struct, after)
-    return "fires", after
+    return "disabled" if after is None else "fires", after
 
 
 def pairs_of(record: SymbolicRecord, state: Record) -> Pairs:
