@@ -1,7 +1,8 @@
 """Explores a spec: searches all reachable states, breadth first.
 
 The verdict is "violated", with a shortest counterexample; "holds" if the search has found all states; or "unknown" if
-it reached a limit, or if an action was never possible. The result does not depend on the number of workers.
+it reached a limit, if an action was never possible, or if no action ever changed the state.
+The result does not depend on the number of workers.
 """
 
 from __future__ import annotations
@@ -9,18 +10,22 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
+import numpy as np
+
 from logproof.checkers.clock import now
 from logproof.checkers.explore.compiler.compile import compile_spec
 from logproof.checkers.explore.compiler.successors import Options
+from logproof.checkers.explore.compiler.transitions import compile_graph
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.backward import chain_by_search
 from logproof.checkers.explore.search.batch import canonicalise
 from logproof.checkers.explore.search.breadth_first import Search, Violation
 from logproof.checkers.explore.search.checkpoint import Checkpoint
 from logproof.checkers.explore.search.initial_refinement import initial_refinement
+from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes
 from logproof.checkers.explore.search.properties import Properties, choose_properties
-from logproof.checkers.explore.search.trace import parent_chain, violation
+from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
 from logproof.checkers.explore.symmetry.choice import decide_symmetry
 from logproof.checkers.explore.symmetry.renaming import rename_scalar
 from logproof.checkers.verdict import Holds, Unknown, Verdict
@@ -41,12 +46,17 @@ def run_search(instance: Instance, options: SearchOptions) -> tuple[Search, Expl
     search = Search(properties, compiled, options)
     search.warm_up()
     compile_seconds = now() - started
-    if options.checkpoint is not None:
-        Checkpoint(search, options.checkpoint).attach()
+    checkpoint = None if options.checkpoint is None else Checkpoint(search, options.checkpoint)
+    if checkpoint is not None:
+        checkpoint.attach()
+        notes += checkpoint.notes
     so_far = partial(exploration_of, search, notes, now(), compile_seconds)
     if options.on_start is not None:
         options.on_start(so_far)
-    return search, so_far(initial_refinement(properties) or conclude(search, search.run()))
+    verdict = initial_refinement(properties) or conclude(search, search.run())
+    if checkpoint is not None and isinstance(verdict, Holds):
+        checkpoint.validate()
+    return search, so_far(verdict)
 
 
 def exploration_of(
@@ -82,7 +92,10 @@ def conclude(search: Search, result: Violation | Unknown | None) -> Verdict:
         chain_of_words = chain_by_search(partial(search_without_checks, search), result.words, result.depth)
     else:
         chain_of_words = parent_chain(search.store, result.number)
-    return violation(search, result, chain_of_words, partial(canonicalise, search.compiled, task))
+    try:
+        return violation(search, result, chain_of_words, partial(canonicalise, search.compiled, task))
+    except EnginesDisagree as error:
+        return Unknown(str(error))
 
 
 def search_without_checks(search: Search) -> Search:
@@ -113,7 +126,7 @@ def first_depths(search: Search) -> dict[str, int | None]:
 
 
 def vacuity(search: Search) -> str | None:
-    """Why a search without a violation proves little: actions that never fire, or predicates that are never met."""
+    """Why a search without a violation proves little: actions or predicates that never count, or no change."""
     excused = search.instance.impossible
     idle = [name for name, count in firings_by_action(search).items() if not count and name not in excused]
     unmet = [
@@ -123,4 +136,19 @@ def vacuity(search: Search) -> str | None:
         return "the spec has no actions, so nothing ever happens"
     reasons = [f"these actions never fire: {', '.join(idle)}"] if idle else []
     reasons += [f"these predicates are never met: {', '.join(unmet)}"] if unmet else []
+    if not reasons and search.counters.depth == 0 and not changes_initial_state(search):
+        reasons = ["no action ever changes the state; does one assign to a local where a field is meant?"]
     return f"vacuous at these bounds: {'; '.join(reasons)}" if reasons else None
+
+
+def changes_initial_state(search: Search) -> bool:
+    """Whether some step from an initial state changes it. It may lead to another initial state, or to a renamed one."""
+    compiled = compile_graph(search.instance)
+    workspace, steps_max = compiled.workspace(), compiled.generator.successors_max()
+    out, labels = np.empty((steps_max, search.store.words), np.uint64), np.empty(steps_max, np.int32)
+    for rows in initial_rows(search.instance):
+        degrees = np.zeros(len(rows), np.int32)
+        compiled.module.edges(rows, 0, len(rows), out, labels, degrees, 0, *workspace, search.control)
+        if degrees.any():  # `edges` has stopped at the first such state, since there is no room for more
+            return True
+    return False

@@ -28,7 +28,7 @@ from logproof.checkers.explore.liveness.fair_components import Array
 from logproof.checkers.explore.search.batch import FAULTS
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.properties import choose_properties
-from logproof.checkers.explore.search.trace import fault_violation, property_violation
+from logproof.checkers.explore.search.trace import EnginesDisagree, fault_violation, property_violation
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Trace, TraceStep, Unknown, UserError, Violated
 from logproof.specs.language import Record
@@ -198,7 +198,8 @@ class Walker:
         steps = all_steps(self.compiled.generator)
         for number in self.path[1 : int(self.report[transitions.LENGTH]) + 1]:
             after = self.instance.take(state, steps[number])
-            assert after is not None, f"{steps[number]} is enabled in compiled code alone"
+            if after is None:
+                raise EnginesDisagree(f"that {steps[number]} is enabled at {state}")
             yield steps[number], after
             state = after
 

@@ -1,4 +1,4 @@
-"""The folder in which machine code is kept between runs.
+"""The folder in which machine code and other answers are cached between runs.
 
 It is `$LOGPROOF_CACHE` or the user's cache folder. If neither can be written, it is a temporary folder.
 """
@@ -7,10 +7,32 @@ from __future__ import annotations
 
 import os
 import tempfile
+from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from stat import S_ISDIR
 
+from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.question import Question, digest_of
 from logproof.checkers.verdict import UserError
+
+
+def cached_answer(name: str, question: Question, answer: Callable[[], bytes]) -> bytes:
+    """The answer to a question, computed only if the cache does not have it. `name` begins the path of its file.
+
+    The first line of the file is a digest of the question and the answer, so a file that is cut off, damaged or renamed
+    counts as missing. A cache that can't be written costs only time.
+    """
+    path = cache_folder() / f"{name}-{question.digest}"
+    with suppress(OSError):
+        seal, _, found = path.read_bytes().partition(b"\n")
+        if seal == digest_of((question.digest, found)).encode():
+            return found
+    found = answer()
+    with suppress(OSError, UserError):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, f"{digest_of((question.digest, found))}\n".encode() + found)
+    return found
 
 
 def cache_folder() -> Path:

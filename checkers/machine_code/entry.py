@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ctypes
-import hashlib
 import os
 import platform
 from collections.abc import Callable, Sequence
@@ -17,9 +16,8 @@ import llvmlite.binding as llvm
 import numpy as np
 from llvmlite import ir
 
-from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.machine_code import memory
-from logproof.checkers.machine_code.cache_folder import cache_folder
+from logproof.checkers.machine_code.cache_folder import cached_answer
 from logproof.checkers.machine_code.faults import ERRORS
 from logproof.checkers.machine_code.kinds import (
     I32,
@@ -36,6 +34,7 @@ from logproof.checkers.machine_code.kinds import (
 )
 from logproof.checkers.machine_code.source import Source
 from logproof.checkers.machine_code.unit import Unit
+from logproof.checkers.question import Question, digest_of, digest_of_modules
 from logproof.checkers.verdict import UserError
 
 ENTRY = "entry"
@@ -91,16 +90,15 @@ class Entry:
 
     def keep(self, kinds: tuple[Kind, ...], write: Callable[[Unit], Kind | None]) -> tuple[int, Kind | None]:
         """The address of the machine code, which is compiled only if it is not on the disk."""
-        digest = hashlib.sha256(f"{kinds}{self.text}{toolchain()}".encode()).hexdigest()[:24]
-        path = cache_folder() / self.folder / f"{self.name}-{digest}.o"
-        result = path.with_suffix(".result")
-        if not (path.exists() and result.exists()):
+
+        def compile_now() -> bytes:
             unit = Unit()
             returns = write(unit)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            write_atomically(path, object_code(str(unit.module)))
-            write_atomically(result, describe_result(returns).encode())
-        return link(path.read_bytes()), result_from(result.read_text(encoding="utf-8"))
+            return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module))
+
+        question = toolchain() | {"source": digest_of([self.text]), "arguments": str(kinds)}
+        returns, _, code = cached_answer(f"{self.folder}/{self.name}", question, compile_now).partition(b"\n")
+        return link(code), result_from(returns.decode())
 
 
 def shape_of(argument: object) -> object:
@@ -194,12 +192,18 @@ PROCESSOR = "LOGPROOF_CPU"
 """The environment variable for a shared cache: `generic` makes code that all processors of the architecture can run."""
 
 
+@cache
 def processor() -> tuple[str, str]:
     """The name and the features of the processor that code is made for. Raises UserError."""
     chosen = os.environ.get(PROCESSOR)
     if chosen not in {None, "", "generic"}:
         raise UserError(f"{PROCESSOR}={chosen}: must be generic, or not set, which means this processor")
     return (chosen, "") if chosen else (llvm.get_host_cpu_name(), llvm.get_host_cpu_features().flatten())
+
+
+def has_feature(name: str) -> bool:
+    """Whether the processor that code is made for has a feature of LLVM, such as "bmi2"."""
+    return f"+{name}" in processor()[1].split(",")
 
 
 @cache
@@ -249,9 +253,7 @@ def link(code: bytes) -> int:
 
 
 @cache
-def toolchain() -> str:
+def toolchain() -> Question:
     """Everything on which machine code depends in addition to its source: this package, LLVM, and the processor."""
-    sources = sorted(Path(__file__).parent.glob("*.py"))
-    text = "".join(path.read_text(encoding="utf-8") for path in sources)
-    versions = (platform.machine(), llvmlite.__version__, processor(), np.__version__)
-    return f"{versions}{text}"
+    versions = (platform.system(), platform.machine(), llvmlite.__version__, processor(), np.__version__)
+    return Question({"compiler": digest_of_modules(Path(__file__).parent), "target": str(versions)})

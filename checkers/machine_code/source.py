@@ -95,24 +95,21 @@ def look_up(name: str, *scopes: Mapping[str, object]) -> object:
 
 def text_of(source: Source) -> str:
     """The source of a function and of everything that it calls, with the constants that they read."""
-    found: dict[str, str] = {}
-    waiting = [source]
-    while waiting:
-        one = waiting.pop()
-        key = f"{one.name}({', '.join(one.parameters)})"
-        if key in found:
-            continue
-        found[key] = "\n".join(map(ast.unparse, one.body))
+    lines: list[str] = []
+    functions = [source]
+    for one in functions:
+        lines += [f"def {one.name}({', '.join(one.parameters)}) {one.is_checked}", *map(ast.unparse, one.body)]
         for name in sorted({n.id for statement in one.body for n in ast.walk(statement) if isinstance(n, ast.Name)}):
             try:
                 value = one.resolve(name)
             except CompileError:
                 continue  # a local
             if isinstance(value, Marked):
-                waiting.append(value.source)
-            elif isinstance(value, int):
-                found[name] = repr(value)
-    return "\n".join(f"{name}: {text}" for name, text in sorted(found.items()))
+                functions += [value.source] if value.source not in functions else []
+                lines.append(f"{name} is function {functions.index(value.source)}")
+            elif isinstance(value, int | np.ndarray):
+                lines.append(f"{name} is {value if isinstance(value, int) else (value.dtype, value.tolist())}")
+    return "\n".join(lines)
 
 
 @dataclass

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from pathlib import Path
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +21,10 @@ class Question:
 
     def __or__(self, more: Mapping[str, str]) -> Question:
         return Question({**self.parts, **more})
+
+    def without(self, *names: str) -> Question:
+        """The question for an answer that does not depend on some of the parts."""
+        return Question({name: part for name, part in self.parts.items() if name not in names})
 
     @property
     def digest(self) -> str:
@@ -39,3 +44,8 @@ def digest_of(pieces: Iterable[str | bytes]) -> str:
         whole.update(len(data).to_bytes(8))
         whole.update(data)
     return whole.hexdigest()[:24]
+
+
+def digest_of_modules(*folders: Path) -> str:
+    """A digest of the Python files in some folders: the version of the code that has computed an answer."""
+    return digest_of(path.read_bytes() for folder in folders for path in sorted(folder.glob("*.py")))

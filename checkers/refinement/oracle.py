@@ -23,7 +23,7 @@ from typing import Any, Final
 import numpy as np
 
 from logproof.checkers.explore.compiler.bit_fields import offsets
-from logproof.checkers.explore.compiler.compile import module_name
+from logproof.checkers.explore.compiler.compile import compiled_module
 from logproof.checkers.explore.compiler.dtypes import dtype_of
 from logproof.checkers.explore.compiler.runtime import NAMES
 from logproof.checkers.explore.compiler.successors import ablation_names
@@ -89,7 +89,7 @@ class Oracle:
             lines += [f"    if action == {number}:", f"        return {len(action.parameters)}"]
         text = "\n\n".join([*translator.texts, "\n".join([*lines, "    return 0", "", JUDGE])]) + "\n"
         names = {**NAMES, "address_of": address_of, "call_at": call_at}
-        return CompiledModule(module_name(f"{self.instance.spec.name}_oracle", text), text, names)
+        return compiled_module(f"{self.instance.spec.name}_oracle", text, names)
 
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""

@@ -73,8 +73,11 @@ def rebind_module(module: ModuleType, valued: Valued) -> ModuleType:
     return rebound
 
 
-def no_attribute(module: ModuleType, name: str) -> str:
-    """The error message for a name that a module does not have."""
+def no_attribute(module: object, name: str) -> str:
+    """The error message for a name that a module, an enum or a member of an enum does not have."""
+    if not isinstance(module, ModuleType):
+        members = ", ".join(getattr(module, "__members__", ["value"]))
+        return f"{getattr(module, '__name__', module)} has no {name}; it has {members}"
     near = get_close_matches(name, vars(module), 1)
     hint = f"did you mean {near[0]}?" if near else "import the module that defines it"
     return f"module {module.__name__} has no {name}: {hint}"

@@ -200,7 +200,7 @@ def number(operand: Any, bounds: Mapping[str, int], where: str) -> int:
     value = evaluate(operand, bounds)
     if not isinstance(value, int):
         raise SpecError(f"{where}: {value!r} must be an integer, or arithmetic over bounds")
-    return value
+    return int(value)
 
 
 def vector(element: Shape, length: int, index: str | None, where: str) -> Vector:

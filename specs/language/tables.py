@@ -55,4 +55,4 @@ def table_of(value: tuple[Any, ...], bounds: Mapping[str, int]) -> ConstantTable
         if len({row.shape for row in rows}) > 1:
             raise SpecError(f"the rows of a constant table must have one length; here are {value!r}")
         return ConstantTable(rows)
-    return ConstantTable(evaluate(v, bounds) for v in value)
+    return ConstantTable(v if isinstance(v, bool) else int(evaluate(v, bounds)) for v in value)

@@ -13,9 +13,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from llvmlite import binding, ir
+from llvmlite import ir
 
 from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code.entry import has_feature
 from logproof.checkers.machine_code.expressions import Expressions
 from logproof.checkers.machine_code.kinds import I64, UNSIGNED, Value, tuple_of
 from logproof.specs.language.encoding import Slot
@@ -142,8 +143,8 @@ def value_mask(bits: int, lanes: Sequence[tuple[int, int, int]]) -> int:
 
 
 def has_bit_instructions() -> bool:
-    """Whether this machine has PEXT and PDEP."""
-    return bool(binding.get_host_cpu_features().get("bmi2"))
+    """Whether the processor that code is made for has PEXT and PDEP."""
+    return has_feature("bmi2")
 
 
 def instruction(code: Expressions, name: str, value: Any, mask: int) -> Any:

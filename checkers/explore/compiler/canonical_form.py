@@ -131,7 +131,8 @@ class CanonicalSource(PackSource):
             "        spare[0] = s",
             f"        {self.prefix}rename(s, spare[0], g)",
             f"        {self.words()}, = {self.pack_blank}(spare[0], scratch[{base}:])",
-            f"        if not found or {less_than(self.word_names(), best)}:",
+            *(f"        {line}" for line in less_than(self.word_names(), best)),
+            "        if not found or is_less:",
             "            found = True",
             *(f"            {b} = {w}" for b, w in zip(best, self.word_names(), strict=True)),
             f"    return ({', '.join(best)},)",
@@ -221,9 +222,8 @@ def steps(path: Path) -> str:
     return "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path)
 
 
-def less_than(left: list[str], right: list[str]) -> str:
-    """Lexicographic comparison of words."""
-    text = f"{left[-1]} < {right[-1]}"
+def less_than(left: list[str], right: list[str]) -> Iterator[str]:
+    """Statements that compare words lexicographically, and assign `is_less`. One expression would nest too deeply."""
+    yield f"is_less = {left[-1]} < {right[-1]}"
     for a, b in zip(reversed(left[:-1]), reversed(right[:-1]), strict=True):
-        text = f"{a} < {b} or ({a} == {b} and ({text}))"
-    return f"({text})"
+        yield f"is_less = {a} < {b} or ({a} == {b} and is_less)"

@@ -1,16 +1,12 @@
-"""Compiling a spec: generate its module, keep it and its machine code on disk by content, load_module it.
-
-A module's folder in the cache is named by a digest of its text and of all that machine code depends on, so nothing in
-it is ever stale.
-"""
+"""Compiles a spec: generates the text of its module, whose machine code is cached by that text."""
 
 from __future__ import annotations
 
-import hashlib
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -18,10 +14,9 @@ import numpy as np
 from logproof.checkers.explore.compiler.dtypes import dtype_of, fill_defaults, pad_dtype
 from logproof.checkers.explore.compiler.runtime import NAMES
 from logproof.checkers.explore.compiler.successors import AFTER, BLANK, Generator, Options
-from logproof.checkers.files.atomic_write import write_atomically
-from logproof.checkers.machine_code.cache_folder import cache_folder
-from logproof.checkers.machine_code.entry import toolchain
 from logproof.checkers.machine_code.module import CompiledModule
+from logproof.checkers.question import digest_of, digest_of_modules
+from logproof.checkers.question.specs import ABLATIONS, INITIAL, question_of
 from logproof.specs.language.instance import Instance
 
 
@@ -64,18 +59,22 @@ def compile_spec(instance: Instance, options: Options) -> CompiledSpec:
     """
     with_refinements = Form(instance, replace(options, refinements=True))
     form = with_refinements if with_refinements in _loaded else Form(instance, options)
-    generator, name, text = generate_module(form)
+    generator, text = generate_module(form)
     _loaded.add(form)
-    return CompiledSpec(instance, generator, load_module(name, text))
+    return CompiledSpec(instance, generator, load_module(instance.spec.name, text))
 
 
 class Form:
-    """What the text of a module depends on: instances that differ in ablations alone have the same form."""
+    """What the text of a module depends on: instances that differ in ablations alone have the same form.
 
-    def __init__(self, instance: Instance, options: Options) -> None:
+    A generator keeps its instance, so equal forms also have the very same spec and actions.
+    """
+
+    def __init__(self, instance: Instance, options: Options, *, with_initial: bool = False) -> None:
         self.instance, self.options = instance, options
+        question = question_of(instance).without(ABLATIONS, *(() if with_initial else (INITIAL,)))
         actions = tuple(action.source for action in instance.actions)
-        self._key = (id(instance.spec), tuple(instance.bounds.items()), actions, options)
+        self._key = (id(instance.spec), actions, question.digest, options)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Form) and self._key == other._key
@@ -89,29 +88,26 @@ _loaded: set[Form] = set()
 
 
 @lru_cache(maxsize=16)
-def generate_module(form: Form) -> tuple[Generator, str, str]:
-    """The source of a module, and its name, which holds the digest of the source and the tools."""
+def generate_module(form: Form) -> tuple[Generator, str]:
+    """The source of a module, and what has written it."""
     generator = Generator(form.instance, form.options)
-    text = generator.source()
-    return generator, module_name(form.instance.spec.name, text), text
-
-
-def module_name(prefix: str, text: str) -> str:
-    """The name of a module of that source, compiled by these tools."""
-    plain = re.sub(r"\W", "_", prefix, flags=re.ASCII)[:40]
-    return f"{plain}_{hashlib.sha256(f'{text}{toolchain()}'.encode()).hexdigest()[:24]}"
-
-
-def cached_answer(instance: Instance, options: Options, key: str, answer: Callable[[], str]) -> str:
-    """What `answer` says of a spec that would compile to the same module; kept in the module's folder."""
-    path = cache_folder() / generate_module(Form(instance, options))[1] / key
-    if not path.exists():
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, answer().encode())
-    return path.read_text(encoding="utf-8")
+    return generator, generator.source()
 
 
 @lru_cache(maxsize=64)
 def load_module(name: str, text: str) -> CompiledModule:
     """The functions of a generated module, compiled when they are first called if they never were before."""
-    return CompiledModule(name, text, NAMES)
+    return compiled_module(name, text, NAMES)
+
+
+def compiled_module(name: str, text: str, names: Mapping[str, object]) -> CompiledModule:
+    """The same, with more names than the `NAMES` of this package. `name` begins that of its folder in the cache."""
+    text = f"{text}# names of version {runtime_version()}\n"
+    plain = re.sub(r"\W", "_", name, flags=re.ASCII)[:40]
+    return CompiledModule(f"{plain}_{digest_of([text])}", text, names)
+
+
+@cache
+def runtime_version() -> str:
+    """The version of the intrinsics that generated text calls. They are part of its machine code."""
+    return digest_of_modules(Path(__file__).parent)

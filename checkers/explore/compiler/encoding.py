@@ -67,6 +67,12 @@ class PackSource:
         yield self.pack()
         if self.packing.sequences:
             yield self.make_blank()
+        if self.packing.bags:
+            yield self.sort_bags()
+
+    def order_messages(self, state: str) -> list[str]:
+        """The statements that give a state, which was just packed, the order of messages that it has when unpacked."""
+        return [f"{self.prefix}sort_bags({state}, scratch)"] if self.packing.bags else []
 
     # -- pack and unpack
 
@@ -96,8 +102,27 @@ class PackSource:
         ]
         return "\n".join(lines)
 
+    def sort_bags(self) -> str:
+        """Put the messages of all bags of `s`, which is in range, into the order that they have in a packed state."""
+        lines = [f"def {self.prefix}sort_bags(s, scratch):"]
+        for number, bag in enumerate(self.packing.bags):
+            holder = f"s.{show_path(bag.path)}"
+            lines += [
+                *self.sort_keys(number, bag),
+                f"    for i in range({holder}.count):",
+                f"        {self.prefix}scatter{number}((scratch[i],), {holder}.items[i])",
+            ]
+        return "\n".join([lines[0], "    bad = uint64(0)", *lines[1:], "    return 0"])
+
     def pack_bag(self, number: int, bag: BagSlots) -> Iterator[str]:
-        """Sort the messages' keys and put them into their places. A count out of range is found before it is used."""
+        """Sort the messages' keys and put them into their places."""
+        yield from self.sort_keys(number, bag)
+        for index, (word, shift) in enumerate(bag.places):
+            yield f"    if s.{show_path(bag.path)}.count > {index}:"
+            yield f"        w{word} |= scratch[{index}] << uint64({shift})"
+
+    def sort_keys(self, number: int, bag: BagSlots) -> Iterator[str]:
+        """Put the messages' keys into `scratch`, sorted. A count out of range is found before it is used."""
         holder = f"s.{show_path(bag.path)}"
         yield f"    for i in range(min({holder}.count, {len(bag.places)})):"
         yield f"        wrong, key = {self.prefix}gather{number}({holder}.items[i])"
@@ -107,9 +132,6 @@ class PackSource:
         yield "            scratch[j] = scratch[j - 1]"
         yield "            j -= 1"
         yield "        scratch[j] = key"
-        for index, (word, shift) in enumerate(bag.places):
-            yield f"    if {holder}.count > {index}:"
-            yield f"        w{word} |= scratch[{index}] << uint64({shift})"
 
     def unpack(self) -> str:
         """Writes row `i` of `rows` into `s`, which must be blank."""

@@ -85,14 +85,15 @@ class Generator:
         """How many steps a state can have at most."""
         return sum(binding_count(a) for a in self.actions)
 
-    def emit(self, state: str, parent: str) -> Iterator[str]:
-        """Pack a state and put it, with its hash and its parent, where its partition collects them."""
+    def pack_words(self, state: str) -> str:
+        """Pack a state in canonical form. This checks its ranges, and blanks the unused slots of its sequences."""
+        return f"{self.pack.words()}, = {self.pack.call(state)}"
+
+    def emit(self, parent: str) -> Iterator[str]:
+        """Put the packed state, with its hash and its parent, where its partition collects them."""
         words = self.pack.word_names()
-        hashed = "uint64(0)"
-        for word in words:
-            hashed = f"mix({hashed}, {word})"
-        yield f"{', '.join(words)}, = {self.pack.call(state)}"
-        yield f"hashed = {hashed}"
+        yield "hashed = uint64(0)"
+        yield from (f"hashed = mix(hashed, {word})" for word in words)
         yield f"p = int64(hashed >> uint64({WORD_BITS - PARTITION_BITS}))"
         yield "at = p * capacity + filled[p]"
         for k, value in enumerate([*words, "hashed", parent]):
@@ -110,7 +111,8 @@ class Generator:
                 "    for i in range(count):",
                 f"        states[{CURRENT}] = states[{BLANK}]",
                 f"        unpack(rows, i, states[{CURRENT}])",
-                *(f"        {line}" for line in self.emit(f"states[{CURRENT}]", "uint64(parent)")),
+                f"        {self.pack_words(f'states[{CURRENT}]')}",
+                *(f"        {line}" for line in self.emit("uint64(parent)")),
             ]
         )
 
@@ -154,8 +156,9 @@ class Generator:
                 "        parent = uint64(i * stride + offset)",
                 "        for j in range(n):",
                 "            t = after[j]",
+                f"            {self.pack_words('t')}",
                 *self.step_checks(),
-                *(f"            {line}" for line in self.emit("t", "parent")),
+                *(f"            {line}" for line in self.emit("parent")),
                 f"    report[{REASON}] = {DONE}",
                 "    return hi",
             ]
@@ -190,7 +193,9 @@ class Generator:
         yield f"        fired[{k}] += n - before"
 
     def step_checks(self) -> Iterator[str]:
-        """Step properties and refinements of the step from `s` to `t`."""
+        """Step properties and refinements of the step from `s` to `t`, which they see as it will be unpacked."""
+        if self.spec.step_properties or self.uppers:
+            yield from (f"            {line}" for line in self.pack.order_messages("t"))
         for j, step_property in enumerate(self.spec.step_properties):
             check = self.translator.predicate_name(step_property)
             yield f"            if control[{STEP_PROPERTIES}] & {1 << j} and not {check}(s, t, _flags):"
@@ -241,6 +246,7 @@ class UpperSource:
                 f"    wanted = {self.pack.call_pack('up[1]')}",
                 f"    if {self.pack.call_pack('up[0]')} == wanted:",
                 "        return True",
+                *(f"    {line}" for line in self.pack.order_messages("up[0]")),
                 *loops,
                 "    return False",
             ]

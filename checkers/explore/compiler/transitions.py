@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from logproof.checkers.explore.compiler.bindings import binding_count, binding_loops
-from logproof.checkers.explore.compiler.compile import CompiledSpec, load_module, module_name
+from logproof.checkers.explore.compiler.compile import CompiledSpec, load_module
 from logproof.checkers.explore.compiler.successors import (
     AFTER,
     BLANK,
@@ -60,9 +60,7 @@ class _Source:
         generator = self.generator
         parts = [*generator.pack.tables(), *generator.translator.texts, *generator.pack.functions(), *functions]
         text = "\n\n".join(parts) + "\n"
-        return CompiledSpec(
-            generator.instance, generator, load_module(module_name(f"{generator.spec.name}_{purpose}", text), text)
-        )
+        return CompiledSpec(generator.instance, generator, load_module(f"{generator.spec.name}_{purpose}", text))
 
     # -- the edges of a state graph
 
@@ -184,6 +182,9 @@ class _Source:
         yield f"{indent}z = z ^ (z >> uint64(31))"
         yield f"{indent}j = int64((z >> uint64(32)) * uint64(n) >> uint64(32))"
         yield f"{indent}{self.unpacked} = pack(after[j], scratch)"
+        yield from (f"{indent}row[0, {k}] = {word}" for k, word in enumerate(self.words))
+        if self.generator.spec.step_properties:
+            yield from (f"{indent}{line}" for line in self.generator.pack.order_messages("after[j]"))
         yield f"{indent}path[length + 1] = enabled[j, 0]"
         yield f"{indent}fired[enabled[j, 1]] += 1"
         yield f"{indent}report[{STEPS}] += 1"
@@ -192,7 +193,6 @@ class _Source:
             yield f"{indent}if control[{STEP_PROPERTIES}] & {1 << k} and not {call}:"
             yield f"{indent}    report[{LENGTH}] = length + 1"
             yield from stop(f"{indent}    ", BROKEN_STEP, k)
-        yield from (f"{indent}row[0, {k}] = {word}" for k, word in enumerate(self.words))
 
     def checks(self, indent: str) -> Iterator[str]:
         """The invariants."""

@@ -3,6 +3,12 @@
 The file is a zip archive of arrays with checksums. It has the states, and the hash tables are built again. A new file
 is written beside the old one and then renamed, so there is always a complete file. When to save depends on the number
 of new states, not on the clock.
+
+A checkpoint names its question, and serves no other. The question has nothing of the processor, of Python or of the
+libraries. How states are packed, renamed and hashed belongs to the version of the format.
+
+Version 1 does not name its question, so nothing in it can be taken on trust. Its states are validated by finding them
+again, which takes as long as it took the first time. Until then, the file stays as it is.
 """
 
 from __future__ import annotations
@@ -10,21 +16,33 @@ from __future__ import annotations
 import json
 import struct
 import zipfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
+from logproof.checkers.explore.compiler.successors import FLAGS
 from logproof.checkers.explore.search.breadth_first import Search, Violation
-from logproof.checkers.files.atomic_write import is_replaceable, temporary_file
+from logproof.checkers.explore.search.initial_states import Array, initial_rows
+from logproof.checkers.explore.search.state_store import OutOfMemory
+from logproof.checkers.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
+from logproof.checkers.question import Question, digest_of
+from logproof.checkers.question.specs import INITIAL, LIVENESS, question_of
 from logproof.checkers.verdict import UserError
 
 FORMAT = "logproof-checkpoint"
-VERSION = 1
+VERSION = 2
 SAVE_AFTER = 0.25
 """The search is saved when the number of states has grown by this factor, and by at least `SAVE_AT_LEAST`."""
 SAVE_AT_LEAST = 100_000
 
+OPTIONS = ("variant", "ablations", "properties", "deadlock", "hash_bits")
+"""What the header of version 1 says about its search."""
+READABLE_PARTS = {"spec", "bounds", "ablations", "variant", "checked properties", "symmetry", "--deadlock", "--compact"}
+"""The parts of a question that are no digests."""
 READ_ERRORS = (
     OSError,
     EOFError,
@@ -46,8 +64,12 @@ class Checkpoint:
         """The folder of `path` must exist, but the file need not."""
         self.search, self.path = search, path
         self.saved = 0
+        self.notes: tuple[str, ...] = ()
+        self.unvalidated_depth: int | None = None
+        """The depth of a checkpoint of version 1, until the search has found its states again."""
         if not path.parent.is_dir():
             raise UserError(f"--checkpoint {path}: the folder {path.parent} does not exist")
+        refuse_unwritable(path)
         if not is_replaceable(path):
             raise UserError(f"--checkpoint {path}: must be a file; this is a directory or a device")
 
@@ -59,29 +81,38 @@ class Checkpoint:
 
     def after_round(self) -> None:
         """Save the search if it has enough new states."""
+        if self.unvalidated_depth is not None and self.search.counters.depth > self.unvalidated_depth:
+            self.validate()
         count = self.search.store.count
-        if count - self.saved >= max(SAVE_AT_LEAST, SAVE_AFTER * self.saved):
+        if self.unvalidated_depth is None and count - self.saved >= max(SAVE_AT_LEAST, SAVE_AFTER * self.saved):
             self.save()
 
-    def identity(self) -> dict[str, Any]:
+    @cached_property
+    def question(self) -> Question:
         """What a search must have in common with a checkpoint to continue from it."""
-        search = self.search
-        return {
-            "format": FORMAT,
-            "version": VERSION,
-            "source": search.compiled.module.name,
-            "variant": search.instance.variant.name,
-            "ablations": sorted(search.instance.active_ablations),
-            "properties": list(search.properties.names),
-            "deadlock": search.options.deadlock,
-            "hash_bits": search.options.hash_bits,
+        search, instance = self.search, self.search.instance
+        options = {
+            "variant": instance.variant.name,
+            "checked properties": ", ".join(search.properties.names),
+            "symmetry": ", ".join(kind for kind, _ in search.compiled.generator.options.symmetry.kinds),
+            "--deadlock": "on" if search.options.deadlock else "",
+            "--compact": str(search.options.hash_bits or ""),
+            "initial states": digest_of(rows.astype("<u8").tobytes() for rows in initial_rows(instance)),
         }
+        return question_of(instance).without(INITIAL, LIVENESS) | options
+
+    def refusal(self, why: str) -> UserError:
+        """The error for a sound checkpoint that can't be used."""
+        return UserError(f"--checkpoint {self.path}: {why}; the file is unchanged")
 
     def save(self) -> None:
         """Replace the file. Raises UserError and keeps the old file if the new one can't be written."""
         search = self.search
         counters, step = search.counters, search.step_violation
-        header = self.identity() | {
+        header = {
+            "format": FORMAT,
+            "version": VERSION,
+            "question": dict(self.question.parts),
             "depth": counters.depth,
             "met": sorted(counters.met.items()),
             "fired": [int(n) for n in counters.fired],
@@ -106,42 +137,100 @@ class Checkpoint:
 
     def resume(self) -> None:
         """Restore the search from the file. Raises UserError if it is damaged or belongs to another search."""
+        with self.opened() as (header, file):
+            if header["version"] == 1:
+                self.begin_validation(header, file)
+            else:
+                self.compare(Question(dict(header["question"])))
+                self.restore(header, file)
+        self.saved = self.search.store.count
+
+    @contextmanager
+    def opened(self) -> Iterator[tuple[dict[str, Any], Any]]:
+        """The header and the arrays of the file. Raises UserError if it is damaged, or of a later version."""
         try:
             with self.path.open("rb") as opened, np.load(opened, allow_pickle=False) as file:
                 header = json.loads(bytes(file["header"]))
-                self.compare(header)
-                self.restore(header, file)
+                if header["format"] != FORMAT:
+                    raise ValueError(f"its format is {header['format']!r}")
+                if header["version"] not in (1, VERSION):
+                    raise self.refusal(f"it has version {header['version']!r}, and this logproof reads 1 and {VERSION}")
+                yield header, file
         except READ_ERRORS as error:
             why = "it has objects other than arrays" if "pickle" in str(error) else error
             raise UserError(
                 f"--checkpoint {self.path}: not a checkpoint, or damaged ({why}); name another file, or delete this "
                 "one to start again"
             ) from error
-        self.saved = self.search.store.count
 
-    def compare(self, header: dict[str, Any]) -> None:
+    def compare(self, saved: Question) -> None:
         """Raise UserError if the checkpoint belongs to another search."""
-        for key, value in self.identity().items():
-            if header.get(key) != value:
-                raise UserError(
-                    f"--checkpoint {self.path}: its {key} is {header.get(key)!r}, this search's is {value!r}; "
-                    "use the same arguments, or another file"
-                )
+        if differences := self.question.differences(saved):
+            shown = [
+                f"{name} ({saved.parts.get(name) or 'none'} there, {self.question.parts[name] or 'none'} here)"
+                if name in READABLE_PARTS
+                else name
+                for name in differences
+            ]
+            what = shown[0] if differences[0] == "spec" else ", ".join(shown)
+            raise self.refusal(f"its search differs in: {what}; use the same spec and arguments, or another file")
 
     def restore(self, header: dict[str, Any], file: Any) -> None:
         """Restore the state of the search."""
         search = self.search
+        try:
+            search.store.check_room([(known, max(end, filled)) for _, end, known, filled in header["levels"]])
+        except OutOfMemory:
+            count = sum(level[2] for level in header["levels"])
+            raise self.refusal(f"its {count:,} states need more memory than there is; raise --max-memory") from None
         for number, partition in enumerate(search.store.partitions):
             begin, end, known, filled = header["levels"][number]
             restore_partition(partition, file, number, (begin, end, known, filled))
         search.counters.depth = header["depth"]
         search.counters.met = {k: depth for k, depth in header["met"]}  # noqa: C416 - JSON has lists for pairs
         search.counters.fired[:] = header["fired"]
-        search.control[:] = header["control"]
+        search.control[FLAGS + 1 :] = header["control"][FLAGS + 1 :]  # ablations may be declared in another order
         search.chunks.extend((p, low, high) for p, low, high in header["chunks"])
         if header["step_violation"] is not None:
             reason, which, words, state, depth = header["step_violation"]
             search.step_violation = Violation(reason, which, tuple(words), state, depth)
+
+    # -- version 1
+
+    def begin_validation(self, header: dict[str, Any], file: Any) -> None:
+        """Raise UserError if it is clear at once that the checkpoint belongs to another search."""
+        search, instance = self.search, self.search.instance
+        names, ablations = list(search.properties.names), sorted(instance.active_ablations)
+        own = (instance.variant.name, ablations, names, search.options.deadlock, search.options.hash_bits)
+        header = {"ablations": header.get("switched_off")} | header  # as the first release calls them
+        for key, value in zip(OPTIONS, own, strict=True):
+            if header[key] != value:
+                raise self.refusal(f"its {key} is {header[key]!r}, this search's is {value!r}; use the same arguments")
+        if file["frontier0" if search.options.hash_bits else "states0"].shape[1] != search.store.words:
+            raise self.refusal("its states have another size than those of this spec; use the same spec and bounds")
+        self.unvalidated_depth = int(header["depth"])
+        self.notes = (f"{self.path} does not say which spec it is of (version 1), so its states are searched again",)
+
+    def validate(self) -> None:
+        """Raise UserError unless the search, which is past the checkpoint's depth or done, has found all its states."""
+        if self.unvalidated_depth is None:
+            return
+        with self.opened() as (_, file):
+            for number, partition in enumerate(self.search.store.partitions):
+                name = "table" if self.search.options.hash_bits else "states"
+                if not contains_rows(arrays_of(partition)[name], file[f"{name}{number}"], name):
+                    raise self.refusal(
+                        "this search does not reach all of its states, so it was saved for other initial states, "
+                        "bounds or code; use those, or another file"
+                    )
+        self.unvalidated_depth = None
+
+
+def contains_rows(rows: Array, others: Array, name: str) -> bool:
+    """Whether an array of states, or a table of hashes with its empty slots, has all rows of another one."""
+    whole = np.dtype((np.void, rows.shape[1] * rows.itemsize))
+    wanted = others[others[:, 0] != 0] if name == "table" else others
+    return bool(np.isin(np.ascontiguousarray(wanted).view(whole), np.ascontiguousarray(rows).view(whole)).all())
 
 
 def arrays_of(partition: Any) -> dict[str, Any]:

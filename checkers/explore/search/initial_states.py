@@ -16,7 +16,7 @@ from typing import Any, cast
 import numpy as np
 
 from logproof.checkers.explore.compiler.bindings import binding_count
-from logproof.checkers.explore.compiler.compile import CompiledSpec, Form, load_module, module_name
+from logproof.checkers.explore.compiler.compile import CompiledSpec, Form, load_module
 from logproof.checkers.explore.compiler.successors import BLANK, CURRENT, FLAGS, Generator, Options
 from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULTS
 from logproof.checkers.explore.search.properties import Properties
@@ -44,7 +44,7 @@ def compiled_initial(instance: Instance) -> CompiledSpec | None:
     if binding_count(instance.initial) < COMPILED_BINDINGS_MIN:
         return None
     try:
-        return compile_initial(Form(instance, Options()))
+        return compile_initial(Form(instance, Options(), with_initial=True))
     except SpecError:
         return None
 
@@ -110,7 +110,7 @@ def compile_initial(form: Form) -> CompiledSpec:
     accepting = accept_bare_returns(translator.name_of(instance.initial.source), translator.texts)
     functions = (*translator.texts, accepting, *generator.pack.functions(), initial_source(generator))
     text = "\n\n".join([*generator.pack.tables(), *functions]) + "\n"
-    return CompiledSpec(instance, generator, load_module(module_name(f"{instance.spec.name}_initial", text), text))
+    return CompiledSpec(instance, generator, load_module(f"{instance.spec.name}_initial", text))
 
 
 def accept_bare_returns(name: str, texts: list[str]) -> str:

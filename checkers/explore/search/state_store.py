@@ -184,6 +184,14 @@ class Store:
             raise OutOfMemory
         return growing
 
+    def check_room(self, sizes: list[tuple[int, int]]) -> None:
+        """Raise OutOfMemory unless each partition can hold so many states, and so many of them in one level."""
+        rows = [level if self.hash_words else known for known, level in sizes]
+        slots = sum(grown_length(FIRST_LENGTH, known) for known, _ in sizes)
+        needed = sum(rows) * (8 * self.words + 4) + slots * 8 * max(self.hash_words, 1)
+        if needed > self.limit_bytes or any(n > len(p.rows()) for p, n in zip(self.partitions, rows, strict=True)):
+            raise OutOfMemory
+
     def next_level(self) -> int:
         """Continue with the next level in all partitions. Returns how many states it has."""
         return sum(int(p.next_level()) for p in self.partitions)

@@ -7,8 +7,9 @@ of the original spec.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
+from typing import TypeVar
 
 import numpy as np
 
@@ -26,6 +27,24 @@ from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import BoundAction, Instance
 
 Canonical = Callable[[Words], Words]
+T = TypeVar("T")
+
+
+class EnginesDisagree(Exception):
+    """Plain Python does not find what compiled code has found. That is an error in logproof, and no verdict."""
+
+    def __init__(self, finding: str) -> None:
+        super().__init__(
+            f"the two engines of logproof disagree: compiled code finds {finding}, but plain Python does not; "
+            "please report this with the spec"
+        )
+
+
+def confirm(found: Iterable[T], finding: str) -> T:
+    """The first of what plain Python finds. Raises EnginesDisagree if there is none."""
+    for first in found:
+        return first
+    raise EnginesDisagree(finding)
 
 
 def parent_chain(store: Store, number: int) -> list[Words]:
@@ -42,7 +61,8 @@ def retrace(instance: Instance, words: list[Words], canonical: Canonical) -> Tra
     state = initial = initial_of_form(instance, words[0], canonical)
     steps = []
     for wanted in words[1:]:
-        step, state = next((t, s) for t, s in instance.steps(state) if canonical(instance.encode(s)) == wanted)
+        fitting = ((t, s) for t, s in instance.steps(state) if canonical(instance.encode(s)) == wanted)
+        step, state = confirm(fitting, f"a step from {state} to {instance.packing.decode(wanted)}")
         steps.append(TraceStep(step, state))
     return Trace(initial, tuple(steps))
 
@@ -52,7 +72,8 @@ def initial_of_form(instance: Instance, form: Words, canonical: Canonical) -> Re
     if any((rows == np.array(form, np.uint64)).all(axis=1).any() for rows in initial_rows(instance)):
         return instance.packing.decode(form)
     every = (tuple(int(word) for word in row) for rows in initial_rows(instance) for row in rows)
-    return instance.packing.decode(next(words for words in every if canonical(words) == form))
+    fitting = (words for words in every if canonical(words) == form)
+    return instance.packing.decode(confirm(fitting, f"the initial state {instance.packing.decode(form)}"))
 
 
 def violation(search: Search, broken: Violation, words: list[Words], canonical: Canonical) -> Violated:
@@ -68,11 +89,14 @@ def violation(search: Search, broken: Violation, words: list[Words], canonical: 
     before = trace.states[-1]
     if broken.reason == successors.BROKEN_STEP:
         step_property = instance.predicate(spec.step_properties[broken.which])
-        step, after = next((t, s) for t, s in instance.steps(before) if not step_property(before, s))
-        return property_violation(instance, spec.step_properties[broken.which].__name__, trace.extend(step, after))
+        name = spec.step_properties[broken.which].__name__
+        breaking = ((t, s) for t, s in instance.steps(before) if not step_property(before, s))
+        step, after = confirm(breaking, f"a step from {before} that breaks {name}")
+        return property_violation(instance, name, trace.extend(step, after))
     refinement = spec.refines[broken.which]
     check = RefinementCheck(instance, refinement)
-    step, after = next((t, s) for t, s in instance.steps(before) if not check.check_step(before, s).allowed)
+    breaking = ((t, s) for t, s in instance.steps(before) if not check.check_step(before, s).allowed)
+    step, after = confirm(breaking, f"a step from {before} that breaks `{refinement.name}`")
     return Violated(refinement.name, trace.extend(step, after), str(check.check_step(before, after)))
 
 
@@ -81,6 +105,8 @@ def property_violation(instance: Instance, name: str, trace: Trace) -> Violated:
     properties: tuple[Callable[..., bool], ...] = (*instance.spec.invariants, *instance.spec.step_properties)
     named = next(p for p in properties if p.__name__ == name)
     ends = trace.states[-1:] if named in instance.spec.invariants else trace.states[-2:]
+    if instance.predicate(named)(*ends):
+        raise EnginesDisagree(f"that {name} is false of {' and '.join(map(str, ends))}")
     return Violated(name, trace, instance.predicate(named).failing(*ends))
 
 
@@ -107,7 +133,9 @@ def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] |
     broken = next((p for p in invariants if not instance.rebind(p)(before)), None)
     if broken is not None:  # compiled code stopped before it checked this one
         return Violated(broken.__name__, trace)
-    place = overflow_place(instance, before) or instance.spec.name
+    place = overflow_place(instance, before)
+    if not place:
+        raise EnginesDisagree(f"a fault at {before}")
     raise SpecError(f"{place}, where plain Python would go on: keep numbers smaller; it happens at {before!r}")
 
 

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-import hashlib
 from functools import lru_cache
 from itertools import islice
 from pathlib import Path
 
-from logproof.checkers.explore.compiler.compile import cached_answer
+from logproof.checkers.explore.compiler.compile import Form, generate_module
 from logproof.checkers.explore.compiler.successors import Options
 from logproof.checkers.explore.symmetry.renaming import NO_SYMMETRY, Symmetry, symmetry_of
 from logproof.checkers.explore.symmetry.scalarsets import INITIAL_MAX, Examination, check_code, errors_in, examine
+from logproof.checkers.machine_code.cache_folder import cached_answer
+from logproof.checkers.question import digest_of, digest_of_modules
+from logproof.checkers.question.specs import ABLATIONS, INITIAL, question_of
+from logproof.specs import language
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance
+
+ALIKE = b"all kinds are treated alike"
 
 
 def decide_symmetry(instance: Instance, wanted: bool | None) -> tuple[Symmetry, tuple[str, ...]]:  # noqa: FBT001
@@ -22,7 +27,12 @@ def decide_symmetry(instance: Instance, wanted: bool | None) -> tuple[Symmetry, 
     Raises SpecError for errors in the code.
     """
     possible = symmetry_of(instance.struct)
-    found = examine_cached(instance, possible)
+    try:
+        generate_module(Form(instance, Options(possible)))  # most searches use it next
+        found = examine_cached(instance, possible)
+    except SpecError:
+        check_code(instance)  # which reports all errors at once
+        raise
     if wanted is False:
         return NO_SYMMETRY, ()
     if wanted:
@@ -32,26 +42,27 @@ def decide_symmetry(instance: Instance, wanted: bool | None) -> tuple[Symmetry, 
 
 
 def examine_cached(instance: Instance, possible: Symmetry) -> Examination:
-    """Call `examine`, unless the cache of the compiled spec says that there was nothing to remark."""
-    states = [instance.encode(s) for s in islice(instance.initial_states(), INITIAL_MAX)] if possible.kinds else []
-    key = hashlib.sha256(repr((examiner_source(), possible, states)).encode()).hexdigest()[:16]
+    """Call `examine`, unless the cache says that there was nothing to remark."""
+    question = question_of(instance).without(ABLATIONS) | {"examiner": examiner_version()}
+    if possible.kinds:
+        first = islice(instance.initial_states(), INITIAL_MAX + 1)
+        question |= {"initial states": digest_of(str(instance.encode(state)) for state in first)}
+    else:
+        question = question.without(INITIAL)
     found: list[Examination] = []
 
-    def answer() -> str:
+    def answer() -> bytes:
         if errors_in(instance):  # the language has been checked before this is asked
             check_code(instance)
         found.append(examine(instance))
-        return "" if found[0] == Examination(possible) else "see the code"
+        return ALIKE if found[0] == Examination(possible) else b"see the code"
 
-    try:
-        said = cached_answer(instance, Options(possible), f"examined_{key}", answer)
-    except SpecError:
-        check_code(instance)  # which reports all errors at once
-        raise
-    return found[0] if found else examine(instance) if said else Examination(possible)
+    said = cached_answer("symmetry/examined", question, answer)
+    return found[0] if found else Examination(possible) if said == ALIKE else examine(instance)
 
 
 @lru_cache(maxsize=1)
-def examiner_source() -> str:
-    """The source of the symmetry check. It is part of the cache key, so that a new version does not use old results."""
-    return "".join(path.read_text(encoding="utf-8") for path in sorted(Path(__file__).parent.glob("*.py")))
+def examiner_version() -> str:
+    """The version of the symmetry check and of what it builds on, so that a new one does not use old results."""
+    here = Path(__file__).parent
+    return digest_of_modules(here, here.with_name("translation"), Path(language.__file__).parent)

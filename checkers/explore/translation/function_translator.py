@@ -11,6 +11,7 @@ from typing import Any, cast
 from logproof.checkers.explore.translation import comprehensions, tuples
 from logproof.checkers.explore.translation.constants import FLAGS
 from logproof.checkers.explore.translation.flow import check_flow
+from logproof.checkers.explore.translation.refusals import NEW_RECORD, instead_of_method
 from logproof.checkers.explore.translation.source import Source, source_of
 from logproof.checkers.explore.translation.statement_translator import (
     CHECKED,
@@ -20,8 +21,8 @@ from logproof.checkers.explore.translation.statement_translator import (
     StatementTranslator,
 )
 from logproof.checkers.explore.translation.syntax import name_expression, root_of, unparse
-from logproof.specs.language import SpecError, enabled
-from logproof.specs.language import operators as containers
+from logproof.checkers.explore.translation.unused_results import unused_results
+from logproof.specs.language import Record, SpecError, enabled
 from logproof.specs.language.instance import action_parameters
 from logproof.specs.language.rebinding import is_from_python
 
@@ -56,6 +57,8 @@ class FunctionTranslator(StatementTranslator):
         except RefusedError as error:
             self.note(error)
         body = self.block(body)
+        for node, why in unused_results(self.source) if self.whole else ():
+            self.refuse(node, why)
         for name in sorted(self.locals & set(self.source.defaults)):  # a parameter that is assigned later on
             body.insert(0, ast.Assign([ast.Name(name, ast.Store())], self.constant(None, self.source.defaults[name])))
         return "\n\n".join([*self.inner, self.function_text(self.name, [*self.source.parameters, FLAGS], body)])
@@ -75,9 +78,8 @@ class FunctionTranslator(StatementTranslator):
 
     def callee_of(self, node: ast.Call) -> object:
         """The function that is called."""
-        if isinstance(node.func, ast.Attribute) and hasattr(containers, node.func.attr):
-            call = f"{node.func.attr}({ast.unparse(node.func.value)}, ...)"
-            raise self.refusal(node, f"containers have no methods: write {call}")
+        if isinstance(node.func, ast.Attribute) and (advice := instead_of_method(node.func, node.args)):
+            raise self.refusal(node, f"containers have no methods: write {advice}")
         root = root_of(node.func)
         if isinstance(root, ast.Name) and not self.is_local(root.id):
             self.value_of(root)  # a module may not have it
@@ -103,6 +105,8 @@ class FunctionTranslator(StatementTranslator):
         Its parameters are in the order in which the arguments are computed.
         """
         name = cast("ast.Name", node.func).id
+        if isinstance(callee, type) and issubclass(callee, Record):
+            raise self.refusal(node, f"{name}(...) makes no record: {NEW_RECORD}")
         if not isinstance(callee, FunctionType) or is_from_python(callee):
             raise self.refusal(node, f"{name} is not a spec function: define one with `def`, in the spec language")
         if self.translator.is_being_translated(callee):

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import ast
+from collections.abc import Sequence
+
+from logproof.specs.language import operators
 
 LOOP = "write a loop over range(...), or all(...) or any(...)"
 ARRAY = "declare an Array in the state, or use several ints"
+NEW_RECORD = "write `new = add(s.items)` for a sequence or a bag, and then assign its fields, as in `new.epoch = 1`"
 INSTEAD: dict[type[ast.AST], str] = {
     ast.While: "a `while` loop may never end: write `for _ in range(...)` and leave it with `break`",
     ast.List: f"a list can't be used here: {ARRAY}",
@@ -41,6 +45,23 @@ INSTEAD: dict[type[ast.AST], str] = {
     ast.In: "`in` can't be used here: write contains(members, member) for a set, or any(...) for an array",
     ast.NotIn: "`not in` can't be used here: write not contains(members, member) for a set, or all(...) for an array",
 }
+METHODS = {
+    "add": "{0} = insert({0}, {1}) for a set, or new = add({0}) for a bag",
+    "insert": "{0} = insert({0}, {1}) for a set",
+    "remove": "{0} = remove({0}, {1}) for a set, or take({0}, index) for a sequence or a bag",
+    "discard": "{0} = remove({0}, {1})",
+    "pop": "take({0}, index)",
+    "clear": "{0} = 0 for a set, or truncate({0}, 0) for a sequence or a bag",
+}
+"""What to write for a method of Python's containers, given the container and the arguments."""
+
+
+def instead_of_method(method: ast.Attribute, arguments: Sequence[ast.expr]) -> str:
+    """What to write for the call of a method of a container. Empty if containers have nothing like it."""
+    container, given = ast.unparse(method.value), ", ".join(map(ast.unparse, arguments)) or "..."
+    if method.attr in METHODS:
+        return METHODS[method.attr].format(container, given)
+    return f"{method.attr}({container}, ...)" if hasattr(operators, method.attr) else ""
 
 
 def instead_of(node: ast.AST) -> str:

@@ -168,7 +168,7 @@ class StatementTranslator(ast.NodeTransformer):
         """The value of a name that is not a local. Raises RefusedError for an attribute that a module does not have."""
         value, (module, _, attribute) = self.source.value_of(node.id), node.id.rpartition(".")
         if value is MISSING and module:
-            raise self.refusal(node, no_attribute(cast("ModuleType", self.source.value_of(module)), attribute))
+            raise self.refusal(node, no_attribute(self.source.value_of(module), attribute))
         return value
 
     def refuse_constant(self, target: ast.expr) -> None:

@@ -156,7 +156,7 @@ def test_what_has_no_clear_meaning_is_refused_with_its_place(
 def test_code_for_all_processors_is_made_if_asked_for(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
     native = entry.toolchain()
-    for cached in (entry.toolchain, entry.target_machine):
+    for cached in (entry.toolchain, entry.target_machine, entry.processor):
         monkeypatch.setattr(entry, cached.__name__, cached.__wrapped__)
     monkeypatch.setenv("LOGPROOF_CPU", "generic")
     assert entry.toolchain() != native
@@ -168,3 +168,14 @@ def test_code_for_all_processors_is_made_if_asked_for(monkeypatch: pytest.Monkey
     monkeypatch.setenv("LOGPROOF_CPU", "z80")
     with pytest.raises(UserError, match=r"^LOGPROOF_CPU=z80: must be generic, or not set"):
         entry.toolchain()
+
+
+@pytest.mark.parametrize("kept", [0, 10, 30, -1, None], ids=["empty", "in its seal", "its start", "most", "one bit"])
+def test_a_damaged_file_in_the_cache_is_compiled_again(monkeypatch, tmp_path, kept):
+    monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
+    assert entry.Entry("own", "order", order.text, lambda: order.source)(1, 2) == of_python(order)(1, 2)
+    (path,) = (tmp_path / "own").iterdir()
+    whole = path.read_bytes()
+    path.write_bytes(whole[:-99] + bytes([whole[-99] ^ 1]) + whole[-98:] if kept is None else whole[:kept])
+    assert entry.Entry("own", "order", order.text, lambda: order.source)(1, 2) == of_python(order)(1, 2)
+    assert path.read_bytes() == whole

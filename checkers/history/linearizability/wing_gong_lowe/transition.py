@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.explore.compiler.compile import load_module, module_name
+from logproof.checkers.explore.compiler.compile import load_module
 from logproof.checkers.explore.compiler.dtypes import dtype_of, fill_defaults, pad_dtype
 from logproof.checkers.explore.compiler.successors import Generator, Options
 from logproof.checkers.explore.translation.purity import Effects, is_true
@@ -123,7 +123,7 @@ def stepper(instance: Instance) -> Stepper:
     )
     records = np.zeros(2, dtype)
     fill_defaults(records[0], instance.struct)
-    address = load_module(module_name(f"{instance.spec.name}_step", text), text).attempt.address(kinds, FAULT)
+    address = load_module(f"{instance.spec.name}_step", text).attempt.address(kinds, FAULT)
     return Stepper(instance, address, records, np.zeros(generator.scratch_size(), np.uint64))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import resource
+import shutil
 import signal
 import subprocess
 import sys
@@ -19,7 +20,10 @@ from logproof.checkers.explore.search import breadth_first as search_module
 from logproof.checkers.explore.search import checkpoint
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.checkpoint import Checkpoint
+from logproof.checkers.load_spec import load_spec
+from logproof.checkers.machine_code import entry
 from logproof.checkers.machine_code.cache_folder import cache_folder
+from logproof.checkers.question import Question
 from logproof.checkers.verdict import UserError, Violated
 from logproof.specs import log_order
 from logproof.specs.language.instance import at
@@ -249,10 +253,10 @@ def test_a_damaged_checkpoint_is_refused_or_makes_no_difference(tmp_path: Path, 
 @pytest.mark.parametrize(
     ("variant", "options", "message"),
     [
-        (BREAKS_STRONG_ISR, {}, f"its variant is 'fixed', this search's is '{BREAKS_STRONG_ISR}'"),
-        ("fixed", {"properties": ("weak_isr",)}, "its properties is ["),
-        ("fixed", {"deadlock": True}, "its deadlock is False, this search's is True"),
-        ("fixed", {"hash_bits": 64}, "its hash_bits is 0, this search's is 64"),
+        (BREAKS_STRONG_ISR, {}, f"variant (fixed there, {BREAKS_STRONG_ISR} here)"),
+        ("fixed", {"properties": ("weak_isr",)}, "checked properties ("),
+        ("fixed", {"deadlock": True}, "--deadlock (none there, on here)"),
+        ("fixed", {"hash_bits": 64}, "--compact (none there, 64 here)"),
     ],
     ids=["variant", "properties", "deadlock", "hash_bits"],
 )
@@ -262,16 +266,71 @@ def test_a_checkpoint_of_another_search_is_refused(
     path = tmp_path / "saved"
     path.write_bytes(saved)
     said = refused(path, variant, **options)
-    assert said.startswith(f"--checkpoint {path}: {message}")
-    assert said.endswith("; use the same arguments, or another file")
+    assert said.startswith(f"--checkpoint {path}: its search differs in: ")
+    assert message in said
+    assert said.endswith("; use the same spec and arguments, or another file; the file is unchanged")
 
 
 def test_a_checkpoint_of_another_spec_is_refused(tmp_path: Path, saved: bytes) -> None:
     path = tmp_path / "saved"
     path.write_bytes(saved)
-    with pytest.raises(UserError, match=r"its source is 'replication_[0-9a-f]*', this search's is 'log_order_"):
+    with pytest.raises(UserError, match=r"differs in: spec \(replication there, log_order here\); use"):
         search(at(log_order.SPEC), checkpoint=path)
     assert saved == path.read_bytes()
+
+
+@pytest.mark.parametrize("options", [{}, {"hash_bits": 64}], ids=str)
+def test_a_checkpoint_that_does_not_fit_into_memory_is_not_called_damaged(tmp_path, options):
+    path = tmp_path / "saved"
+    search(replication(), checkpoint=path, max_states=200, **options)
+    assert "states need more memory than there is; raise --max-memory" in refused(path, memory_bytes=1, **options)
+
+
+def test_another_processor_or_library_may_go_on(tmp_path, saved, monkeypatch):
+    path = tmp_path / "saved"
+    path.write_bytes(saved)
+    monkeypatch.setattr(entry, "toolchain", lambda: Question({"target": "another"}))
+    monkeypatch.setattr(np, "__version__", "99")
+    monkeypatch.setattr("sys.version", "3.99")
+    engine = search(replication(), max_states=1)[0]
+    fresh = Search(engine.properties, engine.compiled, engine.options)
+    Checkpoint(fresh, path).attach()
+    assert fresh.store.count > 150
+
+
+# ----------------------------------------------------------------------------------------------------- version 1
+
+OLD = Path(__file__).parent / "version_1"
+"""A spec, and what the release 5e26a40 saved of its search, exact and compact, after about 200 of its 648 states."""
+
+
+def beans(**bounds):
+    return at(load_spec(f"{OLD / 'beans.py'}:SPEC"), **bounds)
+
+
+@pytest.mark.parametrize("hash_bits", [0, 64])
+def test_a_checkpoint_of_version_1_is_validated_and_then_replaced(tmp_path, hash_bits):
+    path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
+    before = path.read_bytes()
+    search(beans(), checkpoint=path, hash_bits=hash_bits, max_states=100)
+    assert path.read_bytes() == before
+    result = search(beans(), checkpoint=path, hash_bits=hash_bits)[1]
+    assert (result.verdict.verdict, result.distinct_states) == ("holds", 648)
+    assert "so its states are searched again" in result.notes[0]
+    assert search(beans(), checkpoint=path, hash_bits=hash_bits)[1].notes == ()
+
+
+@pytest.mark.parametrize("hash_bits", [0, 64])
+def test_a_checkpoint_of_version_1_answers_no_other_question(tmp_path, hash_bits):
+    path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
+    before = path.read_bytes()
+    assert search(beans(start=9), checkpoint=path, hash_bits=hash_bits)[1].verdict.verdict == "violated"
+    for start in (2, 8):  # the search goes past the checkpoint's depth, or ends before
+        with pytest.raises(UserError, match="this search does not reach all of its states"):
+            search(beans(start=start), checkpoint=path, hash_bits=hash_bits)
+    with pytest.raises(UserError, match="its deadlock is False, this search's is True"):
+        search(beans(), checkpoint=path, hash_bits=hash_bits, deadlock=True)
+    assert path.read_bytes() == before
 
 
 # ------------------------------------------------------------------------------------------------ what can't be written
@@ -284,7 +343,7 @@ def test_a_folder_that_does_not_exist_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_folder_is_no_checkpoint(tmp_path: Path) -> None:
-    with pytest.raises(UserError, match=f"--checkpoint {tmp_path}: .*[Dd]irectory"):
+    with pytest.raises(UserError, match=f"{tmp_path}: .*[Dd]irectory"):
         search(replication(), checkpoint=tmp_path)
 
 

@@ -215,8 +215,9 @@ def from_nine(_s: Count, n: int) -> bool:
 
 
 @action()
-def stay(_s: Count) -> bool:
-    """Nothing changes."""
+def fill(s: Count) -> bool:
+    """The highest count."""
+    s.n = 5
     return True
 
 
@@ -225,7 +226,7 @@ def at_least_three(s: Count) -> bool:
     return s.n >= 3
 
 
-COUNT = Spec("count", "A count.", Count, from_three, (stay,), invariants=(at_least_three,))
+COUNT = Spec("count", "A count.", Count, from_three, (fill,), invariants=(at_least_three,))
 
 
 def test_a_proof_begins_where_initial_does_not_refuse() -> None:

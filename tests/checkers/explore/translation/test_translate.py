@@ -171,7 +171,7 @@ def test_a_variant_that_only_switches_guards_off_is_no_other_module() -> None:
 def test_code_is_kept_in_the_cache_once_it_was_called(empty_cache: Path) -> None:
     instance = at(replace(GAUGE, name="kept"))
     explore(instance, SearchOptions(memory_bytes=1 << 24))
-    assert list((empty_cache / module_of(instance)).glob("expand-*.o"))
+    assert list((empty_cache / module_of(instance)).glob("expand-*"))
 
 
 def test_a_cache_that_cannot_be_written_is_replaced_by_a_temporary_one(

@@ -1,4 +1,4 @@
-"""A million initial states, none with a step that changes anything."""
+"""A million initial states, only the last of which has a step that changes anything."""
 
 from logproof.specs.language import Int, Record, Spec, action
 
@@ -15,8 +15,10 @@ def initial(s: State, x: int, y: int) -> None:
 
 
 @action()
-def stay(s: State) -> bool:
+def step(s: State) -> bool:
+    if s.x == 999 and s.y == 999:
+        s.x = 0
     return True
 
 
-SPEC = Spec(name="many_initial_states", doc="", state=State, initial=initial, actions=(stay,))
+SPEC = Spec(name="many_initial_states", doc="", state=State, initial=initial, actions=(step,))
