@@ -16,7 +16,11 @@ Each name is loaded when it is first used, so that `import logproof` takes no ti
 from __future__ import annotations
 
 from importlib import import_module
+from pathlib import Path
 from typing import TYPE_CHECKING
+
+if not Path(__file__).with_name("specs").joinpath("__init__.py").exists():
+    __path__.append(str(Path(__file__).parents[1]))  # in a checkout, the subpackages are beside this folder
 
 if TYPE_CHECKING:
     from logproof.checkers.counterexample.replay import Replayed, Stale
@@ -168,6 +172,11 @@ def __getattr__(name: str) -> object:
     """Load a name of `__all__` when it is first used (PEP 562)."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    if name in _MODULES:
+        from logproof.checkers.platforms import describe_unsupported  # noqa: PLC0415 - most imports need no engine
+
+        if (unsupported := describe_unsupported()) is not None:
+            raise ImportError(unsupported)
     value: object = getattr(import_module(_MODULES.get(name, _LANGUAGE)), name)
     globals()[name] = value
     return value

@@ -1,16 +1,23 @@
-"""logproof in a project that has packages called `model`, `specs` and `reports` of its own."""
+"""Every kind of install works in a project that has packages called `model`, `specs` and `reports` of its own."""
 
 from __future__ import annotations
 
 import os
+import re
+import shutil
 import subprocess
 import sys
+import tomllib
 import zipfile
 from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parents[1]
+import logproof
+from logproof.reports.cli import program
+from tests.tree import ROOT, files_of_the_tree
+
+PACKAGES = ("logproof", "checkers", "model", "reports", "specs", "systems")
 SPEC = '''"""A counter that never passes its limit, unless the guard is off."""
 
 from logproof import Int, Record, Spec, ablation, action, bound
@@ -61,47 +68,136 @@ def test_counter(tmp_path):
 
 @pytest.fixture
 def project(tmp_path: Path) -> Path:
-    """The project's folder; beside it is one that holds logproof alone, as site-packages does after an install."""
+    """The project's folder."""
     files = {
         "model/__init__.py": "",
         "model/group.py": 'GROUP = "ours"\n',
         "model/test_counter.py": TEST,
         "reports/__init__.py": "OURS = True\n",
-        "specs/__init__.py": "",
         "specs/counter.py": SPEC,
     }
     for name, text in files.items():
         path = tmp_path / "project" / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
-    (tmp_path / "installed").mkdir()
-    (tmp_path / "installed" / "logproof").symlink_to(ROOT / "logproof", target_is_directory=True)
     return tmp_path / "project"
 
 
-def run_python(project: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run a module of Python in the project."""
-    environment = os.environ | {"PYTHONPATH": str(project.parent / "installed")}
-    command = [sys.executable, "-m", *arguments]
-    return subprocess.run(command, cwd=project, env=environment, capture_output=True, text=True, check=False)  # noqa: S603
+def run(folder: Path, *command: object, code: int = 0) -> str:
+    """The output of a command, which must end with this exit code."""
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHONPATH", "PYTEST_"))}
+    words = [str(word) for word in command]
+    done = subprocess.run(words, cwd=folder, env=environment, capture_output=True, text=True, check=False)  # noqa: S603
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout
+
+
+def use(python: Path | str, project: Path) -> None:
+    """Search the project's spec, from a test and from the command line."""
+    run(project, python, "-m", "pytest", "-q", "-p", "no:cacheprovider")
+    assert "holds: within_limit" in run(project, Path(python).with_name("logproof"), "explore", "specs/counter.py:SPEC")
 
 
 def test_a_project_with_packages_of_the_same_names_uses_logproof(project: Path) -> None:
-    tested = run_python(project, "pytest", "-q", "-p", "no:cacheprovider")
-    assert tested.returncode == 0, tested.stdout + tested.stderr
-    explored = run_python(project, "logproof.reports.cli.program", "explore", "specs/counter.py:SPEC")
-    assert explored.returncode == 0, explored.stdout + explored.stderr
-    assert "holds: within_limit" in explored.stdout
+    use(sys.executable, project)
 
 
-@pytest.mark.deep
-def test_the_wheel_holds_one_package_with_its_data(tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "pip", "wheel", "-q", "--no-deps", "-w", str(tmp_path), str(ROOT)]
-    subprocess.run(command, check=True)  # noqa: S603
-    (wheel,) = tmp_path.glob("logproof-*.whl")
-    names = zipfile.ZipFile(wheel).namelist()
-    assert {name.partition("/")[0] for name in names if ".dist-info/" not in name} == {"logproof"}
-    data = {path for top in ("checkers/evidence/recorded", "reports/gallery") for path in (ROOT / top).rglob("*.*")}
-    data = {path for path in data if path.is_file() and "__pycache__" not in path.parts}
-    assert {f"logproof/{path.relative_to(ROOT).as_posix()}" for path in data} <= set(names)
-    assert "logproof/py.typed" in names
+def test_nothing_is_a_symbolic_link() -> None:
+    assert [path for path in files_of_the_tree() if path.is_symlink()] == []
+
+
+@pytest.mark.parametrize(("system", "machine"), [("win32", "AMD64"), ("linux", "s390x"), ("freebsd14", "x86_64")])
+def test_another_platform_gets_one_sentence(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], system: str, machine: str
+) -> None:
+    monkeypatch.setattr("sys.platform", system)
+    monkeypatch.setattr("platform.machine", lambda: machine)
+    monkeypatch.setattr("sys.argv", ["logproof", "list"])
+    assert program.main() == 2
+    printed = capsys.readouterr()
+    assert re.fullmatch(rf"logproof needs Linux or macOS [^.]* this is {system} on {machine} [^.]*\.\n", printed.err)
+    with pytest.raises(ImportError, match="needs Linux or macOS"):
+        logproof.__getattr__("explore")
+
+
+# ------------------------------------------------------------------------------------------------------- real installs
+
+
+@pytest.fixture(scope="module")
+def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder with a `repository` of the working tree, a `clone` of it without links, and its builds in `dist`."""
+    folder = tmp_path_factory.mktemp("sources")
+    for path in files_of_the_tree():
+        copy = folder / "repository" / path.relative_to(ROOT)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(path, copy, follow_symlinks=False)
+    git = "git", "-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"
+    for command in (("init",), ("add", "."), ("commit", "-m", "The working tree")):
+        run(folder / "repository", *git, *command)
+    run(folder, "git", "clone", "-c", "core.symlinks=false", "repository", "clone")
+    run(folder, sys.executable, "-m", "build", "--outdir", "dist", "repository")  # it makes the wheel from the sdist
+    return folder
+
+
+def create_environment(folder: Path, *requirements: object) -> Path:
+    """The Python of a new virtual environment."""
+    run(folder, sys.executable, "-m", "venv", "venv")
+    python = folder / "venv" / "bin" / "python"
+    run(folder, python, "-m", "pip", "install", *requirements)
+    return python
+
+
+@pytest.fixture(scope="module")
+def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """An environment in which one kind of install replaces the other."""
+    return create_environment(tmp_path_factory.mktemp("installed"), "pytest")
+
+
+KINDS = {
+    "sdist": lambda sources: [*sources.glob("dist/*.tar.gz")],
+    "wheel": lambda sources: [*sources.glob("dist/*.whl")],
+    "git URL": lambda sources: [f"git+{(sources / 'repository').as_uri()}"],
+    "clone without links": lambda sources: [sources / "clone"],
+    "editable clone without links": lambda sources: ["-e", sources / "clone"],
+}
+OLD_PROGRAM = "from model.log.batch import Batch; from specs.language import Spec; print(Batch.__module__)"
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("kind", KINDS)
+def test_an_install_works_in_another_folder(sources: Path, python: Path, project: Path, kind: str) -> None:
+    run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
+    run(project, python, "-m", "pip", "install", *KINDS[kind](sources))
+    use(python, project)
+    command = python.with_name("logproof")
+    run(project, command, "explore", "replication")
+    run(project, command, "replay", "replication-kip_279-strong_isr", "--html", "lost.html", code=1)
+    run(project, command, "verify", "--quick", "--fresh", "--workers", 2, *(() if kind == "wheel" else ("REP-1",)))
+    run(project, command, "init")
+    assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")
+
+
+@pytest.mark.release
+def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
+    (wheel,) = sources.glob("dist/*.whl")
+    with zipfile.ZipFile(wheel) as archive:
+        names = {name for name in archive.namelist() if ".dist-info/" not in name}
+    paths = [path.relative_to(ROOT) for path in files_of_the_tree()]
+    wanted = {f"logproof/{path.as_posix().removeprefix('logproof/')}" for path in paths if path.parts[0] in PACKAGES}
+    assert names == wanted | {"logproof_old_names.pth"}
+
+
+@pytest.mark.release
+def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> None:
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    needed = [*declared["dependencies"], *declared["optional-dependencies"]["test"]]
+    assert all(">=" in requirement for requirement in needed)
+    lowest = [requirement.replace(">=", "==") for requirement in needed]
+    python = create_environment(project.parent, *KINDS["wheel"](sources), *lowest)
+    use(python, project)
+    for command in ("explore replication", "prove replication", "explore log_order --graph log.dot"):
+        run(project, python.with_name("logproof"), *command.split())
+    run(
+        project, python.with_name("logproof"), "record", "cluster", "--recipe", "acks-1", "--out", "h.jsonl.zst", code=1
+    )
+    run(project, python.with_name("logproof"), "check", "h.jsonl.zst", "--html", "history.html", code=1)

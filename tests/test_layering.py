@@ -20,7 +20,7 @@ LAYERS = {
 FUNCTION_LINES_MAX = 45
 EXAMPLE = "reports/testing/replicated_log"
 """A project as a user would write it, which imports what users import."""
-TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks")}
+TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks"), Path("released")}
 """Folders of tests that belong to no package."""
 CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {("checkers/clock.py", "time"), ("checkers/files/atomic_write.py", "secrets")}
@@ -121,12 +121,13 @@ def lines_of(function: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
 
 def test_every_folder_of_code_is_a_layer() -> None:
     there = {path.name for path in ROOT.iterdir() if path.is_dir() and any(path.glob("*.py"))}
-    assert there - {"tests", "logproof"} <= set(LAYERS)
+    assert there - {"tests", "tools", "logproof"} <= set(LAYERS)
 
 
 def test_tests_are_in_the_same_folders_as_what_they_test() -> None:
     files = [path.relative_to(ROOT / "tests") for path in (ROOT / "tests").rglob("*.py")]
-    packages = {Path(path).parent for path in sources()}
+    files = [file for file in files if not file.is_relative_to("released") or len(file.parts) == 2]  # not their files
+    packages = {Path(path).parent for path in sources()} | {Path(EXAMPLE)}
     with_tests = {file.parent for file in files if file.name.startswith("test_")}
     in_use = {folder for file in files if file.name != "__init__.py" for folder in file.parents}
     wrong = [f"there is tests/{folder}, but no {folder}" for folder in with_tests - packages - TESTS_OF_THE_WHOLE]

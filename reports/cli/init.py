@@ -6,6 +6,9 @@ import json
 from argparse import ArgumentParser, Namespace
 from importlib.metadata import PackageNotFoundError, distribution
 from pathlib import Path
+from shlex import quote
+from string import Template
+from urllib.parse import unquote, urlsplit
 
 import logproof.reports.testing
 from logproof.checkers.files.atomic_write import write_atomically
@@ -15,20 +18,36 @@ EXAMPLE = Path(logproof.reports.testing.__file__).parent / "replicated_log"
 FILES = ("replicated_log.py", "replicated_log_spec.py", "test_replicated_log.py")
 FOLDER = Path("tests/logproof_example")
 WORKFLOW = Path(".github/workflows/logproof.yml")
+PLACEHOLDER = "./path/to/logproof"
 WORKFLOW_TEXT = """\
 name: logproof
 on: [push, pull_request]
 jobs:
   test:
     runs-on: ubuntu-latest
+    env:
+      LOGPROOF_CACHE: ${{ github.workspace }}/.logproof
+      LOGPROOF_CPU: generic
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.12"
-      - run: pip install "{requirement}"
-      - run: pytest {folder}
-      - uses: actions/upload-artifact@v4  # the histories and files that failed tests keep
+      - uses: actions/cache/restore@v6  # the compiled specs
+        with:
+          path: .logproof
+          key: logproof-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: logproof-
+      - run: |
+          pip install pytest hypothesis $source
+      - run: |
+          pytest $folder
+      - uses: actions/cache/save@v6
+        if: always()
+        with:
+          path: .logproof
+          key: logproof-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@v7  # the histories and files that failed tests keep
         if: failure()
         with:
           name: logproof
@@ -47,9 +66,9 @@ def add(parser: ArgumentParser) -> None:
 def run(arguments: Namespace) -> int:
     """Write the files. Raises UserError, and writes nothing, if one of them exists."""
     folder: Path = arguments.folder
-    requirement, remark = find_requirement()
+    source, remark = find_source()
     files = {folder / name: (EXAMPLE / name).read_text(encoding="utf-8") for name in FILES}
-    files[WORKFLOW] = WORKFLOW_TEXT.format(requirement=requirement, folder=folder.as_posix())
+    files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(source=quote(source), folder=quote(folder.as_posix()))
     there = [path.as_posix() for path in files if path.exists()]
     if there:
         raise UserError(
@@ -60,25 +79,35 @@ def run(arguments: Namespace) -> int:
         write_atomically(path, text.encode())
         print(f"wrote {path.as_posix()}")
     print(
-        f"\npytest {folder.as_posix()}\n\nfinds one bug in five ways. With BATCH = 1 in {FILES[0]}, all tests pass. "
-        "Then put your own code in its place."
+        f"\npytest {quote(folder.as_posix())}\n\nfinds one bug in five ways. With BATCH = 1 in {FILES[0]}, "
+        "all tests pass. Then put your own code in its place."
     )
     if remark:
         print(remark)
     return 0
 
 
-def find_requirement() -> tuple[str, str]:
-    """What CI must install to get this logproof, and a remark if CI can't reach it."""
+def find_source() -> tuple[str, str]:
+    """The URL or path from which CI can install this logproof, and a remark if the user must fill it in.
+
+    It is never the bare name: logproof is in no package index, so that name could install a stranger's package.
+    Source: PEP 610, for `direct_url.json`.
+    """
     try:
-        installed = distribution("logproof")
+        origin = json.loads(distribution("logproof").read_text("direct_url.json") or "{}")
     except PackageNotFoundError:
-        return "logproof[test]", f"In {WORKFLOW.as_posix()}, say where pip finds logproof."
-    source = json.loads(installed.read_text("direct_url.json") or "{}")
-    if "vcs_info" in source:
-        found = source["vcs_info"]
-        return f"logproof[test] @ {found['vcs']}+{source['url']}@{found['commit_id']}", ""
-    if "url" in source:
-        where = f"logproof was installed from {source['url']}, which CI can't reach"
-        return "logproof[test]", f"{where}: in {WORKFLOW.as_posix()}, say where pip finds it."
-    return f"logproof[test]=={installed.version}", ""
+        origin = {}
+    url, fill_in = (
+        origin.get("url"),
+        f"In {WORKFLOW.as_posix()}, replace {PLACEHOLDER} by a git URL or a path of logproof.",
+    )
+    if url is None:
+        return PLACEHOLDER, fill_in
+    if urlsplit(url).scheme != "file":
+        if "vcs_info" in origin:
+            url = f"{origin['vcs_info']['vcs']}+{url}@{origin['vcs_info']['commit_id']}"
+        return f"{url}#subdirectory={origin['subdirectory']}" if "subdirectory" in origin else url, ""
+    path = Path(unquote(urlsplit(url).path))
+    if path.is_relative_to(Path.cwd()):
+        return f"./{path.relative_to(Path.cwd()).as_posix()}", ""
+    return PLACEHOLDER, f"logproof was installed from {path}, which CI can't reach. {fill_in}"

@@ -25,6 +25,11 @@ def main() -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # also into a pipe, where somebody may be reading along
     try:
+        from logproof.checkers.platforms import describe_unsupported  # noqa: PLC0415 - an import may fail
+
+        if (unsupported := describe_unsupported()) is not None:
+            print(unsupported, file=sys.stderr)
+            return 2
         return load_program()(sys.argv[1:])
     except Exception as error:  # noqa: BLE001 - Python would end with 1, which means "violated"
         print(f"logproof: can't run, no verdict: {type(error).__name__}: {error}", file=sys.stderr)

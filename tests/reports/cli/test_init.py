@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -39,22 +40,31 @@ def test_nothing_is_replaced(project: Path, capsys: pytest.CaptureFixture[str]) 
     assert [path for path in project.rglob("*") if path.is_file()] == [workflow]
 
 
+GIT = {"vcs_info": {"vcs": "git", "commit_id": "abc"}}
+
+
 @pytest.mark.parametrize(
-    ("source", "requirement"),
+    ("origin", "source"),
     [
-        (None, "logproof[test]==0"),
-        ('{"url": "file:///home/me/logproof", "dir_info": {}}', "logproof[test]"),
+        (None, init.PLACEHOLDER),
+        ({"url": "file:///home/me/logproof", "dir_info": {}}, init.PLACEHOLDER),
+        ({"url": "file:///home/me/logproof"} | GIT, init.PLACEHOLDER),
+        ({"url": "PROJECT/third%20party/logproof", "dir_info": {}}, "'./third party/logproof'"),
+        ({"url": "https://example.org/logproof"} | GIT, "git+https://example.org/logproof@abc"),
         (
-            '{"url": "https://example.org/logproof", "vcs_info": {"vcs": "git", "commit_id": "abc"}}',
-            "logproof[test] @ git+https://example.org/logproof@abc",
+            {"url": "https://example.org/all", "subdirectory": "a"} | GIT,
+            "'git+https://example.org/all@abc#subdirectory=a'",
         ),
+        ({"url": "https://example.org/logproof.tar.gz", "archive_info": {}}, "https://example.org/logproof.tar.gz"),
     ],
 )
 def test_the_workflow_installs_logproof_from_where_it_came(
-    project: Path, monkeypatch: pytest.MonkeyPatch, source: str | None, requirement: str
+    project: Path, monkeypatch: pytest.MonkeyPatch, origin: object, source: str
 ) -> None:
     monkeypatch.syspath_prepend(project.parent / "installed")
-    if source is not None:
-        (project.parent / "installed" / "logproof-0.dist-info" / "direct_url.json").write_text(source, encoding="utf-8")
-    found, remark = init.find_requirement()
-    assert (found, bool(remark)) == (requirement, requirement == "logproof[test]")
+    if origin is not None:
+        text = json.dumps(origin).replace("PROJECT", project.as_uri())
+        (project.parent / "installed" / "logproof-0.dist-info" / "direct_url.json").write_text(text, encoding="utf-8")
+    _, lines = logproof("init")
+    assert f"pip install pytest hypothesis {source}\n" in init.WORKFLOW.read_text(encoding="utf-8")
+    assert (f"replace {init.PLACEHOLDER}" in lines[-1]) == (source == init.PLACEHOLDER)

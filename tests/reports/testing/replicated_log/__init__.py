@@ -1,0 +1,1 @@
+"""The example project, whose tests must fail."""
