@@ -19,6 +19,9 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from logproof import old_names
+
+old_names.install()
 if not Path(__file__).with_name("specs").joinpath("__init__.py").exists():
     __path__.append(str(Path(__file__).parents[1]))  # in a checkout, the subpackages are beside this folder
 

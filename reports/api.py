@@ -6,6 +6,7 @@ They correspond to the commands `logproof explore`, `check` and `replay`, but re
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import msgspec
@@ -26,7 +27,8 @@ from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import UserError, Violated
-from logproof.specs.catalogue import NAMES, find_spec
+from logproof.old_names import current_property
+from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance
 
@@ -72,7 +74,11 @@ def explore(
             raise UserError(f"{subject}: to save a counterexample, name the spec by its file: path/to/own_spec.py:SPEC")
         refuse_unwritable(Path(save_to))
     instance = instance_of(spec, variant, ablations, bounds)
-    result = exploring.explore(instance, options or SearchOptions())
+    options = options or SearchOptions()
+    if options.properties is not None:
+        known = properties(instance.spec)
+        options = replace(options, properties=tuple(current_property(name, known) for name in options.properties))
+    result = exploring.explore(instance, options)
     if save_to is not None and isinstance(result.verdict, Violated):
         save(from_violation(instance, result.verdict, subject), Path(save_to))
     return result

@@ -64,6 +64,8 @@ def called(nodes: Iterable[ast.AST]) -> Iterator[str]:
 def is_misplaced(package: str, name: str) -> bool:
     """Whether an import points the wrong way, or at a folder instead of at its package in logproof."""
     top, _, rest = name.partition(".")
+    if name == "logproof.old_names":  # it imports nothing of logproof before an old name is used
+        return False
     return rest.partition(".")[0] not in LAYERS[package] if top == "logproof" else top in {*LAYERS, "tests"}
 
 

@@ -6,11 +6,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import NoReturn
 
 from logproof.checkers.counterexample.file_format import Change, Counterexample, RecordedStep
+from logproof.checkers.counterexample.migration import migrate
 from logproof.checkers.load_spec import instantiate, load_spec, resolve_subject
 from logproof.checkers.verdict import Trace, TraceStep, UserError, Violated
+from logproof.old_names import current_property
 from logproof.specs.catalogue import DEADLOCK, FAULTS, properties
 from logproof.specs.language import Record, SpecError
 from logproof.specs.language.instance import Instance, Step
@@ -19,6 +22,7 @@ from logproof.specs.language.schema import Path, Scalar, show_path, value_at
 
 def instance_of(counterexample: Counterexample) -> Instance:
     """The instance of a counterexample. Raises UserError for an unknown spec, variant, ablation or bound."""
+    counterexample = migrate(counterexample)
     try:
         spec = load_spec(resolve_subject(counterexample.file, counterexample.subject))
         instance = instantiate(spec, counterexample.bounds, counterexample.variant, counterexample.ablations)
@@ -33,6 +37,8 @@ def instance_of(counterexample: Counterexample) -> Instance:
 
 def violation_of(counterexample: Counterexample, instance: Instance) -> Violated:
     """The verdict that a counterexample claims. Raises UserError if it can't be a trace of the instance."""
+    broken = current_property(counterexample.broken, properties(instance.spec))
+    counterexample = replace(migrate(counterexample), broken=broken)
     _check_property(counterexample, instance)
     claim = TraceBuilder(counterexample.file, instance)
     initial = claim.initial(counterexample.initial)

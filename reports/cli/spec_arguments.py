@@ -7,7 +7,8 @@ from argparse import ArgumentParser, Namespace, _ActionsContainer
 from logproof.checkers.explore.symmetry.scalarsets import check_code
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import UserError
-from logproof.specs.catalogue import NAMES, find_spec
+from logproof.old_names import current_property
+from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language.instance import FIXED, Instance
 
 DIGITS_MAX = 19
@@ -61,7 +62,7 @@ def parse_bound(text: str) -> tuple[str, int]:
 def requested_properties(arguments: Namespace, instance: Instance) -> tuple[str, ...] | None:
     """The names of the properties to check, or None for the default ones."""
     spec = instance.spec
-    names = list(arguments.properties or [])
+    names = [current_property(name, properties(spec)) for name in arguments.properties or ()]
     if arguments.refine:
         if not names:
             names = [p.__name__ for p in (*spec.invariants, *spec.step_properties)]

@@ -66,6 +66,10 @@ Left out: unbounded data, real time, probabilities.
 
 from __future__ import annotations
 
+from functools import partial
+from typing import TYPE_CHECKING
+
+from logproof.old_names import find_renamed
 from logproof.specs.language.constants import (
     Ablation,
     Bound,
@@ -169,3 +173,6 @@ __all__ = [
     "take",
     "truncate",
 ]
+
+if not TYPE_CHECKING:
+    __getattr__ = partial(find_renamed, __name__)

@@ -10,12 +10,14 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
 
+from logproof.old_names import with_old_arguments
 from logproof.specs.language.arguments import FUNCTION, TEXT, Kind, check_arguments, instance_of, show
 from logproof.specs.language.constants import Ablation, Bound, Expect, Operand, SpecError
 from logproof.specs.language.factory_names import name_apart
 from logproof.specs.language.fields import Bool, Id, Int, Maybe, Record, SetOf
 from logproof.specs.language.used_constants import UsedConstants
 
+Constant = TypeVar("Constant", bound=Bound | Ablation)
 F = TypeVar("F", bound=Callable[..., object])
 Predicate = Callable[[Any], bool]
 
@@ -134,6 +136,7 @@ class Variant:
         check_arguments(self, {"name": TEXT, "doc": TEXT}, many)
 
 
+@with_old_arguments
 @dataclass(frozen=True)
 class Spec:
     """A specification. The same value is explored, simulated, proved, and used as an oracle."""
@@ -155,6 +158,8 @@ class Spec:
     """Bounds with other defaults than declared, so that one protocol can be several specs that explore parts of it."""
     columns: str | None = None
     """The array of the state whose elements get their own columns in a drawing, such as "replicas"."""
+    declared: tuple[Bound | Ablation, ...] = field(default=(), kw_only=True)
+    """Constants that the spec has even if no code reads them. Each takes the place of an earlier one with its name."""
 
     def __post_init__(self) -> None:
         """Check the types of the arguments."""
@@ -165,6 +170,9 @@ class Spec:
             "refines": instance_of(Refinement, "a Refinement(...)"),
             "variants": instance_of(Variant, "a Variant(...)"),
             "vacuous_if_zero": PAIR,
+            "declared": Kind(
+                "what bound(...) or ablation(...) returned", lambda one: isinstance(one, Bound | Ablation)
+            ),
         }
         check_arguments(self, single, functions | parts)
         taken = {*self.actions, *(a for v in self.variants for a in (*v.adds, *(new for _, new in v.replaces)))}
@@ -184,14 +192,18 @@ class Spec:
         properties = (self.invariants, self.step_properties, self.reachable)
         promises = [(e.goal, e.trigger) for e in self.liveness]
         mappings = [(r.mapping, r.bounds) for r in self.refines]
-        return UsedConstants(
-            (self.state, self.initial, self.actions, *added, *properties, *promises, *mappings, self.vacuous_if_zero)
-        )
+        parts = self.state, self.initial, self.actions, *added, *properties, *promises, *mappings, self.vacuous_if_zero
+        try:
+            return UsedConstants(parts)
+        except SpecError:  # two constants have one name, which is clear only if the spec lists its bounds
+            if not any(isinstance(constant, Bound) for constant in self.declared):
+                raise
+            return UsedConstants(())
 
     @property
     def bounds(self) -> tuple[Bound, ...]:
         """The bounds that the functions and the state read, in the order of their declaration."""
-        bounds = self._constants.bounds
+        bounds = self._with_declared(self._constants.bounds, Bound)
         unread = self.defaults.keys() - {b.name for b in bounds}
         if unread:
             raise SpecError(f"{self.name}: defaults for {', '.join(sorted(unread))}, which no code of the spec reads")
@@ -200,4 +212,9 @@ class Spec:
     @property
     def ablations(self) -> tuple[Ablation, ...]:
         """The ablations that the functions read, in the order of their declaration."""
-        return self._constants.ablations
+        return self._with_declared(self._constants.ablations, Ablation)
+
+    def _with_declared(self, read: tuple[Constant, ...], kind: type[Constant]) -> tuple[Constant, ...]:
+        """The constants that the code reads, and those of `declared`."""
+        constants: tuple[object, ...] = (*read, *self.declared)
+        return tuple({constant.name: constant for constant in constants if isinstance(constant, kind)}.values())

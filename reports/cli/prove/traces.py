@@ -17,6 +17,7 @@ from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.prove.induction.bounded import BoundedResult, SafetyProperties, k_induction
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import EXIT_CODES, Holds, UserError, Violated
+from logproof.old_names import current_property
 from logproof.reports.cli.explore import INTERRUPTED, draw_violation, json_head, require_positive, title
 from logproof.reports.cli.interruption import on_interrupt
 from logproof.reports.cli.spec_arguments import add_version, instance_of
@@ -89,6 +90,7 @@ def select_properties(instance: Instance, names: list[str]) -> SafetyProperties:
     """The invariants and step properties that are named; all of them without names. Raises UserError."""
     spec = instance.spec
     known = [p.__name__ for p in (*spec.invariants, *spec.step_properties)]
+    names = [current_property(name, known) for name in names]
     for name in names:
         if name not in known:
             raise UserError(f"{spec.name} has no invariant or step property {name!r}; it has {', '.join(known)}")

@@ -1,0 +1,59 @@
+"""Brings counterexamples of earlier versions of a spec into the terms of the present one.
+
+Only names and the layout of the state are translated. Replay then checks every step, as for any other file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.counterexample.file_format import Counterexample, RecordedStep, changes
+from logproof.specs.language import NONE
+
+LATER_BOUNDS: Final = {"fetch_size": 1, "parked_fetches": 0, "acks_1": 0}
+"""With these bounds, `replication_messages` is the spec that it was before it had them, but for `leader_append`."""
+APPEND_BELOW_MIN_ISR: Final = "leader_append_with_acks_1"
+
+
+def migrate(counterexample: Counterexample) -> Counterexample:
+    """The same counterexample for today's spec.
+
+    In `replication_messages`, a fetch response had room for one record, in its fields `id` and `epoch`, and a broker
+    read one record of the metadata log at a time. A leader also appended while its ISR was below the minimum, as it now
+    does only with acks=1.
+    """
+    if counterexample.subject != "replication_messages" or LATER_BOUNDS.keys() & counterexample.bounds.keys():
+        return counterexample
+    state, steps = dict(counterexample.initial), []
+    for step in counterexample.steps:
+        steps.append(migrate_step(step, state, counterexample.bounds.get("min_insync_replicas", 0)))
+        state |= {path: after for path, (_, after) in step.changed.items()}
+    acks_1 = int(any(step.action == APPEND_BELOW_MIN_ISR for step in steps))
+    return replace(
+        counterexample, bounds={**counterexample.bounds, **LATER_BOUNDS, "acks_1": acks_1}, steps=tuple(steps)
+    )
+
+
+def migrate_step(step: RecordedStep, state: Mapping[str, int], min_insync_replicas: int) -> RecordedStep:
+    """A step of `replication_messages`. `state` has the old fields that were written before it."""
+    changed, parameters = dict(step.changed), dict(step.parameters)
+    paths = (path.rpartition(".") for path in step.changed if path.startswith("fetches["))
+    for fetch in dict.fromkeys(fetch for fetch, _, field in paths if field in ("id", "epoch")):
+        record, epoch = (changed.pop(path, (state.get(path, NONE),) * 2) for path in (f"{fetch}.id", f"{fetch}.epoch"))
+        changed |= changes(*(fields_of_fetch(fetch, record[moment], epoch[moment]) for moment in (0, 1)))
+    broker = parameters.get("replica", parameters.get("leader"))
+    read = state.get(f"replicas[{broker}].partition_epoch", 0)
+    if step.action == "broker_read_metadata":
+        parameters["partition_epoch"] = read + 1
+    if step.action == "leader_append" and state.get(f"metadata[{read}].isr", 0).bit_count() < min_insync_replicas:
+        return RecordedStep(APPEND_BELOW_MIN_ISR, parameters, changed)
+    return RecordedStep(step.action, parameters, changed)
+
+
+def fields_of_fetch(fetch: str, record: int, epoch: int) -> dict[str, int]:
+    """Today's fields for the old `id` and `epoch` of a fetch."""
+    values = (epoch, 0, 0, 0) if record == NONE else (NONE, 1, record, epoch)
+    names = "epoch", "entry_count", "entries[0].id", "entries[0].epoch"
+    return {f"{fetch}.{name}": value for name, value in zip(names, values, strict=True)}

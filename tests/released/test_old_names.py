@@ -1,0 +1,132 @@
+"""Old names stand for today's objects, and never hide anything of the user's."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from dataclasses import replace
+from importlib import import_module
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import Any
+
+import pytest
+
+import logproof
+from logproof import Ablation, Spec, old_names
+from logproof.checkers.load_spec import load_spec
+from logproof.specs.catalogue import find_spec
+from logproof.systems import system
+from logproof.systems.custom_system import CustomClient
+from tests.released.promises import HERE
+from tests.tree import ROOT
+
+FILES = HERE / "e05c63f" / "files"
+pytestmark = pytest.mark.usefixtures("old_modules")
+
+
+def test_every_entry_of_the_tables_leads_somewhere() -> None:
+    for name in old_names.MODULES:
+        assert import_module(name).__all__
+    for name, text in old_names.NAMES.items():
+        for old, new in old_names.pairs(text).items():
+            assert resolve_name(f"{name}:{old}") is resolve_name(f"{name}:{new}")
+    for place, text in old_names.MEMBERS.items():
+        owner = resolve_name(f"logproof.{place}")
+        members = {new for new in old_names.pairs(text).values() if "." not in new}
+        assert members <= {*dir(owner), *getattr(owner, "__annotations__", ())}
+
+
+def test_an_object_has_its_old_members(tmp_path: Path) -> None:
+    (tmp_path / "broker.log").write_text("out of memory\n", encoding="utf-8")
+    service = resolve_name("systems.service:Service")("broker", ["broker"], (), tmp_path / "broker.log")
+    assert (service.running, service.last_words().endswith("out of memory")) == (False, True)
+
+
+def test_the_folders_of_a_checkout_are_not_imported_a_second_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.syspath_prepend(ROOT)
+    assert resolve_name("specs.language:Spec") is Spec
+    assert resolve_name("specs.replication:SPEC") is find_spec("replication")
+    assert resolve_name("systems.system:Sent") is system.Sent is system.SendResult
+
+
+def test_a_name_that_never_existed_is_not_found() -> None:
+    with pytest.raises(ModuleNotFoundError, match=r"model\.log\.nothing"):
+        import_module("model.log.nothing")
+    assert not hasattr(import_module("specs.language"), "Nothing")
+
+
+@pytest.fixture
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """A project with a folder `specs`, which has a module `own`."""
+    (tmp_path / "specs").mkdir()
+    (tmp_path / "specs" / "own.py").write_text("OURS = True\n", encoding="utf-8")
+    monkeypatch.syspath_prepend(tmp_path)
+    yield tmp_path
+    for name in [name for name in sys.modules if name.partition(".")[0] == "specs"]:
+        del sys.modules[name]
+
+
+def test_a_package_of_the_user_hides_the_old_one(project: Path) -> None:
+    (project / "specs" / "__init__.py").touch()
+    assert import_module("specs.own").OURS
+    with pytest.raises(ModuleNotFoundError):
+        import_module("specs.language")
+
+
+@pytest.mark.usefixtures("project")
+def test_a_plain_folder_of_the_user_keeps_its_modules_and_hides_no_others() -> None:
+    assert import_module("specs.own").OURS
+    assert import_module("specs.language").Spec is Spec
+
+
+def test_an_old_spec_does_not_hide_the_package_of_the_next_one(project: Path) -> None:
+    sys.path.remove(str(project))
+    load_spec(f"{FILES}/lease.py:SPEC")
+    (project / "specs" / "__init__.py").touch()
+    (project / "next.py").write_text("from specs.own import OURS\nfrom logproof.specs.log_order import SPEC\n", "utf-8")
+    assert load_spec(f"{project}/next.py:SPEC").name == "log_order"
+
+
+def test_the_arguments_of_a_spec_are_taken_in_both_orders() -> None:
+    mail = load_spec(f"{FILES}/mail.py:SPEC")
+    assert [one.name for one in (*mail.bounds, *mail.ablations)] == ["people", "size", "losses", "unread", "unused"]
+    first = mail.name, mail.doc, mail.state, mail.initial, mail.actions
+    for place, name in enumerate(("invariants", "step_properties", "reachable", "liveness")):
+        wanted = Spec(*first, **{name: getattr(mail, name)})
+        assert Spec(*first, *[()] * place, getattr(mail, name)) == wanted
+        assert Spec(*first, (), *[()] * place, getattr(mail, name)) == wanted
+    assert Spec(*first, (), invariants=mail.invariants).invariants == mail.invariants
+    assert Spec(*first, ablations=(Ablation("other", "by its constructor"),)).ablations[0].name == "other"
+    with pytest.raises(logproof.SpecError, match="bound"):
+        Spec(*first, bounds=(3,))
+
+
+def test_a_spec_that_lists_its_bounds_may_read_two_of_one_name() -> None:
+    mail, people = load_spec(f"{FILES}/mail.py:SPEC"), logproof.bound("people", 2, low=2, high=2, doc="again")
+    spec = replace(mail, invariants=(lambda s: s.mail.count <= 2 * people,), bounds=(people,))
+    assert [(bound.name, bound.default) for bound in spec.bounds[:2]] == [("people", 2), ("size", 3)]
+
+
+def test_a_property_is_found_by_its_old_name() -> None:
+    found = logproof.explore("log_order", options=logproof.SearchOptions(properties=("dense",)))
+    assert found.properties == ("log_has_no_gaps",)
+    assert old_names.current_property("dense", {"dense", "log_has_no_gaps"}) == "dense"
+
+
+def test_a_counterexample_of_an_earlier_spec_is_migrated() -> None:
+    for name in ("stale_fetch_response-epochs_never_decrease", "high_watermark_below_min_isr-leader_completeness"):
+        assert isinstance(logproof.replay(FILES / "gallery" / f"replication_messages-{name}.json"), logproof.Replayed)
+
+
+@pytest.mark.parametrize("base", [object, system.Client])
+def test_a_client_is_asked_by_the_name_that_it_knows(base: Any) -> None:
+    class Old(base):
+        def committed(self, _keys: object) -> str:
+            return "old"
+
+    class Both(Old):
+        def committed_offsets(self, _keys: object) -> str:
+            return "new"
+
+    assert [CustomClient(client()).committed_offsets([]) for client in (Old, Both)] == ["old", "new"]
