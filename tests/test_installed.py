@@ -160,6 +160,11 @@ KINDS = {
     "clone without links": lambda sources: [sources / "clone"],
     "editable clone without links": lambda sources: ["-e", sources / "clone"],
 }
+TESTS_OF_LIBRARIES = (
+    "tests/checkers/explore/test_covers.py", "tests/checkers/explore/test_export.py", "tests/model/log/records",
+    "tests/model/theory", "tests/reports/test_progress.py",
+)  # fmt: skip
+"""Tests of the code that calls SciPy, networkx, pydot, rich and the libraries for batches."""
 OLD_PROGRAM = "from model.log.batch import Batch; from specs.language import Spec; print(Batch.__module__)"
 
 
@@ -195,9 +200,12 @@ def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> N
     lowest = [requirement.replace(">=", "==") for requirement in needed]
     python = create_environment(project.parent, *KINDS["wheel"](sources), *lowest)
     use(python, project)
-    for command in ("explore replication", "prove replication", "explore log_order --graph log.dot"):
-        run(project, python.with_name("logproof"), *command.split())
-    run(
-        project, python.with_name("logproof"), "record", "cluster", "--recipe", "acks-1", "--out", "h.jsonl.zst", code=1
-    )
-    run(project, python.with_name("logproof"), "check", "h.jsonl.zst", "--html", "history.html", code=1)
+    commands = {
+        "explore replication": 0,
+        "prove replication": 0,
+        "record cluster --recipe acks-1 --out lost.jsonl.zst": 0,
+        "check lost.jsonl.zst --html lost.html": 1,
+    }
+    for command, code in commands.items():
+        run(project, python.with_name("logproof"), *command.split(), code=code)
+    run(sources / "clone", python, "-m", "pytest", "-q", *TESTS_OF_LIBRARIES)
