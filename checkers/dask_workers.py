@@ -9,7 +9,8 @@ worker that imported logproof for other work, before its first task from here, m
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from asyncio import CancelledError
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import Executor, Future, InvalidStateError
 from contextlib import suppress
 from functools import partial
@@ -31,6 +32,10 @@ CODE: Final = Code()
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+
+class WorkerLost(Exception):
+    """A worker has left the cluster, with all that it held."""
 
 
 class DaskWorkers(Executor):
@@ -55,6 +60,46 @@ class DaskWorkers(Executor):
         task.add_done_callback(partial(self._finish, future))
         return future
 
+    # -- for work that keeps its data on the workers
+
+    def addresses(self) -> list[str]:
+        """The workers, as soon as there is one. Raises UserError if none comes."""
+        self._wait_for_workers()
+        return sorted(self._workers())
+
+    def check_code_of(self, address: str, module: str) -> None:
+        """Raise UserError unless a worker has the same code for a module and all it imports. Raises WorkerLost."""
+        task = self.submit_to(address, run_task, partial(import_by_name, module))
+        self._refuse_other_code(self.results([task], [address])[0][1])
+
+    def submit_to(self, address: str, function: Callable[..., object], *arguments: object) -> Any:
+        """Dask's own future of a task on one worker. Such futures among the arguments stand for their results."""
+        return self._client.submit(function, *arguments, workers=[address], pure=False)
+
+    def send(self, address: str, data: object) -> Any:
+        """The future of data that is sent to a worker. Raises WorkerLost."""
+        try:
+            return self._client.scatter([data], workers=[address], hash=False, timeout=SECONDS_BETWEEN_LOOKS)[0]
+        except OSError as error:
+            raise WorkerLost from error
+
+    def results(self, tasks: Sequence[Any], needed: Collection[str]) -> list[Any]:
+        """The results of Dask's futures. Raises WorkerLost, instead of waiting for ever, if a needed worker is lost."""
+        found = []
+        for task in tasks:
+            while True:
+                try:
+                    found.append(task.result(SECONDS_BETWEEN_LOOKS))
+                    break
+                except (Exception, CancelledError) as error:
+                    if not set(needed) <= self._workers():
+                        raise WorkerLost from error
+                    if not isinstance(error, TimeoutError):
+                        raise
+        return found
+
+    # -- the same question, and somebody to answer it
+
     def _finish(self, future: Future[T], task: Future[tuple[T, Question]]) -> None:
         with suppress(InvalidStateError):  # it was cancelled, or no worker was left
             try:
@@ -75,21 +120,26 @@ class DaskWorkers(Executor):
             )
 
     def _watch_workers(self) -> None:
-        last_seen = now()
         while not self._has_ended.wait(SECONDS_BETWEEN_LOOKS):
-            if self._has_workers():
-                last_seen = now()
-            elif now() - last_seen > SECONDS_WITHOUT_WORKERS_MAX:
-                why = f"no Dask worker is left, and none has come for {SECONDS_WITHOUT_WORKERS_MAX:g} s"
+            try:
+                self._wait_for_workers()
+            except UserError as error:
                 for future in tuple(self._waiting):
                     with suppress(InvalidStateError):
-                        future.set_exception(UserError(f"--executor {self._address}: {why}; start some"))
+                        future.set_exception(error)
 
-    def _has_workers(self) -> bool:
+    def _wait_for_workers(self) -> None:
+        deadline = now() + SECONDS_WITHOUT_WORKERS_MAX
+        while not self._workers() and not self._has_ended.wait(SECONDS_BETWEEN_LOOKS):
+            if now() > deadline:
+                why = f"no Dask worker is left, and none has come for {SECONDS_WITHOUT_WORKERS_MAX:g} s"
+                raise UserError(f"--executor {self._address}: {why}; start some")
+
+    def _workers(self) -> set[str]:
         try:
-            return bool(self._client.nthreads())
+            return set(self._client.nthreads())
         except Exception:  # noqa: BLE001 - the scheduler is gone, which Dask tells in many ways
-            return False
+            return set()
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: ARG002, FBT001, FBT002
         """Leave the cluster. The tasks that have not started are dropped."""
@@ -110,6 +160,11 @@ def connect(address: str) -> Any:
         return distributed.Client(f"tcp://{host}:{port}", timeout="10s")
     except OSError as error:
         raise UserError(f"--executor {address}: no Dask scheduler answers there") from error
+
+
+def import_by_name(module: str) -> None:
+    """On a worker: import a module."""
+    import_module(module)
 
 
 def run_task(task: Callable[[], T]) -> tuple[T, Question]:

@@ -10,6 +10,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from logproof.checkers.notebook import html_table
+from logproof.checkers.quantity import quantity
 from logproof.specs.language import Record
 from logproof.specs.language.instance import Step
 
@@ -58,6 +60,17 @@ class Trace:
         """The same trace with one more step."""
         return Trace(self.initial, (*self.steps, TraceStep(step, state)), fault=fault)
 
+    def _repr_html_(self) -> str:
+        """The steps and what each has changed, as a table for a notebook."""
+        from logproof.checkers.counterexample.state_changes import describe_changes  # noqa: PLC0415 - few need it
+
+        actions = ["initially", *(str(entry.step) for entry in self.steps)]
+        rows = zip(range(self.depth + 1), actions, describe_changes(self.states), strict=True)
+        ending = self.fault or ("" if self.loop is None else f"then back to step {self.loop}")
+        return html_table(
+            "; ".join(filter(None, (quantity(self.depth, "step"), ending))), ("step", "action", "changes"), rows
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class Holds:
@@ -75,6 +88,13 @@ class Violated:
     trace: Trace
     detail: str = ""
     verdict: Literal["violated"] = "violated"
+
+    def _repr_html_(self) -> str:
+        """The counterexample as a table, for a notebook."""
+        return (
+            html_table(f"violated: {self.broken}", (), [(self.detail,)] if self.detail else [])
+            + self.trace._repr_html_()
+        )
 
 
 @dataclass(frozen=True, slots=True)

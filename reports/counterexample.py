@@ -11,12 +11,12 @@ import sys
 from dataclasses import dataclass
 from typing import cast
 
+from logproof.checkers.counterexample.state_changes import CellRenderer, columns_of, one_column
 from logproof.checkers.load_spec import describe_ablations
 from logproof.checkers.printable import printable, wants_colour
 from logproof.checkers.quantity import quantity
 from logproof.checkers.refinement.steps import RefinementCheck
 from logproof.checkers.verdict import Trace, Violated
-from logproof.reports.state_changes import CellRenderer, columns_of, one_column
 from logproof.reports.text_table import SEPARATOR, Row, Style, lines_of, narrowest_table, widths_of, wrap
 from logproof.specs.catalogue import DEADLOCK, FAULTS, Property, properties
 from logproof.specs.language import Eventually, Record, Refinement
@@ -125,6 +125,8 @@ def _sentence(violated: Violated, promise: Property | None) -> str:
         return f"step {violated.trace.depth} breaks {promise.name}"
     if promise.kind == "liveness":
         source = cast("Eventually", promise.source)
+        if source.stays:
+            return f"{promise.name} is broken: {source.goal.__name__} is false again and again, and the loop is fair"
         again = "" if source.once else " again"
         return f"{promise.name} is broken: {source.goal.__name__} is never met{again}, and the loop is fair"
     return f"{promise.name} is false {after}"
@@ -179,7 +181,7 @@ def _without_shared(row: tuple[str, ...]) -> tuple[str, ...]:
 def _cells(cells: CellRenderer, before: Record | None, after: Record, look: Look) -> list[str]:
     if look.full:
         return cells.whole(after)
-    return cells.changes(cells.instance.struct.default() if before is None else before, after)
+    return cells.changes(after.struct.default() if before is None else before, after)
 
 
 def _mark_loop(row: tuple[str, ...], index: int, loop: int | None) -> Row:

@@ -208,6 +208,10 @@ def _check_liveness(instance: Instance, promise: Property, trace: Trace) -> Stal
 def _why_promise_holds(promise: Promise, states: Sequence[Record], loop: int) -> Stale | None:
     """Explain why a lasso does not violate a promise, whether it is fair or not; None if it violates it."""
     name = promise.property.name
+    if promise.property.stays:
+        return (
+            Stale(loop, f"{name}: the goal holds in the whole loop") if all(map(promise.goal, states[loop:])) else None
+        )
     pending = next((number for number in reversed(range(len(states))) if promise.goal(states[number])), -1) + 1
     if pending > loop:
         return Stale(pending - 1, f"{name}: the goal is met in the loop")

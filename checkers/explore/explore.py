@@ -18,7 +18,6 @@ from logproof.checkers.explore.compiler.successors import Options
 from logproof.checkers.explore.compiler.transitions import compile_graph
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.backward import chain_by_search
-from logproof.checkers.explore.search.batch import canonicalise
 from logproof.checkers.explore.search.breadth_first import Search, Violation
 from logproof.checkers.explore.search.checkpoint import Checkpoint
 from logproof.checkers.explore.search.initial_refinement import initial_refinement
@@ -26,9 +25,11 @@ from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes
 from logproof.checkers.explore.search.properties import Properties, choose_properties
 from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
+from logproof.checkers.explore.sharded.search import Found, ShardedSearch
 from logproof.checkers.explore.symmetry.choice import decide_symmetry
 from logproof.checkers.explore.symmetry.renaming import rename_scalar
-from logproof.checkers.verdict import Holds, Unknown, Verdict
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import Holds, Unknown, UserError, Verdict
 from logproof.specs.language.instance import Instance
 
 
@@ -39,10 +40,13 @@ def explore(instance: Instance, options: SearchOptions | None = None) -> Explora
 
 def run_search(instance: Instance, options: SearchOptions) -> tuple[Search, Exploration]:
     """Search all reachable states. Also returns the search, whose store still has the states."""
+    refuse_conflicts(options)
     properties = choose_properties(instance, options.properties)
     symmetry, notes = decide_symmetry(instance, options.symmetric)
     started = now()
-    compiled = compile_spec(instance, Options(symmetry, refinements=bool(properties.refinements)))
+    compiled = compile_spec(
+        instance, Options(symmetry, refinements=bool(properties.refinements), coverage=options.coverage)
+    )
     search = Search(properties, compiled, options)
     search.warm_up()
     compile_seconds = now() - started
@@ -50,24 +54,39 @@ def run_search(instance: Instance, options: SearchOptions) -> tuple[Search, Expl
     if checkpoint is not None:
         checkpoint.attach()
         notes += checkpoint.notes
+    sharded = ShardedSearch(search) if options.spill is not None or options.executor is not None else None
     so_far = partial(exploration_of, search, notes, now(), compile_seconds)
     if options.on_start is not None:
         options.on_start(so_far)
-    verdict = initial_refinement(properties) or conclude(search, search.run())
-    if checkpoint is not None and isinstance(verdict, Holds):
+    verdict = initial_refinement(properties) or conclude(search, (sharded or search).run())
+    if checkpoint is not None and isinstance(verdict, Holds) and not search.counters.states_on_disk:
         checkpoint.validate()
-    return search, so_far(verdict)
+    result = so_far(verdict)
+    return search, replace(result, notes=(*result.notes, *(sharded.notes if sharded else ())))
+
+
+def refuse_conflicts(options: SearchOptions) -> None:
+    """Raise UserError for options that can't be combined."""
+    elsewhere = "--spill" if options.spill else "--executor" if options.executor else None
+    if elsewhere and options.hash_bits:
+        raise UserError(f"--compact {options.hash_bits}: {elsewhere} needs the states themselves; remove one of them")
+    if options.coverage and (other := elsewhere or (options.checkpoint and "--checkpoint")):
+        raise UserError(f"--coverage: needs one search in memory from the start; remove {other}")
 
 
 def exploration_of(
     search: Search, notes: tuple[str, ...], started: float, compile_seconds: float, verdict: Verdict
 ) -> Exploration:
     """The result of a search, or its state while it is running."""
+    covered, outside = search.compiled.generator.translator.covered, search.counters.outside
+    if search.instance.spec.constraints:
+        names = ", ".join(constraint.__name__ for constraint in search.instance.spec.constraints)
+        notes += (f"within the constraint {names}: {quantity(outside, 'state')} outside checked, but not expanded",)
     return Exploration(
         verdict=verdict,
-        distinct_states=search.store.count,
+        distinct_states=search.count - outside,
         transitions=int(search.counters.fired.sum()),
-        max_depth=max(search.counters.depth, 0),
+        max_depth=max(search.counters.depth_inside, 0),
         fired=firings_by_action(search),
         reached=first_depths(search),
         symmetric=bool(search.compiled.generator.options.symmetry.kinds),
@@ -77,23 +96,25 @@ def exploration_of(
         peak_rss_bytes=peak_rss_bytes(),
         miss_probability=search.store.miss_probability(),
         notes=notes,
+        unreached=None if covered is None else tuple(map(str, covered.unreached(search.control.tolist()))),
     )
 
 
-def conclude(search: Search, result: Violation | Unknown | None) -> Verdict:
+def conclude(search: Search, result: Found | Violation | Unknown | None) -> Verdict:
     """The verdict that follows from the result of a search."""
     if isinstance(result, Unknown):
         return result
     if result is None:
         vacuous = vacuity(search)
         return Unknown(vacuous) if vacuous else Holds()
-    task = search.tasks[0]
-    if search.options.hash_bits:
+    if isinstance(result, tuple):
+        result, chain_of_words = result
+    elif search.options.hash_bits:
         chain_of_words = chain_by_search(partial(search_without_checks, search), result.words, result.depth)
     else:
         chain_of_words = parent_chain(search.store, result.number)
     try:
-        return violation(search, result, chain_of_words, partial(canonicalise, search.compiled, task))
+        return violation(search, result, chain_of_words, search.tasks[0].canonical_form)
     except EnginesDisagree as error:
         return Unknown(str(error))
 

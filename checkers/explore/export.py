@@ -47,6 +47,7 @@ def export_graph(instance: Instance, path: Path, options: SearchOptions | None =
     """
     writer = writer_of(path)
     options = replace(options or SearchOptions(), properties=(), deadlock=False, checkpoint=None)
+    options = replace(options, spill=None, executor=None, coverage=False)
     options = replace(options, max_states=STATES_MAX + 1)
     search, exploration = search_for_graph(instance, options)
     if exploration.distinct_states > STATES_MAX:

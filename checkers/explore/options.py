@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from logproof.checkers.verdict import Verdict
+from logproof.checkers.notebook import html_table
+from logproof.checkers.verdict import Verdict, Violated
 
 HashBits = Literal[0, 64, 128]
 
@@ -44,6 +45,12 @@ class SearchOptions:
     progress: Callable[[Progress], None] | None = None
     on_start: Callable[[Callable[[Verdict], Exploration]], None] | None = None
     """Called before the search begins, with a function that returns the state of the search for a given verdict."""
+    spill: Path | None = None
+    """A directory in which the search continues when its memory is full, and from which it resumes."""
+    executor: str | None = None
+    """The address of a Dask cluster, as dask://HOST:PORT, whose workers hold and expand the states."""
+    coverage: bool = False
+    """Whether the lines of the spec that never run are looked for."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +72,26 @@ class Exploration:
     peak_rss_bytes: int
     miss_probability: float
     notes: tuple[str, ...] = ()
+    unreached: tuple[str, ...] | None = None
+    """The lines of the spec that have not run, each with its place, if they were looked for."""
+
+    def _repr_html_(self) -> str:
+        """The result as tables, for a notebook."""
+        verdict = self.verdict
+        why = (
+            verdict.broken if isinstance(verdict, Violated) else getattr(verdict, "reason", ", ".join(self.properties))
+        )
+        figures: list[tuple[str, object]] = [
+            (f"distinct states{' up to symmetry' if self.symmetric else ''}", self.distinct_states),
+            ("transitions", self.transitions),
+            ("depth", self.max_depth),
+            *((f"action {name}", count) for name, count in self.fired.items()),
+            *((f"reachable {name}", "never" if d is None else f"at depth {d}") for name, d in self.reached.items()),
+            *(("note", note) for note in self.notes),
+            *(("never run", line) for line in self.unreached or ()),
+        ]
+        trace = verdict.trace._repr_html_() if isinstance(verdict, Violated) else ""
+        return html_table(f"{verdict.verdict}: {why}", (), figures) + trace
 
     @property
     def states_per_second(self) -> float:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
 from threading import Lock
-from typing import Any
+from typing import Any, cast
 
 import llvmlite
 import llvmlite.binding as llvm
@@ -48,9 +48,14 @@ _engines: list[Any] = []
 class Entry:
     """A function that is compiled when it is first called with certain types of arguments."""
 
-    def __init__(self, folder: str, name: str, text: str, find: Callable[[], Source]) -> None:
-        """`text` is everything on which the machine code depends. `find` returns the source if it must be compiled."""
-        self.folder, self.name, self.text, self.find = folder, name, text, find
+    def __init__(
+        self, folder: str, name: str, text: str, find: Callable[[], Source], *, is_thorough: bool = False
+    ) -> None:
+        """`text` is everything on which the machine code depends. `find` returns the source if it must be compiled.
+
+        Thorough optimisation takes several times as long, so it is for code that runs for seconds.
+        """
+        self.folder, self.name, self.text, self.find, self.is_thorough = folder, name, text, find, is_thorough
         self._loaded: dict[tuple[object, ...], tuple[Callable[[int, int], int], Kind | None]] = {}
 
     def __call__(self, *arguments: Any) -> Any:
@@ -65,6 +70,10 @@ class Entry:
         if status:
             raise ERRORS[status - 1]
         return None if returns is None else from_words(returns, iter(result))
+
+    def prepare(self, *arguments: Any) -> Call:
+        """A call that can be made again and again at little cost, from Python or from other machine code."""
+        return Call(self.machine_code_for(arguments)[0], arguments)
 
     def machine_code_for(self, arguments: Sequence[Any]) -> tuple[Callable[[int, int], int], Kind | None]:
         """The machine code for arguments of these types, and the kind of its result."""
@@ -92,13 +101,41 @@ class Entry:
         """The address of the machine code, which is compiled only if it is not on the disk."""
 
         def compile_now() -> bytes:
-            unit = Unit()
+            unit = Unit(is_thorough=self.is_thorough)
             returns = write(unit)
-            return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module))
+            return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module), self.is_thorough)
 
-        question = toolchain() | {"source": digest_of([self.text]), "arguments": str(kinds)}
+        question = toolchain() | {"source": digest_of([self.text]), "arguments": f"{kinds} {self.is_thorough}"}
         returns, _, code = cached_answer(f"{self.folder}/{self.name}", question, compile_now).partition(b"\n")
         return link(code), result_from(returns.decode())
+
+
+class Call:
+    """A function with arguments, whose words can be changed between calls. It must return one number, or nothing.
+
+    The words of an array are its address and its shape.
+    """
+
+    def __init__(self, function: Callable[[int, int], int], arguments: Sequence[Any]) -> None:
+        self._function, self._arguments = function, arguments  # the arrays must live as long as their addresses
+        words: list[int] = []
+        for argument in arguments:
+            add_words(words, argument)
+        self.words = (ctypes.c_uint64 * len(words))(*words)
+        self._result = (ctypes.c_int64 * RESULT_WORDS)()
+        self._addresses = ctypes.addressof(self._result), ctypes.addressof(self.words)
+
+    @property
+    def address(self) -> int:
+        """The address of the function. It takes those of the result and of the words, and returns a 32-bit fault."""
+        return ctypes.cast(cast("Any", self._function), ctypes.c_void_p).value or 0
+
+    def __call__(self) -> int:
+        """Run the function. Raises the errors listed in `machine_code.faults`."""
+        status = self._function(*self._addresses)
+        if status:
+            raise ERRORS[status - 1]
+        return int(self._result[0])
 
 
 def shape_of(argument: object) -> object:
@@ -218,18 +255,18 @@ def target_machine() -> Any:
     )
 
 
-def object_code(text: str) -> bytes:
+def object_code(text: str, is_thorough: bool) -> bytes:  # noqa: FBT001
     """Compile an LLVM module to optimised machine code."""
     machine = target_machine()
     module = llvm.parse_assembly(text)
     module.triple, module.data_layout = machine.triple, str(machine.target_data)
-    optimise(module, machine)
+    (optimise_thoroughly if is_thorough else optimise)(module, machine)
     code: bytes = machine.emit_object(module)
     return code
 
 
 def optimise(module: Any, machine: Any) -> None:
-    """Run the few passes that gain most: LLVM's own selection takes four times as long, for 10 % of speed."""
+    """Run the few passes that gain most: LLVM's own selection takes four times as long."""
     passes = llvm.create_new_module_pass_manager()
     passes.add_always_inliner_pass()
     passes.add_global_dead_code_eliminate_pass()
@@ -241,6 +278,14 @@ def optimise(module: Any, machine: Any) -> None:
     passes.add_simplify_cfg_pass()
     passes.add_instruction_combine_pass()
     passes.run(module, llvm.create_pass_builder(machine, llvm.create_pipeline_tuning_options()))
+
+
+def optimise_thoroughly(module: Any, machine: Any) -> None:
+    """Run LLVM's own selection of passes."""
+    options = llvm.create_pipeline_tuning_options(speed_level=3)
+    options.loop_vectorization = False  # the loops of specs are short
+    builder = llvm.create_pass_builder(machine, options)
+    builder.getModulePassManager().run(module, builder)
 
 
 def link(code: bytes) -> int:

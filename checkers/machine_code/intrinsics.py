@@ -66,6 +66,16 @@ def prefetch(array: Any, index: Any) -> None:
     """Load the cache line of a row of an array before it is used."""
 
 
+def copy_array(target: Any, source: Any) -> None:
+    """Copy a vector to the beginning of another one, which does not overlap it. This pays from about 64 bytes on."""
+    target[: len(source)] = source
+
+
+def begins_with(longer: Any, start: Any) -> bool:
+    """Whether a vector begins with the elements of another one. This pays from about 64 bytes on."""
+    return bool((longer[: len(start)] == start).all())
+
+
 def address_of(array: Any) -> int:
     """The address of the first element of an array."""
     return int(array.ctypes.data)
@@ -193,6 +203,25 @@ def ask_for(code: Expressions, array: Value, index: Value) -> Value:
     return index
 
 
+def bytes_of(code: Expressions, array: Value) -> Any:
+    """The size of an array."""
+    return memory.row_size(code.builder, array, -1)
+
+
+def copy_bytes(code: Expressions, target: Value, source: Value) -> Value:
+    """See `copy_array`."""
+    function = code.unit.external("memcpy", ir.FunctionType(POINTER, [POINTER, POINTER, I64]))
+    code.builder.call(function, [target.only, source.only, bytes_of(code, source)])
+    return target
+
+
+def compare_bytes(code: Expressions, longer: Value, start: Value) -> Value:
+    """See `begins_with`."""
+    function = code.unit.external("memcmp", ir.FunctionType(I32, [POINTER, POINTER, I64]))
+    order = code.builder.call(function, [longer.only, start.only, bytes_of(code, start)])
+    return code.number(code.builder.icmp_unsigned("==", order, I32(0)))
+
+
 def address(code: Expressions, array: Value) -> Value:
     """See `address_of`."""
     return Value(SIGNED, (code.builder.ptrtoint(array.only, I64),))
@@ -219,6 +248,8 @@ INTRINSICS: Mapping[object, object] = {
     minus: Checked("ssub"),
     times: Checked("smul"),
     prefetch: ask_for,
+    copy_array: copy_bytes,
+    begins_with: compare_bytes,
     address_of: address,
     call_at: call_address,
 }

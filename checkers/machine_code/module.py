@@ -28,6 +28,10 @@ class CompiledModule:
         setattr(self, function, entry)
         return entry
 
+    def thorough(self, function: str) -> Entry:
+        """A function that is optimised thoroughly."""
+        return Entry(self.name, function, self.text, lambda: self.source(function), is_thorough=True)
+
     def source(self, function: str) -> Source:
         """One of the functions."""
         found = self.syntax_trees.resolve(function)

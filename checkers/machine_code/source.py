@@ -11,12 +11,15 @@ import inspect
 import textwrap
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import cached_property
-from typing import Any, TypeVar, cast
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
 import numpy as np
 
 from logproof.checkers.machine_code.kinds import CompileError
+
+if TYPE_CHECKING:
+    from logproof.checkers.machine_code.entry import Call, Entry
 
 F = TypeVar("F", bound=Callable[..., Any])
 Resolve = Callable[[str], object]
@@ -47,6 +50,7 @@ class Marked:
 
     function: Callable[..., Any]
     is_checked: bool
+    is_thorough: bool = False
 
     @cached_property
     def source(self) -> Source:
@@ -66,23 +70,34 @@ class Marked:
         return text_of(self.source)
 
     @cached_property
-    def entry(self) -> Callable[..., Any]:
+    def entry(self) -> Entry:
         """The function that runs the machine code."""
         from logproof.checkers.machine_code.entry import Entry  # noqa: PLC0415 - it needs this module
 
-        return Entry("kernels", self.function.__name__, self.text, lambda: self.source)
+        return Entry("kernels", self.function.__name__, self.text, lambda: self.source, is_thorough=self.is_thorough)
 
     def __call__(self, *arguments: object) -> Any:
         """Run the machine code."""
         return self.entry(*arguments)
 
 
-def machine_code(function: F) -> F:
+@overload
+def machine_code(function: F, /) -> F: ...
+@overload
+def machine_code(*, thorough: bool) -> Callable[[F], F]: ...
+def machine_code(function: Callable[..., Any] | None = None, /, *, thorough: bool = False) -> Any:
     """Mark a function to be compiled. An index outside an array is undefined behaviour.
 
     The function may use 64-bit integers, loops, numpy arrays that are passed to it, and other marked functions.
+    `thorough` is for the innermost loops of work that takes minutes.
     """
-    return cast("F", Marked(function, is_checked=False))
+    mark = partial(Marked, is_checked=False, is_thorough=thorough)
+    return mark if function is None else mark(function)
+
+
+def prepare(function: Callable[..., Any], *arguments: object) -> Call:
+    """The call of a marked function, which is not made yet."""
+    return cast("Marked", function).entry.prepare(*arguments)
 
 
 def look_up(name: str, *scopes: Mapping[str, object]) -> object:

@@ -34,6 +34,7 @@ from logproof.checkers.machine_code.source import Source, machine_code
 
 INLINED_INSTRUCTIONS_MAX = 90
 """Longer functions are called. Inlining longer ones takes more time than the searches save."""
+INLINED_IF_THOROUGH_MAX = 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +52,8 @@ class Unit:
 
     intrinsics: Mapping[object, object] = INTRINSICS
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_thorough: bool = False) -> None:
+        self._inlined_max = INLINED_IF_THOROUGH_MAX if is_thorough else INLINED_INSTRUCTIONS_MAX
         self.module = ir.Module()
         self._compiled: dict[tuple[Source, tuple[Kind, ...]], Compiled] = {}
         self._numbers = count()
@@ -70,7 +72,7 @@ class Unit:
             function.args[0].add_attribute("noalias")
             writer = FunctionCompiler(self, source, function, kinds)
             writer.write()
-            if sum(len(block.instructions) for block in function.blocks) <= INLINED_INSTRUCTIONS_MAX:
+            if sum(len(block.instructions) for block in function.blocks) <= self._inlined_max:
                 function.attributes.add("alwaysinline")
             self._compiled[key] = Compiled(function, writer.returns, writer.faults.can_happen)
         return self._compiled[key]

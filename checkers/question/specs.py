@@ -21,9 +21,9 @@ from logproof.checkers.explore.translation.source import definition_of, outer_va
 from logproof.checkers.question import Question, digest_of
 from logproof.checkers.refinement.steps import upper_instance
 from logproof.specs.language import Ablation, Expression, SpecError, evaluate
-from logproof.specs.language.instance import Instance, parameters_of
+from logproof.specs.language.instance import Instance
 from logproof.specs.language.rebinding import is_from_python
-from logproof.specs.language.schema import Scalar, Shape, Vector
+from logproof.specs.language.schema import Scalar, Shape, Vector, resolve
 
 ABLATIONS: Final = "ablations"
 INITIAL: Final = "code of `initial`"
@@ -49,6 +49,7 @@ def question_of(instance: Instance) -> Question:
                 INITIAL: _Code(instance).digest([instance.initial.source]),
                 "actions": _Code(instance).digest(action.source for action in instance.actions),
                 "properties": _Code(instance).digest((spec.invariants, spec.step_properties, spec.reachable)),
+                "constraints": _Code(instance).digest(spec.constraints),
                 LIVENESS: _Code(instance).digest(promises),
                 "refinements": _Code(instance).digest(refinements),
             }
@@ -109,9 +110,9 @@ class _Code:
             yield from self.describe([outer_value(function, name) for name in names])
 
     def describe_domains(self, function: Callable[..., Any]) -> Iterator[str]:
-        for name, scalar in parameters_of(function, self.bounds):
+        for name, domain in getattr(function, "domains", {}).items():
             yield name
-            yield from describe_shape(scalar)
+            yield from describe_shape(resolve(domain, self.bounds, f"{function.__name__}({name})"))
 
 
 @lru_cache(maxsize=4096)

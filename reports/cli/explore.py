@@ -49,12 +49,17 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--max-memory",
         metavar="SIZE",
-        help="stop with the verdict unknown before states need more than SIZE, such as 4G",
+        help="the memory for states, such as 4G; beyond it, the verdict is unknown unless there is --spill",
     )
     parser.add_argument(
         "--compact", type=int, choices=(64, 128), default=0, help="store only a hash of each state, of 64 or 128 bits"
     )
     parser.add_argument("--checkpoint", type=Path, metavar="FILE", help="save the search to FILE, or resume it")
+    parser.add_argument(
+        "--spill", type=Path, metavar="DIRECTORY", help="continue on disk when memory is full, or resume from there"
+    )
+    parser.add_argument("--executor", metavar="dask://HOST:PORT", help="share the states out to a Dask cluster")
+    parser.add_argument("--coverage", action="store_true", help="name the lines of the spec that never run")
     parser.add_argument(
         "--save", type=Path, metavar="FILE", help="save the counterexample to FILE for `logproof replay`"
     )
@@ -105,6 +110,9 @@ def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
         deadlock=arguments.deadlock,
         hash_bits=arguments.compact,
         checkpoint=arguments.checkpoint,
+        spill=arguments.spill,
+        executor=arguments.executor,
+        coverage=arguments.coverage,
     )
 
 
@@ -203,6 +211,7 @@ def as_json(arguments: Namespace, instance: Instance, result: Exploration) -> di
         "symmetry": result.symmetric,
         "miss_probability": result.miss_probability,
         "notes": list(result.notes),
+        "unreached": None if result.unreached is None else list(result.unreached),
         "saved": str(arguments.save) if violated and arguments.save is not None else None,
     }
 
@@ -248,3 +257,7 @@ def lines(arguments: Namespace, instance: Instance, result: Exploration) -> Iter
     if result.reached:
         met = (f"{name} {'never' if d is None else f'at depth {d}'}" for name, d in result.reached.items())
         yield "reachable: " + ", ".join(met)
+    if result.unreached is not None:
+        so_far = "" if result.verdict.verdict == "holds" else " so far"
+        yield f"never run{so_far}:" if result.unreached else "coverage: every line has run"
+        yield from (f"  {line}" for line in result.unreached)

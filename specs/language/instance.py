@@ -13,10 +13,12 @@ from typing import Any, cast
 
 from logproof.specs.language import (
     Ablation,
+    Array,
     Domain,
     Expect,
     Expression,
     Finding,
+    Items,
     Record,
     Spec,
     SpecError,
@@ -33,8 +35,10 @@ from logproof.specs.language.schema import (
     Struct,
     Vector,
     check_kinds,
+    resolve,
     resolve_record,
     resolve_scalar,
+    show_path,
     value_at,
 )
 from logproof.specs.language.tables import is_table, table_of
@@ -74,6 +78,19 @@ class BoundAction:
     source: Callable[..., bool]
     """The function as the spec declares it, without values for the bounds."""
     parameters: Parameters
+    """An array, which only `initial` can take, has one for each of its numbers."""
+    arrays: tuple[tuple[str, Shape], ...] = ()
+    """The parameters as they are declared, if one of them is an array."""
+
+    @property
+    def shapes(self) -> tuple[tuple[str, Shape], ...]:
+        """The parameters as they are declared."""
+        return self.arrays or self.parameters
+
+    def arguments(self, binding: tuple[int, ...]) -> list[Any]:
+        """What the function gets for a binding."""
+        numbers = iter(binding)
+        return [argument_of(shape, numbers) for _, shape in self.arrays] if self.arrays else list(binding)
 
     @property
     def doc(self) -> str:
@@ -83,6 +100,18 @@ class BoundAction:
     def bindings(self) -> Iterator[tuple[int, ...]]:
         """All combinations of the parameters' values. The last parameter changes fastest."""
         return bindings(self.parameters)
+
+
+def argument_of(shape: Shape, numbers: Iterator[int]) -> Any:
+    """A number, or an array that is filled with the next numbers."""
+    if isinstance(shape, Vector):
+        return Items([argument_of(shape.element, numbers) for _ in range(shape.length)], shape.element.stored_copy)
+    return next(numbers)
+
+
+def holds_only_numbers(shape: Shape) -> bool:
+    """Whether a shape is a scalar, or an array of such."""
+    return holds_only_numbers(shape.element) if isinstance(shape, Vector) else isinstance(shape, Scalar)
 
 
 class Instance:
@@ -128,7 +157,19 @@ class Instance:
     @cached_property
     def initial(self) -> BoundAction:
         """The function that writes an initial state into a record whose fields have their defaults."""
-        return self.bound_action(cast("Callable[..., bool]", self.spec.initial))
+        function = cast("Callable[..., bool]", self.spec.initial)
+        if not any(isinstance(domain, Array) for domain in getattr(function, "domains", {}).values()):
+            return self.bound_action(function)
+        where = f"{self.spec.name}.{function.__name__}"
+        domains = declared_domains(function, self.spec.name).items()
+        shapes = tuple((name, resolve(domain, self.bounds, f"{where}({name})")) for name, domain in domains)
+        for name in (name for name, shape in shapes if not holds_only_numbers(shape)):
+            raise SpecError(f"{where}({name}): a parameter holds numbers, ids and sets, and no records")
+        check_kinds([(self.struct.name, self.struct), *((f"{where}({name})", shape) for name, shape in shapes)])
+        numbers = tuple((show_path(path), one) for name, shape in shapes for path, one in shape.leaves((name,)))
+        limit = (1 << self.storage_bits - 1) - 1
+        stored = tuple((name, with_limit(shape, limit)) for name, shape in shapes)
+        return BoundAction(function.__name__, self.rebind(function), function, numbers, stored)
 
     def bound_action(self, function: Callable[..., bool]) -> BoundAction:
         """An action of any variant of the spec, with these bounds."""
@@ -242,7 +283,7 @@ class Instance:
 
         `initial` returns False for this, like an action. If it returns nothing, it accepts all parameters.
         """
-        answer: object = self.initial.function(state, *binding)
+        answer: object = self.initial.function(state, *self.initial.arguments(binding))
         return answer is None or bool(answer)
 
     def without_initial_state(self) -> SpecError:
@@ -301,6 +342,12 @@ def refuse_namesakes(spec: Spec, what: str, names: Iterable[str]) -> None:
 
 def action_parameters(function: Callable[..., Any], bounds: Mapping[str, int], spec: str) -> Parameters:
     """The parameters of an action with given bounds. Those with a default need not be declared."""
+    declared_domains(function, spec)
+    return parameters_of(function, bounds, f"{spec}.{function.__name__}")
+
+
+def declared_domains(function: Callable[..., Any], spec: str) -> Mapping[str, Any]:
+    """The domains of an action's parameters. Raises SpecError unless they fit its signature."""
     if not hasattr(function, "__name__"):
         raise SpecError(f"{spec}: {function!r} has no name; an action is a function written with def")
     where = f"{spec}.{function.__name__}"
@@ -310,7 +357,7 @@ def action_parameters(function: Callable[..., Any], bounds: Mapping[str, int], s
     if names != list(domains):
         message = f"{where} takes {', '.join(names) or 'no parameters'} but declares {', '.join(domains) or 'none'}"
         raise SpecError(f"{message}: name each parameter after the state, in order, in @action(...)")
-    return parameters_of(function, bounds, where)
+    return domains
 
 
 def parameters_of(function: Callable[..., Any], bounds: Mapping[str, int], where: str = "") -> Parameters:

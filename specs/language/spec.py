@@ -14,7 +14,7 @@ from logproof.old_names import with_old_arguments
 from logproof.specs.language.arguments import FUNCTION, TEXT, Kind, check_arguments, instance_of, show
 from logproof.specs.language.constants import Ablation, Bound, Expect, Operand, SpecError
 from logproof.specs.language.factory_names import name_apart
-from logproof.specs.language.fields import Bool, Id, Int, Maybe, Record, SetOf
+from logproof.specs.language.fields import Array, Bool, Id, Int, Maybe, Record, SetOf
 from logproof.specs.language.used_constants import UsedConstants
 
 Constant = TypeVar("Constant", bound=Bound | Ablation)
@@ -27,8 +27,11 @@ STATE = Kind("a class derived from Record", lambda value: isinstance(value, type
 PAIR = Kind("a pair", lambda value: isinstance(value, tuple) and len(value) == 2)
 
 
-def action(*bare: object, **domains: Domain) -> Callable[[F], F]:
-    """Declare the domains of an action's parameters. The function stays an ordinary function."""
+def action(*bare: object, **domains: Domain | Array[Any]) -> Callable[[F], F]:
+    """Declare the domains of an action's parameters. The function stays an ordinary function.
+
+    Those of `initial` may also be arrays.
+    """
     if bare:
         raise SpecError("write @action(...) with the domain of each parameter by its name, or @action() if it has none")
 
@@ -80,9 +83,9 @@ class Fairness:
 class Eventually:
     """A liveness property under fairness: after every state where `trigger` holds, `goal` holds then or later.
 
-    Without a trigger, `goal` must hold again and again. With `once`, it must hold at least once. If `goal` or `trigger`
-    is declared with `for_each`, the property must hold for each value, and both get the same value for a parameter
-    name.
+    Without a trigger, `goal` must hold again and again. With `once`, it must hold at least once. With `stays`, it must
+    hold always from some time on. If `goal` or `trigger` is declared with `for_each`, the property must hold for each
+    value, and both get the same value for a parameter name.
     """
 
     name: str
@@ -90,11 +93,14 @@ class Eventually:
     fairness: tuple[Fairness, ...]
     trigger: Predicate | None = None
     once: bool = False
+    stays: bool = False
 
     def __post_init__(self) -> None:
         """Check the types of the arguments."""
         single = {"name": TEXT, "goal": FUNCTION} | ({} if self.trigger is None else {"trigger": FUNCTION})
         check_arguments(self, single, {"fairness": instance_of(Fairness, "a Fairness(...)")})
+        if self.stays and (self.once or self.trigger is not None):
+            raise SpecError(f"Eventually({self.name!r}, ...): `stays` can't be combined with `once` or a trigger")
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,11 +166,13 @@ class Spec:
     """The array of the state whose elements get their own columns in a drawing, such as "replicas"."""
     declared: tuple[Bound | Ablation, ...] = field(default=(), kw_only=True)
     """Constants that the spec has even if no code reads them. Each takes the place of an earlier one with its name."""
+    constraints: tuple[Predicate, ...] = field(default=(), kw_only=True)
+    """As TLC's CONSTRAINT: a state in which one of them is false is checked, but neither counted nor expanded."""
 
     def __post_init__(self) -> None:
         """Check the types of the arguments."""
         single = {"name": TEXT, "doc": TEXT, "state": STATE, "initial": FUNCTION}
-        functions = dict.fromkeys(("actions", "invariants", "step_properties", "reachable"), FUNCTION)
+        functions = dict.fromkeys(("actions", "invariants", "step_properties", "reachable", "constraints"), FUNCTION)
         parts = {
             "liveness": instance_of(Eventually, "an Eventually(...)"),
             "refines": instance_of(Refinement, "a Refinement(...)"),
@@ -189,7 +197,7 @@ class Spec:
     def _constants(self) -> UsedConstants:
         """The constants that the functions read, including those of all variants."""
         added = [(v.adds, tuple(new for _, new in v.replaces)) for v in self.variants]
-        properties = (self.invariants, self.step_properties, self.reachable)
+        properties = (self.invariants, self.step_properties, self.reachable, self.constraints)
         promises = [(e.goal, e.trigger) for e in self.liveness]
         mappings = [(r.mapping, r.bounds) for r in self.refines]
         parts = self.state, self.initial, self.actions, *added, *properties, *promises, *mappings, self.vacuous_if_zero

@@ -23,7 +23,7 @@ def test_an_address_that_is_none_is_refused(address):
         open_executor(address, 1)
 
 
-def executor_of(monkeypatch, answer, workers=1):
+def executor_of(monkeypatch, answer, workers=("one",)):
     """An executor whose cluster is a stand-in: `answer(future, result, code)` completes a task, or does not."""
 
     def submit(function, task):
@@ -49,7 +49,7 @@ def test_a_result_of_the_same_code_is_accepted_and_one_of_other_code_is_not(monk
 
 def test_tasks_do_not_wait_for_ever_without_a_worker(monkeypatch):
     monkeypatch.setattr(dask_workers, "SECONDS_WITHOUT_WORKERS_MAX", 0)
-    with executor_of(monkeypatch, lambda *_: None, workers=0) as executor:
+    with executor_of(monkeypatch, lambda *_: None, workers=()) as executor:
         assert "no Dask worker is left" in str(executor.submit(int, "0").exception())
 
 

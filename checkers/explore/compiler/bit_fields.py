@@ -16,7 +16,7 @@ from typing import Any
 from llvmlite import ir
 
 from logproof.checkers.machine_code import memory
-from logproof.checkers.machine_code.entry import has_feature
+from logproof.checkers.machine_code.entry import has_feature, processor
 from logproof.checkers.machine_code.expressions import Expressions
 from logproof.checkers.machine_code.kinds import I64, UNSIGNED, Value, tuple_of
 from logproof.specs.language.encoding import Slot
@@ -143,8 +143,8 @@ def value_mask(bits: int, lanes: Sequence[tuple[int, int, int]]) -> int:
 
 
 def has_bit_instructions() -> bool:
-    """Whether the processor that code is made for has PEXT and PDEP."""
-    return has_feature("bmi2")
+    """Whether the processor that code is made for has fast PEXT and PDEP. AMD's took up to 300 cycles before Zen 3."""
+    return has_feature("bmi2") and processor()[0] not in ("bdver4", "znver1", "znver2")
 
 
 def instruction(code: Expressions, name: str, value: Any, mask: int) -> Any:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import cache, cached_property, lru_cache
 from pathlib import Path
@@ -21,17 +21,43 @@ from logproof.specs.language.instance import Instance
 
 
 @dataclass(frozen=True)
+class Program:
+    """What is needed to expand states. It has no spec and no code of the user's, so another machine can get it."""
+
+    name: str
+    text: str
+    words: int
+    """The width of a packed state."""
+    actions: int
+    successors_max: int
+    workspace: tuple[Any, ...]
+    """See `CompiledSpec.workspace`. Each task needs a copy."""
+
+    @property
+    def module(self) -> CompiledModule:
+        """The machine code."""
+        return load_module(self.name, self.text)
+
+
+@dataclass(frozen=True)
 class CompiledSpec:
     """A spec at given bounds as machine code; serves every variant that has the same actions."""
 
     instance: Instance
     generator: Generator
-    module: CompiledModule
+    name: str
+    text: str
 
-    @property
-    def expand(self) -> Callable[..., int]:
-        """See Generator.expand."""
-        return self.module.expand
+    @cached_property
+    def module(self) -> CompiledModule:
+        """The functions of the text."""
+        return load_module(self.name, self.text)
+
+    @cached_property
+    def program(self) -> Program:
+        """The same without the spec."""
+        words, actions, steps = self.instance.packing.words, self.generator.actions, self.generator.successors_max()
+        return Program(self.name, self.text, words, len(actions), steps, self.workspace())
 
     @cached_property
     def dtype(self) -> np.dtype[Any]:
@@ -61,7 +87,7 @@ def compile_spec(instance: Instance, options: Options) -> CompiledSpec:
     form = with_refinements if with_refinements in _loaded else Form(instance, options)
     generator, text = generate_module(form)
     _loaded.add(form)
-    return CompiledSpec(instance, generator, load_module(instance.spec.name, text))
+    return CompiledSpec(instance, generator, instance.spec.name, text)
 
 
 class Form:

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.explore.compiler.bit_fields import CHUNK_BYTES
+from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
 
 
@@ -23,12 +24,13 @@ def pad_dtype(dtype: np.dtype[Any]) -> np.dtype[Any]:
     """The same with room after the last field, so that a chunk that begins anywhere in it can be read whole."""
     fields = dtype.fields
     assert fields is not None
+    unit = BLOCK_BYTES if dtype.itemsize > BLOCK_BYTES else CHUNK_BYTES  # what may be a wide state has whole blocks
     return np.dtype(
         {
             "names": list(fields),
             "formats": [field[0] for field in fields.values()],
             "offsets": [field[1] for field in fields.values()],
-            "itemsize": -(-(dtype.itemsize + CHUNK_BYTES - 1) // CHUNK_BYTES) * CHUNK_BYTES,
+            "itemsize": -(-(dtype.itemsize + CHUNK_BYTES - 1) // unit) * unit,
         }
     )
 

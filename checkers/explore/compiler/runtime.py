@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from logproof.checkers.explore.compiler import wide_states
 from logproof.checkers.explore.compiler.bit_fields import gatherer, scatterer
 from logproof.checkers.machine_code.arithmetic import OPERATIONS, mix
-from logproof.checkers.machine_code.intrinsics import PYTHON, int64, uint64
+from logproof.checkers.machine_code.intrinsics import PYTHON, copy_array, int64, uint64
 from logproof.checkers.machine_code.source import machine_code, table
 
 
@@ -34,5 +35,9 @@ NAMES: Mapping[str, object] = {
     "_int64": int64,
     "_uint64": uint64,
     "mix": mix,
+    "copy_array": copy_array,
+    "numbers_of": wide_states.numbers_of,
+    "repack": wide_states.repack,
+    "sum_of_shares": wide_states.sum_of_shares,
     "rename_set_of_sets": rename_set_of_sets,
 }

@@ -13,7 +13,9 @@ from dataclasses import dataclass
 from logproof.checkers.explore.compiler.bindings import binding_count, binding_loops, refuse_too_many_steps
 from logproof.checkers.explore.compiler.canonical_form import CanonicalSource
 from logproof.checkers.explore.compiler.encoding import PackSource
+from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, field_table
 from logproof.checkers.explore.symmetry.renaming import NO_SYMMETRY, Symmetry
+from logproof.checkers.explore.translation.covered_lines import CoveredLines
 from logproof.checkers.explore.translation.language_check import check_language
 from logproof.checkers.explore.translation.purity import Effects
 from logproof.checkers.explore.translation.translate import Translator
@@ -27,10 +29,11 @@ PARTITIONS = 1 << PARTITION_BITS
 """States are kept in so many tables by their hash; fixed, so that results don't depend on the number of workers."""
 
 # What a task reports, by position: why it stopped, at which state, and on which property; which predicates it met.
-REASON, POSITION, PROPERTY, MET = range(4)
+REASON, POSITION, PROPERTY, MET, COUNTS = range(5)
+"""From COUNTS on, it has how often each action was taken, and then how many states were outside the constraints."""
 DONE, BROKEN_INVARIANT, BROKEN_STEP, BROKEN_REFINEMENT, DEADLOCK, FULL = range(6)
 # What a task is told, by position: ablation bits, then masks of properties and predicates, then what to do.
-FLAGS, INVARIANTS, STEP_PROPERTIES, WANTED, REFINEMENTS, EXPAND, FIND_DEADLOCK = range(7)
+FLAGS, INVARIANTS, STEP_PROPERTIES, WANTED, REFINEMENTS, EXPAND, FIND_DEADLOCK, LINES = range(8)
 
 CURRENT, BLANK, SPARE, AFTER = range(4)
 """The records that a task works on, by position: the state, one at its defaults, one to rename in, successors."""
@@ -42,6 +45,8 @@ class Options:
 
     symmetry: Symmetry = NO_SYMMETRY
     refinements: bool = False
+    coverage: bool = False
+    """Whether the code notes which lines have run, in words at the end of `control`. That is its `_flags` then."""
 
 
 def ablation_names(spec: Spec) -> tuple[str, ...]:
@@ -57,6 +62,7 @@ class Generator:
         self.instance, self.options = instance, options
         self.spec = instance.spec
         self.translator = Translator(instance.bounds, ablation_names(self.spec), instance.storage_bits)
+        self.translator.covered = CoveredLines(LINES) if options.coverage else None
         self.actions = instance.actions
         self.effects = Effects()
         check_language(instance, self.translator, self.effects)
@@ -65,6 +71,9 @@ class Generator:
         self.storage_bits = max(i.storage_bits for i in (instance, *uppers))
         """The width of the integers that unpacked states are made of."""
         self.pack = CanonicalSource(instance, options.symmetry, storage_bits=self.storage_bits)
+        self.is_wide = instance.packing.words > CHAINED_WORDS_MAX
+        self.repacks = self.is_wide and not instance.packing.bags and not options.symmetry.kinds
+        """Whether successors are packed by their changes."""
         self.uppers = [UpperSource(self, k, *pair) for k, pair in enumerate(zip(refinements, uppers, strict=True))]
 
     def source(self) -> str:
@@ -73,32 +82,61 @@ class Generator:
         uppers = [text for u in self.uppers for text in u.functions()]
         body = [*self.pack.functions(), *uppers, self.canonicalise(), self.expand()]
         tables = [text for pack in (self.pack, *(u.pack for u in self.uppers)) for text in pack.tables()]
+        tables += [f"fields = table({field_table(self.instance, self.storage_bits)})"] if self.repacks else []
         return "\n\n".join([*tables, *self.translator.texts, *body]) + "\n"
 
     def scratch_size(self) -> int:
-        """How many words packing needs to sort messages and to tell elements apart."""
+        """How many words packing needs: to sort messages and to tell elements apart, or for a wide state."""
         packings = [self.instance.packing, *(u.instance.packing for u in self.uppers)]
         longest = max((len(bag.places) for p in packings for bag in p.bags), default=0)
-        return longest + sum(n for _, n in self.pack.symmetry.kinds) + 1
+        return max(longest + sum(n for _, n in self.pack.symmetry.kinds) + 1, self.instance.packing.words)
 
     def successors_max(self) -> int:
         """How many steps a state can have at most."""
         return sum(binding_count(a) for a in self.actions)
 
-    def pack_words(self, state: str) -> str:
-        """Pack a state in canonical form. This checks its ranges, and blanks the unused slots of its sequences."""
-        return f"{self.pack.words()}, = {self.pack.call(state)}"
+    def pack_state(self, state: str) -> Iterator[str]:
+        """Pack a state in canonical form, and hash it as `hash_table.hash_state` does.
 
-    def emit(self, parent: str) -> Iterator[str]:
-        """Put the packed state, with its hash and its parent, where its partition collects them."""
+        This checks its ranges, and blanks the unused slots of its sequences. A wide state is packed into `scratch`.
+        """
         words = self.pack.word_names()
-        yield "hashed = uint64(0)"
-        yield from (f"hashed = mix(hashed, {word})" for word in words)
+        yield f"{self.pack.words()}, = {self.pack.call(state)}"
+        if self.is_wide:
+            yield from (f"scratch[{k}] = {word}" for k, word in enumerate(words))
+            yield f"hashed = mix(sum_of_shares(scratch[:{len(words)}]), uint64(0))"
+        else:
+            yield "hashed = uint64(0)"
+            yield from (f"hashed = mix(hashed, {word})" for word in words)
+
+    def pack_successor(self) -> Iterator[str]:
+        """The same for `t`, and whether it differs from the state `i` before the step."""
+        if self.repacks:
+            before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
+            yield from ["make_blank(t)"] if self.pack.packing.sequences else []
+            yield f"added, is_changed = repack({before}, {after}, fields, rows[i], scratch)"
+            yield "hashed = mix(shares + added, uint64(0))"
+            return
+        yield from self.pack_state("t")
+        differences = " | ".join(f"({word} ^ rows[i, {k}])" for k, word in enumerate(self.pack.word_names()))
+        yield "is_changed = 1" if self.is_wide else f"is_changed = ({differences}) != 0"
+
+    def emit(self, parent: str, counts: str) -> Iterator[str]:
+        """Put the packed state, with its hash and its parent, where its partition collects them.
+
+        It stays there only if `counts` is 1. That is cheaper than a branch, which the processor could not predict.
+        """
+        width = self.pack.packing.words
         yield f"p = int64(hashed >> uint64({WORD_BITS - PARTITION_BITS}))"
-        yield "at = p * capacity + filled[p]"
-        for k, value in enumerate([*words, "hashed", parent]):
-            yield f"out[at, {k}] = {value}"
-        yield "filled[p] += 1"
+        yield "used = filled[p]"
+        yield f"at = (p * capacity + used) * {width + 2}"
+        if self.is_wide:
+            yield f"copy_array(out[at:], scratch[:{width}])"
+        else:
+            yield from (f"out[at + {k}] = {word}" for k, word in enumerate(self.pack.word_names()))
+        yield f"out[at + {width}] = hashed"
+        yield f"out[at + {width + 1}] = {parent}"
+        yield f"filled[p] = used + {counts}"
 
     def canonicalise(self) -> str:
         """Emit the states `0..count-1` of `rows` themselves, in canonical form: to insert them, or to look them up."""
@@ -107,12 +145,12 @@ class Generator:
                 "@unchecked",
                 "def canonicalise(rows, count, parent, out, filled, states, scratch):",
                 f"    spare = states[{SPARE} : {SPARE + 1}]",
-                f"    capacity = out.shape[0] // {PARTITIONS}",
+                f"    capacity = out.shape[0] // {PARTITIONS * (self.pack.packing.words + 2)}",
                 "    for i in range(count):",
                 f"        states[{CURRENT}] = states[{BLANK}]",
                 f"        unpack(rows, i, states[{CURRENT}])",
-                f"        {self.pack_words(f'states[{CURRENT}]')}",
-                *(f"        {line}" for line in self.emit("uint64(parent)")),
+                *(f"        {line}" for line in self.pack_state(f"states[{CURRENT}]")),
+                *(f"        {line}" for line in self.emit("uint64(parent)", "1")),
             ]
         )
 
@@ -127,51 +165,65 @@ class Generator:
         return "\n".join(
             [
                 "@unchecked",
-                f"def expand(rows, lo, hi, stride, offset, out, filled, {states}, scratch, control, fired, report):",
+                f"def expand(rows, lo, hi, stride, offset, out, filled, {states}, scratch, control, report):",
                 f"    spare = states[{SPARE} : {SPARE + 1}]",
                 f"    after = states[{AFTER}:]",
                 *(f"    up{u.index} = uppers[{u.index}]" for u in self.uppers),
                 f"    s = states[{CURRENT}]",
-                f"    _flags = control[{FLAGS}]",
+                "    _flags = control" if self.options.coverage else f"    _flags = control[{FLAGS}]",
                 f"    wanted = control[{WANTED}]",
-                f"    capacity = out.shape[0] // {PARTITIONS}",
+                f"    capacity = out.shape[0] // {PARTITIONS * (self.pack.packing.words + 2)}",
                 f"    room = capacity - {self.successors_max()}",
+                "    slack = -1",
                 "    for i in range(lo, hi):",
                 f"        report[{POSITION}] = i",
-                "        for p in range(filled.shape[0]):",
-                "            if filled[p] > room:",
-                f"                report[{REASON}] = {FULL}",
-                "                return i",
+                "        if slack < 0:",
+                f"            slack = room - max({', '.join(f'filled[{p}]' for p in range(PARTITIONS))})",
+                "            if slack < 0:",
+                *self.stop("                ", FULL, 0),
                 f"        states[{CURRENT}] = states[{BLANK}]",
                 "        unpack(rows, i, s)",
                 *self.checks(),
+                *self.outside("        ", f"report[{COUNTS + len(self.actions)}] += 1", "continue"),
+                *self.reachable_checks(),
                 f"        if control[{EXPAND}] == 0:",
                 "            continue",
                 "        n = 0",
                 f"        after[0] = states[{CURRENT}]",
                 *(line for k, action in enumerate(self.actions) for line in self.steps(k, action)),
                 f"        if n == 0 and control[{FIND_DEADLOCK}] != 0:",
-                f"            report[{REASON}] = {DEADLOCK}",
-                "            return i",
+                *self.stop("            ", DEADLOCK, 0),
+                "        slack -= n",
+                *(["        shares = sum_of_shares(rows[i])"] if self.repacks else []),
                 "        parent = uint64(i * stride + offset)",
                 "        for j in range(n):",
                 "            t = after[j]",
-                f"            {self.pack_words('t')}",
+                *(f"            {line}" for line in self.pack_successor()),
+                *(f"            {line}" for line in self.emit("parent", "is_changed")),
                 *self.step_checks(),
-                *(f"            {line}" for line in self.emit("parent")),
                 f"    report[{REASON}] = {DONE}",
                 "    return hi",
             ]
         )
 
     def checks(self) -> Iterator[str]:
-        """Invariants, and predicates that are still to be met."""
+        """The invariants."""
         for k, invariant in enumerate(self.spec.invariants):
             name = self.translator.predicate_name(invariant)
             yield f"        if control[{INVARIANTS}] & {1 << k} and not {name}(s, _flags):"
             yield f"            report[{REASON}] = {BROKEN_INVARIANT}"
             yield f"            report[{PROPERTY}] = {k}"
             yield "            return i"
+
+    def outside(self, indent: str, *statements: str) -> Iterator[str]:
+        """Statements for the case that `s` is outside the constraints."""
+        if self.spec.constraints:
+            calls = (f"{self.translator.predicate_name(one)}(s, _flags)" for one in self.spec.constraints)
+            yield f"{indent}if not ({' and '.join(calls)}):"
+            yield from (f"{indent}    {statement}" for statement in statements)
+
+    def reachable_checks(self) -> Iterator[str]:
+        """The predicates that are still to be met."""
         for k, member in enumerate(self.instance.reachable):
             yield f"        if wanted & {1 << k} and {self.translator.member_call(member, 's')}:"
             yield f"            wanted ^= {1 << k}"
@@ -190,7 +242,7 @@ class Generator:
             yield f"{indent}    after[n] = states[{CURRENT}]"
         else:
             yield f"{indent}after[n] = states[{CURRENT}]"
-        yield f"        fired[{k}] += n - before"
+        yield f"        report[{COUNTS + k}] += n - before"
 
     def step_checks(self) -> Iterator[str]:
         """Step properties and refinements of the step from `s` to `t`, which they see as it will be unpacked."""
@@ -227,6 +279,7 @@ class UpperSource:
         storage_bits = self.instance.storage_bits
         translator = Translator(self.instance.bounds, ablation_names(self.instance.spec), storage_bits)
         mapper = Translator(self.lower.instance.bounds, ablation_names(self.lower.spec), storage_bits)
+        mapper.covered = self.lower.translator.covered
         for other in (translator, mapper):
             other.share_names_with(self.lower.translator)
         mapping = mapper.name_of(self.refinement.mapping)

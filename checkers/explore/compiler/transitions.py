@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from logproof.checkers.explore.compiler.bindings import binding_count, binding_loops
-from logproof.checkers.explore.compiler.compile import CompiledSpec, load_module
+from logproof.checkers.explore.compiler.compile import CompiledSpec
 from logproof.checkers.explore.compiler.successors import (
     AFTER,
     BLANK,
@@ -60,7 +60,7 @@ class _Source:
         generator = self.generator
         parts = [*generator.pack.tables(), *generator.translator.texts, *generator.pack.functions(), *functions]
         text = "\n\n".join(parts) + "\n"
-        return CompiledSpec(generator.instance, generator, load_module(f"{generator.spec.name}_{purpose}", text))
+        return CompiledSpec(generator.instance, generator, f"{generator.spec.name}_{purpose}", text)
 
     # -- the edges of a state graph
 
@@ -85,6 +85,7 @@ class _Source:
             "        first = n",
             f"        cur[0] = states[{BLANK}]",
             "        unpack(rows, i, s)",
+            *self.generator.outside("        ", "degrees[i - lo] = 0", "continue"),
             *(line for line in self.loops(self.edge)),
             "        degrees[i - lo] = n - first",
             "    return hi",
@@ -156,6 +157,7 @@ class _Source:
             f"            cur[0] = states[{BLANK}]",
             "            unpack(row, 0, s)",
             *self.checks("            "),
+            *self.generator.outside("            ", "break"),
             "            if length == depth:",
             "                break",
             "            n = 0",

@@ -48,7 +48,7 @@ class LassoSearch:
     """What a search for a lasso needs.
 
     `components` has the fair component of each node. `reached` has the distance of each node on paths that have met the
-    trigger, and the last edge of the path.
+    trigger, and the last edge of the path. The distance is NO_LIMIT if there is no such path.
     """
 
     graph: Graph
@@ -92,7 +92,7 @@ def shortest_lasso(search: LassoSearch) -> Lasso:
 
 def best_stutter(search: LassoSearch) -> Lasso | None:
     """The lasso with the shortest path to a state where a fair behaviour may stutter forever."""
-    nodes = np.flatnonzero((search.components >= 0) & search.fairness.may_stutter)
+    nodes = np.flatnonzero((search.components >= 0) & search.fairness.may_stutter & (search.reached[0] < NO_LIMIT))
     if not len(nodes):
         return None
     node = int(nodes[np.argmin(search.reached[0][nodes])])
@@ -112,7 +112,7 @@ def entries(search: LassoSearch, parts: ComponentNodes) -> Iterator[tuple[int, i
     distances = np.concatenate([far, near[sooner]])
     nodes = np.concatenate([members, members[sooner]])
     order = np.lexsort((nodes, distances))[:ENTRIES_MAX]
-    for k in order:
+    for k in order[distances[order] < NO_LIMIT]:
         yield int(distances[k]), int(nodes[k]), bool(k < len(members))
 
 

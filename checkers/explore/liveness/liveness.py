@@ -3,7 +3,8 @@
 A property fails if a fair behaviour can stay forever in states where the goal does not hold: from any state on ("always
 eventually"), from a state on that meets the trigger ("leads to"), or from the start ("once"). To find such a behaviour,
 take the states where the goal fails and that can be reached from a trigger or an initial state, and look for fair
-components among them. The counterexample is a lasso (see `checkers.explore.liveness.lasso`).
+components among them. The counterexample is a lasso (see `checkers.explore.liveness.lasso`). A goal that must
+stay ("eventually always") fails if a fair component has any state where it does not hold.
 
 As in TLA+, a behaviour may always stutter. It may stutter forever where no fair action is enabled, so without fairness
 it may do so everywhere. An action is enabled if it can change the state, and it is taken by every step that it allows.
@@ -26,7 +27,7 @@ from logproof.checkers.clock import now
 from logproof.checkers.counterexample.fairness import fairness_group_key
 from logproof.checkers.explore.explore import vacuity
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph, Group, fair_components
-from logproof.checkers.explore.liveness.lasso import Lasso, LassoSearch, shortest_lasso
+from logproof.checkers.explore.liveness.lasso import NO_LIMIT, Lasso, LassoSearch, shortest_lasso
 from logproof.checkers.explore.liveness.promises import Promise, promises_of
 from logproof.checkers.explore.liveness.state_graph import (
     PredicateFault,
@@ -77,6 +78,8 @@ def check_liveness(
     """
     options = options or SearchOptions()
     properties = choose_liveness(instance, names)
+    if instance.spec.constraints:
+        raise UserError(f"{instance.spec.name}: liveness can't be decided within constraints; bound the spec by guards")
     search, exploration = search_for_graph(instance, options)
     if options.symmetric is not False and symmetry_of(instance.struct).kinds:
         exploration = replace(exploration, notes=(*exploration.notes, SYMMETRY_IS_OFF))
@@ -161,6 +164,8 @@ def verdict_for_all_values(graph: StateGraph, promises: Iterable[Promise], held:
 def verdict_on(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verdict:
     """The verdict on a property for some values of its parameters."""
     pending, trigger = ~held[promise.goal.key], None
+    if promise.property.stays:
+        return verdict_on_staying(graph, promise, pending)
     if promise.trigger is not None:
         if not held[promise.trigger.key].any():
             return Unknown(f"vacuous at these bounds: the trigger {promise.trigger.name} is never met")
@@ -171,6 +176,21 @@ def verdict_on(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verd
     if not count:
         return Holds()
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, trigger, reached))
+    return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
+
+
+def verdict_on_staying(graph: StateGraph, promise: Promise, fails: Array) -> Verdict:
+    """The verdict on a goal that must hold from some time on: no fair component may have a state in which it fails.
+
+    The cycle of the lasso must pass such a state. So they are a trigger that no path to the cycle has met.
+    """
+    fairness = Fairness(graph.graph, groups_of(graph, promise.property))
+    components, _ = fair_components(graph.graph, fairness, np.ones(graph.graph.nodes, np.bool_))
+    components[~np.isin(components, components[fails])] = -1
+    if components.max() < 0:
+        return Holds()
+    reached = np.where(fails, graph.graph.depths[0], NO_LIMIT), np.full(graph.graph.nodes, -1)
+    lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, fails, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
 
 
@@ -212,4 +232,5 @@ def trace_of(graph: StateGraph, lasso: Lasso) -> Trace:
 def explanation(promise: Promise, lasso: Lasso) -> str:
     """Describe the cycle of a lasso."""
     ending = f"a cycle of {quantity(len(lasso.cycle), 'step')}" if lasso.cycle else "a stutter forever"
-    return f"{ending}, fair as {promise.property.name} asks, in which {promise.goal.name} never holds"
+    how = "fails again and again" if promise.property.stays else "never holds"
+    return f"{ending}, fair as {promise.property.name} asks, in which {promise.goal.name} {how}"

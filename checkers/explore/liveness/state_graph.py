@@ -90,6 +90,8 @@ def search_for_graph(instance: Instance, options: SearchOptions) -> tuple[Search
     """Search for all states without symmetry. Raises UserError for a compact search."""
     if options.hash_bits:
         raise UserError(f"--compact {options.hash_bits}: a state graph needs the states themselves; remove this option")
+    if options.spill is not None or options.executor is not None:
+        raise UserError("a state graph must fit this machine's memory; remove --spill and --executor")
     return run_search(instance, replace(options, symmetric=False))
 
 
@@ -105,7 +107,7 @@ def state_graph(search: Search, predicates: tuple[Member, ...] = (), *, stutters
     compiled = compile_graph(instance, predicates)
     states = np.concatenate([p.states[: p.known] for p in search.store.partitions])
     table = np.zeros(int(len(states) / MAX_LOAD) + 1, np.uint64)
-    hash_table.rebuild(table, states, len(states))
+    hash_table.rebuild(table, states, len(states), 0)
     steps = all_steps(compiled.generator)
     builder = _Builder(compiled, states, table, search.control, stutters)
     arrays = builder.arrays(int(search.counters.fired.sum()), len(steps), search.options.workers)

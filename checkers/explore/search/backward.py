@@ -8,10 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-import numpy as np
-
-from logproof.checkers.explore.compiler.successors import PARTITIONS
-from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.batch import Task
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.specs.language.encoding import Words
@@ -35,17 +31,12 @@ def chain_by_search(make_search: Callable[[], Search], words: Words, depth: int)
 
 def predecessor(search: Search, words: Words, level: int) -> Words:
     """The first state of a level that has a step to the given state."""
-    target = np.array(words, np.uint64)
 
     def look(task: Task) -> None:
-        if search.counters.depth != level:
-            return
-        for partition in range(PARTITIONS):
-            at = hash_table.find_row(task.out[partition], int(task.filled[partition]), target)
-            if at >= 0:
-                parent = int(task.out[partition, at, len(words) + 1]) // PARTITIONS
-                rows = search.store.partitions[task.chunk[0]].rows()
-                raise _PredecessorFound(tuple(int(w) for w in rows[parent]))
+        parent = task.parent_of(words) if search.counters.depth == level else None
+        if parent is not None:
+            rows = search.store.partitions[task.chunk[0]].rows()
+            raise _PredecessorFound(tuple(int(w) for w in rows[parent]))
 
     search.on_expanded = look
     try:

@@ -5,6 +5,9 @@ of chunks, and collects the new states in a buffer for each chunk and partition.
 buffers, in order. The workers share the chunks and partitions, but the result does not depend on which worker does
 what. So counts and counterexamples are the same for any number of workers.
 
+The partitions take turns with their chunks. So a round has states that were found at about the same time. Many of their
+successors are the same, and are looked up while they are in the processor's cache.
+
 Properties of states are checked when a state is expanded, and properties of steps when the step is taken. If a step
 violates a property, the search still checks the states in the rest of the level, because one of them may have a shorter
 counterexample.
@@ -29,11 +32,12 @@ from logproof.checkers.explore.compiler import successors
 from logproof.checkers.explore.compiler.compile import CompiledSpec
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.options import Progress, SearchOptions
-from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Chunk, Task, canonicalise_rows
+from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, Chunk, Task
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.properties import Properties
-from logproof.checkers.explore.search.state_store import OutOfMemory, Store, state_id
+from logproof.checkers.explore.search.state_store import NO_PARENT, OutOfMemory, Store, state_id
+from logproof.checkers.explore.search.thin_levels import search_thin_levels
 from logproof.checkers.explore.symmetry.renaming import symmetry_of
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Unknown
@@ -41,6 +45,17 @@ from logproof.specs.language.encoding import Words
 
 CHUNKS_PER_ROUND = 8
 """How many chunks a round expands."""
+THIN_DEPTH_MIN = 64
+"""From this depth on, levels of few states are searched without returning to Python. Before, it is not worth it."""
+THIN_LEVELS_MAX = 1 << 16
+"""After so many of those levels, the search reports its progress and saves its checkpoint."""
+THOROUGH_SECONDS_PER_BYTE = 1.5e-4
+"""A search that has run so long for each byte of its generated text compiles it again, thoroughly.
+
+That takes about half as long, and makes the expansion about a third faster.
+"""
+STATE_VIOLATIONS = (successors.BROKEN_INVARIANT, successors.DEADLOCK)
+STEP_VIOLATIONS = (FAULT, successors.BROKEN_STEP, successors.BROKEN_REFINEMENT)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,9 +76,30 @@ class Violation:
 class Counters:
     """The counts of a search: firings by action, depth, and the depths at which `reachable` predicates were met."""
 
-    fired: Any
+    counts: Any
+    """How often each action was taken, and then how many states were outside the constraints."""
+    before_level: Any
+    """The same, when the current level began."""
     depth: int = 0
     met: dict[int, int] = field(default_factory=dict)
+    last_level: int = 0
+    """How many states the current level has."""
+    states_on_disk: int = 0
+
+    @property
+    def fired(self) -> Any:
+        """How often each action was taken."""
+        return self.counts[:-1]
+
+    @property
+    def outside(self) -> int:
+        """How many of the states that were checked are outside the constraints."""
+        return int(self.counts[-1])
+
+    @property
+    def depth_inside(self) -> int:
+        """The depth of the last level that has a state inside the constraints."""
+        return self.depth - (0 < self.last_level == self.outside - int(self.before_level[-1]))
 
 
 class Search:
@@ -73,44 +109,64 @@ class Search:
         """`compiled` must have the same spec and bounds as `properties`."""
         self.instance, self.properties, self.options = properties.instance, properties, options
         self.compiled = compiled
-        self.tasks = [Task(compiled) for _ in range(CHUNKS_PER_ROUND)]
-        buffers = sum(task.out.nbytes for task in self.tasks)
+        self.buffers = Buffers(compiled.program, CHUNKS_PER_ROUND)
+        self.tasks, buffers = self.buffers.tasks, self.buffers.out.nbytes
         limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
         self.store = Store(compiled.instance.packing.words, max(limit - buffers, 0), options.hash_bits // 64)
-        self.control = np.array(properties.control(deadlock=options.deadlock), np.int64)
-        self.counters = Counters(np.zeros(len(compiled.generator.actions), np.int64))
+        covered = compiled.generator.translator.covered
+        lines = [0] * len(covered.lines) if covered else []
+        self.control = np.array([*properties.control(deadlock=options.deadlock), *lines], np.int64)
+        self.counters = Counters(*np.zeros((2, len(compiled.generator.actions) + 1), np.int64))
         self.chunks: deque[Chunk] = deque()
         self.step_violation: Violation | None = None
         self.on_round: Callable[[], None] | None = None
         self.on_expanded: Callable[[Task], None] | None = None
+        self.is_in_levels = False
+        """Whether the initial states are inserted."""
+        self.can_move = False
+        """Whether the search has stopped at a level from which it can continue elsewhere."""
+        self.seconds_before_thorough = THOROUGH_SECONDS_PER_BYTE * len(compiled.text)
+        self.thorough_at = now()
+        """When the search will have run long enough to afford faster code."""
+
+    @property
+    def count(self) -> int:
+        """The number of distinct states that were found."""
+        return self.store.count + self.counters.states_on_disk
 
     def warm_up(self) -> None:
         """Compile or load all code, so that the duration of the search does not include it."""
         next(initial_rows(self.instance))
         task, partition = self.tasks[0], self.store.partitions[0]
-        canonicalise_rows(self.compiled, task, np.zeros((0, self.compiled.instance.packing.words), np.uint64))
-        task.run(self.store, self.control, (0, 0, 0))
-        partition.insert(task.out[0], 0)
+        task.canonicalise(np.zeros((0, self.store.words), np.uint64))
+        task.run(partition.rows(), self.control, (0, 0, 0))
+        partition.insert((self.buffers.out, self.buffers.filled, 1, 0))
         partition.grow(partition.table.shape[0])
 
     # -- the search
 
-    def run(self) -> Violation | Unknown | None:
-        """Search to the end.
+    def run(self, *, levels: bool = True) -> Violation | Unknown | None:
+        """Search to the end, or without `levels` only up to the first level that is not expanded yet.
 
         Returns a violation, the reason why there is no verdict, or None if all properties hold.
         """
+        self.thorough_at = now() + self.seconds_before_thorough
         with ThreadPoolExecutor(max(self.options.workers - 1, 1)) as pool:
             self.pool = pool
             try:
                 if not self.store.count:
                     self.insert_initial_states()
-                return self.search_levels()
+                if levels or self.step_violation is not None or self.is_full():
+                    return self.search_levels()
+                self.can_move = bool(self.chunks) or self.next_level()
+                return None
             except OutOfMemory:
+                self.can_move = self.is_in_levels
                 return Unknown(self.out_of_memory_reason())
 
     def search_levels(self) -> Violation | Unknown | None:
         """Search all remaining levels."""
+        self.is_in_levels = True
         while True:
             while self.chunks:
                 stop = self.expand_round()
@@ -123,22 +179,33 @@ class Search:
 
     def next_level(self) -> bool:
         """Divide the next level into chunks. Returns False if it has no states."""
-        if not self.store.next_level():
+        size = self.store.next_level()
+        if not size:
             return False
+        if size <= CHUNK_SIZE // 4 and self.counters.depth >= THIN_DEPTH_MIN and not self.options.hash_bits:
+            size = self.skip_thin_levels()
         self.counters.depth += 1
-        for number, partition in enumerate(self.store.partitions):
-            for low in range(partition.begin, partition.end, CHUNK_SIZE):
-                self.chunks.append((number, low, min(low + CHUNK_SIZE, partition.end)))
+        self.counters.last_level = size
+        self.counters.before_level[:] = self.counters.counts
+        partitions = list(enumerate(self.store.partitions))
+        for done in range(0, max(p.end - p.begin for _, p in partitions), CHUNK_SIZE):
+            pieces = ((number, p.begin + done, min(p.begin + done + CHUNK_SIZE, p.end)) for number, p in partitions)
+            self.chunks.extend(piece for piece in pieces if piece[1] < piece[2])
         return True
+
+    def skip_thin_levels(self) -> int:
+        """Search the levels in which nothing happens and that have few states. Returns the size of the next one."""
+        limits = (THIN_LEVELS_MAX, CHUNK_SIZE // 4, self.options.max_states or NO_PARENT)
+        self.counters.depth += search_thin_levels(self.store, self.buffers, self.control, self.counters.counts, limits)
+        return sum(partition.end - partition.begin for partition in self.store.partitions)
 
     def insert_initial_states(self) -> None:
         """Insert the initial states, up to the limit of states. They are level 0."""
-        pieces = initial_rows(self.instance)
+        size = self.tasks[0].rows_max
+        pieces = (rows[k : k + size] for rows in initial_rows(self.instance) for k in range(0, len(rows), size))
         while not self.is_full() and (some := list(islice(pieces, CHUNKS_PER_ROUND))):
             tasks = self.tasks[: len(some)]
-            self.run_parallel(
-                [partial(canonicalise_rows, self.compiled, t, rows) for t, rows in zip(tasks, some, strict=True)]
-            )
+            self.run_parallel([partial(t.canonicalise, rows) for t, rows in zip(tasks, some, strict=True)])
             self.insert(tasks)
             self.report_progress()
         self.counters.depth = -1
@@ -147,7 +214,9 @@ class Search:
         """Expand some chunks and insert the new states."""
         pieces = [self.chunks.popleft() for _ in range(min(CHUNKS_PER_ROUND, len(self.chunks)))]
         tasks = self.tasks[: len(pieces)]
-        self.run_parallel([partial(t.run, self.store, self.control, p) for t, p in zip(tasks, pieces, strict=True)])
+        self.optimise_in_time()
+        rows = [partition.rows() for partition in self.store.partitions]
+        self.run_parallel([partial(t.run, rows[p[0]], self.control, p) for t, p in zip(tasks, pieces, strict=True)])
         broken = self.collect_results(tasks)
         if broken is not None:
             return broken
@@ -157,47 +226,49 @@ class Search:
         self.insert(tasks)
         self.report_progress()
         if self.is_full():
-            return Unknown(
-                f"stopped at {quantity(self.store.count, 'state')}; "
-                f"the limit was {self.options.max_states} (--max-states)"
-            )
+            return self.stop_at_limit()
         if self.on_round is not None:
             self.on_round()
         return None
 
+    def optimise_in_time(self) -> None:
+        """Switch to thoroughly optimised code once that pays. It gives the same results."""
+        if now() > self.thorough_at:
+            self.thorough_at, expand = float("inf"), self.compiled.module.thorough("expand")
+            for task in self.tasks:
+                task.expand = expand
+
     def is_full(self) -> bool:
         """Whether the limit of states has been reached."""
-        return self.options.max_states is not None and self.store.count >= self.options.max_states
+        return self.options.max_states is not None and self.count >= self.options.max_states
+
+    def stop_at_limit(self) -> Unknown:
+        """The verdict when the limit of states is reached."""
+        return Unknown(
+            f"stopped at {quantity(self.count, 'state')}; the limit was {self.options.max_states} (--max-states)"
+        )
 
     def collect_results(self, tasks: Sequence[Task]) -> Violation | None:
         """Add up the results of the tasks. Returns the first violated property of a state."""
         rest: list[Chunk] = []
         first: Violation | None = None
-        for task in tasks:
-            self.counters.fired += task.fired
-            self.record_reachable(int(task.report[successors.MET]))
-            reason = int(task.report[successors.REASON])
+        reports = self.buffers.reports[: len(tasks), : len(tasks[0].report)]
+        self.counters.counts += reports[:, successors.COUNTS :].sum(axis=0)
+        for task, report in zip(tasks, reports[:, : successors.COUNTS].tolist(), strict=True):
+            if report[successors.MET]:
+                self.record_reachable(report[successors.MET])
+            reason = report[successors.REASON]
             partition, _, high = task.chunk
-            if reason in (successors.BROKEN_INVARIANT, successors.DEADLOCK):
+            if reason in STATE_VIOLATIONS:
                 first = first or self.violation_in(task)
-            elif reason in (FAULT, successors.BROKEN_STEP, successors.BROKEN_REFINEMENT):
+            elif reason in STEP_VIOLATIONS:
                 self.step_violation = self.step_violation or self.violation_in(task)
-                self.check_only_states()
+                check_no_steps(self.control)
                 rest.append((partition, task.stopped + 1, high))
             elif task.stopped < high:
                 rest.append((partition, task.stopped, high))
         self.chunks.extendleft(reversed([piece for piece in rest if piece[1] < piece[2]]))
         return first
-
-    def check_only_states(self) -> None:
-        """From now on, check only the states of this level, for a shorter counterexample.
-
-        If the search looks for deadlocks, it still takes steps, but does not check them.
-        """
-        if self.control[successors.FIND_DEADLOCK]:
-            self.control[[successors.STEP_PROPERTIES, successors.REFINEMENTS]] = 0
-        else:
-            self.control[successors.EXPAND] = 0
 
     def violation_in(self, task: Task) -> Violation:
         """The violation at which a task has stopped."""
@@ -222,27 +293,23 @@ class Search:
 
     def insert(self, tasks: Sequence[Task]) -> None:
         """Insert the new states of the tasks into all partitions."""
-        incoming = [sum(int(t.filled[p]) for t in tasks) for p in range(PARTITIONS)]
+        incoming = self.buffers.filled[: len(tasks), :PARTITIONS].sum(axis=0).tolist()
         growing = self.store.make_room(incoming)
         self.run_parallel([partial(p.grow, length) for p, length in growing])
-        self.run_parallel([partial(self.fill_partition, number, tasks) for number in range(PARTITIONS)])
+        self.run_parallel([partial(self.fill_partition, number, tasks) for number, n in enumerate(incoming) if n])
 
     def fill_partition(self, number: int, tasks: Sequence[Task]) -> None:
         """Insert the new states of one partition, in the order of the tasks."""
-        for task in tasks:
-            if task.filled[number]:
-                self.store.partitions[number].insert(task.out[number], int(task.filled[number]))
+        self.store.partitions[number].insert((self.buffers.out, self.buffers.filled, len(tasks), number))
 
     def run_parallel(self, jobs: Sequence[Callable[[], object]]) -> None:
-        """Distribute jobs over the workers, and wait for all of them."""
-        workers = self.options.workers
-        if workers == 1 or len(jobs) < 2:
-            run_all(jobs)
-            return
-        others = [self.pool.submit(run_all, jobs[k::workers]) for k in range(1, workers)]
-        run_all(jobs[::workers])
+        """Let each worker take the next job when it is free, and wait for all of them."""
+        waiting = deque(jobs)
+        others = [self.pool.submit(run_all, waiting) for _ in range(min(self.options.workers, len(jobs)) - 1)]
+        run_all(waiting)
         for other in others:
-            other.result()
+            if not other.cancel():
+                other.result()
 
     # -- progress and messages
 
@@ -251,18 +318,17 @@ class Search:
         found = sum(int(p.filled if self.options.hash_bits else p.known - p.end) for p in self.store.partitions)
         return found + sum(high - low for _, low, high in self.chunks)
 
-    def report_progress(self) -> None:
+    def report_progress(self, queue: int | None = None) -> None:
         """Call the user's progress function, if there is one."""
         if self.options.progress is not None:
-            self.options.progress(
-                Progress(self.store.count, self.counters.depth, self.queue_length(), now(), peak_rss_bytes())
-            )
+            queue = self.queue_length() if queue is None else queue
+            self.options.progress(Progress(self.count, self.counters.depth, queue, now(), peak_rss_bytes()))
 
     def out_of_memory_reason(self) -> str:
         """Why the search has stopped, and what the user can do."""
         hints = ["smaller bounds"]
         if self.options.hash_bits == 0:
-            hints.insert(0, "--compact 64 (hashes only)")
+            hints[:0] = ["--spill DIRECTORY"] * (self.options.spill is None) + ["--compact 64 (hashes only)"]
         if self.options.symmetric is False and symmetry_of(self.instance.struct).kinds:
             hints.insert(0, "--symmetry")
         return (
@@ -271,7 +337,22 @@ class Search:
         )
 
 
-def run_all(jobs: Sequence[Callable[[], object]]) -> None:
-    """Run jobs one after the other."""
-    for job in jobs:
+def check_no_steps(control: Any) -> None:
+    """From now on, check only the states of this level, for a shorter counterexample.
+
+    If the search looks for deadlocks, it still takes steps, but does not check them.
+    """
+    if control[successors.FIND_DEADLOCK]:
+        control[[successors.STEP_PROPERTIES, successors.REFINEMENTS]] = 0
+    else:
+        control[successors.EXPAND] = 0
+
+
+def run_all(waiting: deque[Callable[[], object]]) -> None:
+    """Run jobs until none is left. Other threads may take some, too."""
+    while True:
+        try:
+            job = waiting.popleft()
+        except IndexError:
+            return
         job()

@@ -25,6 +25,7 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.explore.compiler.successors import FLAGS
+from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX
 from logproof.checkers.explore.search.breadth_first import Search, Violation
 from logproof.checkers.explore.search.initial_states import Array, initial_rows
 from logproof.checkers.explore.search.state_store import OutOfMemory
@@ -90,16 +91,7 @@ class Checkpoint:
     @cached_property
     def question(self) -> Question:
         """What a search must have in common with a checkpoint to continue from it."""
-        search, instance = self.search, self.search.instance
-        options = {
-            "variant": instance.variant.name,
-            "checked properties": ", ".join(search.properties.names),
-            "symmetry": ", ".join(kind for kind, _ in search.compiled.generator.options.symmetry.kinds),
-            "--deadlock": "on" if search.options.deadlock else "",
-            "--compact": str(search.options.hash_bits or ""),
-            "initial states": digest_of(rows.astype("<u8").tobytes() for rows in initial_rows(instance)),
-        }
-        return question_of(instance).without(INITIAL, LIVENESS) | options
+        return question_of_search(self.search)
 
     def refusal(self, why: str) -> UserError:
         """The error for a sound checkpoint that can't be used."""
@@ -114,8 +106,9 @@ class Checkpoint:
             "version": VERSION,
             "question": dict(self.question.parts),
             "depth": counters.depth,
+            "last_level": counters.last_level,
             "met": sorted(counters.met.items()),
-            "fired": [int(n) for n in counters.fired],
+            "counts": [counters.counts.tolist(), counters.before_level.tolist()],
             "control": [int(n) for n in search.control],
             "chunks": list(search.chunks),
             "levels": [[p.begin, p.end, p.known, getattr(p, "filled", 0)] for p in search.store.partitions],
@@ -186,9 +179,9 @@ class Checkpoint:
         for number, partition in enumerate(search.store.partitions):
             begin, end, known, filled = header["levels"][number]
             restore_partition(partition, file, number, (begin, end, known, filled))
-        search.counters.depth = header["depth"]
+        search.counters.depth, search.counters.last_level = header["depth"], header["last_level"]
         search.counters.met = {k: depth for k, depth in header["met"]}  # noqa: C416 - JSON has lists for pairs
-        search.counters.fired[:] = header["fired"]
+        search.counters.counts[:], search.counters.before_level[:] = header["counts"]
         search.control[FLAGS + 1 :] = header["control"][FLAGS + 1 :]  # ablations may be declared in another order
         search.chunks.extend((p, low, high) for p, low, high in header["chunks"])
         if header["step_violation"] is not None:
@@ -208,6 +201,8 @@ class Checkpoint:
                 raise self.refusal(f"its {key} is {header[key]!r}, this search's is {value!r}; use the same arguments")
         if file["frontier0" if search.options.hash_bits else "states0"].shape[1] != search.store.words:
             raise self.refusal("its states have another size than those of this spec; use the same spec and bounds")
+        if search.options.hash_bits and search.store.words > CHAINED_WORDS_MAX:
+            raise self.refusal("it has only hashes, and states of this size are hashed in another way now")
         self.unvalidated_depth = int(header["depth"])
         self.notes = (f"{self.path} does not say which spec it is of (version 1), so its states are searched again",)
 
@@ -215,22 +210,35 @@ class Checkpoint:
         """Raise UserError unless the search, which is past the checkpoint's depth or done, has found all its states."""
         if self.unvalidated_depth is None:
             return
+        name = "table" if self.search.options.hash_bits else "states"
+        found = np.concatenate([arrays_of(partition)[name] for partition in self.search.store.partitions])
         with self.opened() as (_, file):
-            for number, partition in enumerate(self.search.store.partitions):
-                name = "table" if self.search.options.hash_bits else "states"
-                if not contains_rows(arrays_of(partition)[name], file[f"{name}{number}"], name):
-                    raise self.refusal(
-                        "this search does not reach all of its states, so it was saved for other initial states, "
-                        "bounds or code; use those, or another file"
-                    )
+            saved = np.concatenate([file[f"{name}{number}"] for number in range(len(self.search.store.partitions))])
+            if not contains_rows(found, saved[saved[:, 0] != 0] if name == "table" else saved):
+                raise self.refusal(
+                    "this search does not reach all of its states, so it was saved for other initial states, "
+                    "bounds or code; use those, or another file"
+                )
         self.unvalidated_depth = None
 
 
-def contains_rows(rows: Array, others: Array, name: str) -> bool:
-    """Whether an array of states, or a table of hashes with its empty slots, has all rows of another one."""
+def question_of_search(search: Search) -> Question:
+    """What a search asks. It does not depend on limits, on the number of workers, or on where the states are."""
+    options = {
+        "variant": search.instance.variant.name,
+        "checked properties": ", ".join(search.properties.names),
+        "symmetry": ", ".join(kind for kind, _ in search.compiled.generator.options.symmetry.kinds),
+        "--deadlock": "on" if search.options.deadlock else "",
+        "--compact": str(search.options.hash_bits or ""),
+        "initial states": digest_of(rows.astype("<u8").tobytes() for rows in initial_rows(search.instance)),
+    }
+    return question_of(search.instance).without(INITIAL, LIVENESS) | options
+
+
+def contains_rows(rows: Array, others: Array) -> bool:
+    """Whether an array has all rows of another one."""
     whole = np.dtype((np.void, rows.shape[1] * rows.itemsize))
-    wanted = others[others[:, 0] != 0] if name == "table" else others
-    return bool(np.isin(np.ascontiguousarray(wanted).view(whole), np.ascontiguousarray(rows).view(whole)).all())
+    return bool(np.isin(others.view(whole), rows.view(whole)).all())
 
 
 def arrays_of(partition: Any) -> dict[str, Any]:
@@ -255,4 +263,4 @@ def restore_partition(partition: Any, file: Any, number: int, levels: tuple[int,
         return
     partition.states[: partition.known] = file[f"states{number}"]
     partition.parents[: partition.known] = file[f"parents{number}"]
-    partition.grow(partition.length_for(0))
+    partition.index()

@@ -1,9 +1,14 @@
 """Where states are kept: hash tables of states by partition, compiled, independent of any spec.
 
 A state is a row of words. A partition keeps its states in the order in which they were found, and a table of 64-bit
-slots over them: the upper half of a slot is part of the state's hash, the lower half the state's position plus one (0:
-an empty slot). A slot that looks right is compared word by word, so the search is exact. Linear probing; slots are
-reached by multiplying the hash into the table's length, so a table can have any length.
+slots over them (0: an empty slot). The upper half of a slot is a tag: the 32 bits of the hash after those that chose
+the partition. The lower half is the state's position plus one, and a slot that looks right is compared word by word, so
+the search is exact.
+
+The hash of a state of one word is a bijection. So its slot holds all the rest of the hash, and is exact by itself.
+
+Linear probing. The tag is multiplied into the table's length, so a table can have any length, and its slots are nearly
+sorted by their tags: a larger table is filled from a smaller one in one sweep.
 """
 
 from __future__ import annotations
@@ -12,11 +17,13 @@ from typing import Any
 
 import numpy as np
 
+from logproof.checkers.explore.compiler.successors import PARTITION_BITS
+from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, sum_of_shares
 from logproof.checkers.machine_code.arithmetic import mix
-from logproof.checkers.machine_code.intrinsics import int64, prefetch, uint64
+from logproof.checkers.machine_code.intrinsics import begins_with, copy_array, int64, prefetch, uint64
 from logproof.checkers.machine_code.source import machine_code
 
-PREFETCH_DISTANCE = 12
+PREFETCH_DISTANCE = 24
 """How many rows ahead slots are prefetched; states half as far."""
 
 Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint64]]
@@ -24,21 +31,33 @@ Vector = np.ndarray[tuple[int], np.dtype[np.uint64]]
 
 
 @machine_code
+def home_of(slot: np.uint64, length: int) -> int:
+    """Where the search for a slot begins."""
+    return int64(((slot >> uint64(32)) * uint64(length)) >> uint64(32))
+
+
+@machine_code
 def first_slot(hashed: np.uint64, length: int) -> int:
-    """The slot where the search for a hash begins."""
-    return int64((((hashed >> uint64(1)) & uint64(0x7FFFFFFF)) * uint64(length)) >> uint64(31))
+    """Where the search for a hash begins."""
+    return home_of(hashed << uint64(PARTITION_BITS), length)
 
 
 @machine_code
 def make_slot(hashed: np.uint64, position: int) -> np.uint64:
-    """A slot: part of the hash, and the position of the state."""
-    return (hashed & uint64(0xFFFFFFFF00000000)) | uint64(position + 1)
+    """A slot: the tag, and the position of the state."""
+    return ((hashed << uint64(PARTITION_BITS)) & uint64(0xFFFFFFFF00000000)) | uint64(position + 1)
 
 
 @machine_code
 def same_tag(slot: np.uint64, hashed: np.uint64) -> bool:
     """Whether a slot may be that of a state with the given hash."""
-    return bool((slot ^ hashed) >> uint64(32) == 0)
+    return bool((slot ^ (hashed << uint64(PARTITION_BITS))) >> uint64(32) == 0)
+
+
+@machine_code
+def whole_slot(hashed: np.uint64) -> np.uint64:
+    """The slot of a state of one word."""
+    return (hashed << uint64(PARTITION_BITS)) | uint64(1)
 
 
 @machine_code
@@ -50,10 +69,69 @@ def position_in(slot: np.uint64) -> int:
 @machine_code
 def same_words(states: Matrix, position: int, rows: Matrix, n: int) -> bool:
     """Whether a stored state is that of a row."""
-    same = True
+    if states.shape[1] > CHAINED_WORDS_MAX:
+        return begins_with(rows[n], states[position])
+    differences = uint64(0)
     for k in range(states.shape[1]):
-        same &= states[position, k] == rows[n, k]
-    return same
+        differences |= states[position, k] ^ rows[n, k]
+    return bool(differences == 0)
+
+
+@machine_code
+def copy_words(states: Matrix, position: int, rows: Matrix, n: int) -> None:
+    """Store the state of a row."""
+    if states.shape[1] > CHAINED_WORDS_MAX:
+        copy_array(states[position], rows[n][: states.shape[1]])
+    else:
+        for k in range(states.shape[1]):
+            states[position, k] = rows[n, k]
+
+
+@machine_code
+def prefetch_slots(table: Any, hashed: np.uint64) -> None:
+    """Ask for the first slots that the search for a hash will read. They may be in two cache lines."""
+    at = first_slot(hashed, table.shape[0])
+    prefetch(table, at)
+    prefetch(table, at + 5)
+
+
+@machine_code
+def insert_batches(batches: Any, table: Vector, states: Matrix, parents: Any, known: int) -> int:
+    """Add the new rows that some tasks have for one partition, in their order; returns how many states there are then.
+
+    `batches` has the buffers by task and partition, how many rows each has, how many tasks count, and the partition.
+    """
+    out, filled, tasks, partition = batches
+    for task in range(tasks):
+        rows = out[task, partition][: filled[task, partition]]
+        if states.shape[1] == 1:
+            known = insert_words(rows, table, states, parents, known)
+        else:
+            known = insert(rows, table, states, parents, known)
+    return known
+
+
+@machine_code
+def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int) -> int:
+    """Like `insert`, for states of one word."""
+    length = table.shape[0]
+    count = rows.shape[0]
+    for n in range(min(count, PREFETCH_DISTANCE)):
+        prefetch_slots(table, rows[n, 1])
+    for n in range(count):
+        prefetch_slots(table, rows[min(n + PREFETCH_DISTANCE, count - 1), 1])
+        wanted = whole_slot(rows[n, 1])
+        at = home_of(wanted, length)
+        slot = table[at]
+        while (slot != wanted) & (slot != 0):
+            at = at + 1 if at + 1 < length else 0
+            slot = table[at]
+        if slot == 0:
+            table[at] = wanted
+            states[known, 0] = rows[n, 0]
+            parents[known] = rows[n, 2]
+            known += 1
+    return known
 
 
 @machine_code
@@ -68,7 +146,7 @@ def insert(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int
     count = rows.shape[0]
     for n in range(count):
         if n + PREFETCH_DISTANCE < count:
-            prefetch(table, first_slot(rows[n + PREFETCH_DISTANCE, width], length))
+            prefetch_slots(table, rows[n + PREFETCH_DISTANCE, width])
             ahead = rows[n + PREFETCH_DISTANCE // 2, width]
             slot = table[first_slot(ahead, length)]
             if slot != 0 and same_tag(slot, ahead):
@@ -79,8 +157,7 @@ def insert(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int
             slot = table[at]
             if slot == 0:
                 table[at] = make_slot(hashed, known)
-                for k in range(width):
-                    states[known, k] = rows[n, k]
+                copy_words(states, known, rows, n)
                 parents[known] = rows[n, width + 1]
                 known += 1
                 break
@@ -95,6 +172,8 @@ def insert(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int
 @machine_code
 def hash_state(states: Matrix, position: int) -> np.uint64:
     """The hash of a state, as the compiled specs compute it."""
+    if states.shape[1] > CHAINED_WORDS_MAX:
+        return mix(sum_of_shares(states[position]), uint64(0))
     hashed = uint64(0)
     for k in range(states.shape[1]):
         hashed = mix(hashed, states[position, k])
@@ -102,8 +181,29 @@ def hash_state(states: Matrix, position: int) -> np.uint64:
 
 
 @machine_code
-def rebuild(table: Vector, states: Matrix, known: int) -> None:
-    """Fill an empty table with the first `known` states, which are distinct."""
+def add_hashes(states: Matrix, rows: Matrix) -> None:
+    """Copy states into rows that can be inserted."""
+    for n in range(states.shape[0]):
+        for k in range(states.shape[1]):
+            rows[n, k] = states[n, k]
+        rows[n, states.shape[1]] = hash_state(states, n)
+
+
+@machine_code
+def move_slots(table: Vector, old: Vector) -> None:
+    """Fill an empty table with the slots of a smaller one."""
+    length = table.shape[0]
+    for n in range(old.shape[0]):
+        if old[n] != 0:
+            at = home_of(old[n], length)
+            while table[at] != 0:
+                at = at + 1 if at + 1 < length else 0
+            table[at] = old[n]
+
+
+@machine_code
+def rebuild(table: Vector, states: Matrix, known: int, are_whole: int) -> None:
+    """Fill an empty table with the first `known` states, which are distinct. Whole slots have no positions."""
     length = table.shape[0]
     for position in range(known):
         if position + PREFETCH_DISTANCE < known:
@@ -114,7 +214,7 @@ def rebuild(table: Vector, states: Matrix, known: int) -> None:
             at += 1
             if at == length:
                 at = 0
-        table[at] = make_slot(hashed, position)
+        table[at] = whole_slot(hashed) if are_whole else make_slot(hashed, position)
 
 
 @machine_code
@@ -135,7 +235,7 @@ def insert_hashes(
     two_words = table.shape[1] == 2
     for n in range(count):
         if n + PREFETCH_DISTANCE < count:
-            prefetch(table, first_slot(rows[n + PREFETCH_DISTANCE, width], length))
+            prefetch_slots(table, rows[n + PREFETCH_DISTANCE, width])
         first = rows[n, width] | uint64(1)
         second = second_hash(rows, n, width) if two_words else uint64(0)
         at = first_slot(rows[n, width], length)
@@ -144,8 +244,7 @@ def insert_hashes(
                 table[at, 0] = first
                 if two_words:
                     table[at, 1] = second
-                for k in range(width):
-                    frontier[known, k] = rows[n, k]
+                copy_words(frontier, known, rows, n)
                 parents[known] = rows[n, width + 1]
                 known += 1
                 break

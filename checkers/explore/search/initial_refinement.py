@@ -9,7 +9,7 @@ from functools import lru_cache
 
 import numpy as np
 
-from logproof.checkers.explore.compiler.compile import CompiledSpec, Form, load_module
+from logproof.checkers.explore.compiler.compile import CompiledSpec, Form
 from logproof.checkers.explore.compiler.successors import (
     BLANK,
     CURRENT,
@@ -87,7 +87,7 @@ def compile_mapping(form: Form, index: int) -> CompiledSpec:
     tables = (*generator.pack.tables(), *upper.pack.tables())
     functions = (*mapper.texts, *generator.pack.functions(), *upper.pack.functions(), map_rows(upper, mapping))
     text = "\n\n".join([*tables, *functions]) + "\n"
-    return CompiledSpec(form.instance, generator, load_module(f"{generator.spec.name}_mapping", text))
+    return CompiledSpec(form.instance, generator, f"{generator.spec.name}_mapping", text)
 
 
 def map_rows(upper: UpperSource, mapping: str) -> str:

@@ -16,7 +16,8 @@ from typing import Any, cast
 import numpy as np
 
 from logproof.checkers.explore.compiler.bindings import binding_count
-from logproof.checkers.explore.compiler.compile import CompiledSpec, Form, load_module
+from logproof.checkers.explore.compiler.compile import CompiledSpec, Form
+from logproof.checkers.explore.compiler.dtypes import dtype_of
 from logproof.checkers.explore.compiler.successors import BLANK, CURRENT, FLAGS, Generator, Options
 from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULTS
 from logproof.checkers.explore.search.properties import Properties
@@ -24,6 +25,7 @@ from logproof.checkers.explore.translation.overflow import Replica, overflow_of
 from logproof.checkers.explore.translation.syntax import unparse
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import BoundAction, Instance
+from logproof.specs.language.schema import Scalar
 
 Array = np.ndarray[Any, np.dtype[Any]]
 COMPILED_BINDINGS_MIN = 10_000
@@ -61,13 +63,14 @@ def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]
     states, scratch = compiled.workspace()
     control = np.array(Properties(instance, (), (), ()).control(deadlock=False), np.int64)
     at = np.zeros(1, np.int64)
+    given = np.zeros(1, [(name, dtype_of(shape, instance.storage_bits)) for name, shape in instance.initial.shapes])
     there_is_one = False
     bindings = binding_count(instance.initial)
     for first in range(0, bindings, CHUNK_SIZE):
         rows = np.zeros((CHUNK_SIZE, instance.packing.words), np.uint64)
         last = min(first + CHUNK_SIZE, bindings)
         try:
-            made = compiled.module.initial(first, last, rows, states, scratch, control, at)
+            made = compiled.module.initial(first, last, rows, states, scratch, control, at, given)
         except FAULTS as error:
             raise failure(instance, int(at[0])) from error
         if made:
@@ -86,7 +89,11 @@ def failure(instance: Instance, number: int) -> SpecError:
         return error
     step = instance.step(instance.initial, binding)
     place = overflow_of(
-        partial(Replica(instance).function(instance.initial.source), instance.struct.default(), *binding)
+        partial(
+            Replica(instance).function(instance.initial.source),
+            instance.struct.default(),
+            *instance.initial.arguments(binding),
+        )
     )
     return SpecError(f"{place or instance.spec.name}, where plain Python would go on: keep numbers smaller; in {step}")
 
@@ -110,7 +117,7 @@ def compile_initial(form: Form) -> CompiledSpec:
     accepting = accept_bare_returns(translator.name_of(instance.initial.source), translator.texts)
     functions = (*translator.texts, accepting, *generator.pack.functions(), initial_source(generator))
     text = "\n\n".join([*generator.pack.tables(), *functions]) + "\n"
-    return CompiledSpec(instance, generator, load_module(f"{instance.spec.name}_initial", text))
+    return CompiledSpec(instance, generator, f"{instance.spec.name}_initial", text)
 
 
 def accept_bare_returns(name: str, texts: list[str]) -> str:
@@ -128,16 +135,19 @@ def accept_bare_returns(name: str, texts: list[str]) -> str:
 def initial_source(generator: Generator) -> str:
     """The source of `initial`, which packs the initial states of bindings `first` to `last` - 1 into `rows`.
 
-    It returns how many there are. `at[0]` is the number of the current binding.
+    It returns how many there are. `at[0]` is the number of the current binding, and `given` has room for arrays.
     """
     action, words = generator.instance.initial, generator.pack.word_names()
     numbers = []
+    places = {name: f"p_{name}" if isinstance(shape, Scalar) else f"given[0].{name}" for name, shape in action.shapes}
     for parameter, scalar in reversed(action.parameters):
-        size = scalar.high - scalar.low + 1
-        numbers += [f"        p_{parameter} = {scalar.low} + rest % {size}", f"        rest //= {size}"]
-    arguments = "".join(f"p_{parameter}, " for parameter, _ in action.parameters)
+        size, (name, bracket, indexes) = scalar.high - scalar.low + 1, parameter.partition("[")
+        value = f"{scalar.low} + rest % {size}"
+        value = f"_fit{generator.storage_bits}({value})" if bracket else value
+        numbers += [f"        {places[name]}{bracket}{indexes} = {value}", f"        rest //= {size}"]
+    arguments = "".join(f"{place}, " for place in places.values())
     return "\n".join([
-        "def initial(first, last, rows, states, scratch, control, at):",
+        "def initial(first, last, rows, states, scratch, control, at, given):",
         f"    s = states[{CURRENT}]",
         f"    _flags = control[{FLAGS}]",
         "    n = 0",

@@ -8,6 +8,7 @@ from __future__ import annotations
 import mmap
 import resource
 import sys
+from contextlib import suppress
 from math import prod
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from typing import Any
 import numpy as np
 
 MAP_NORESERVE = 0x4000 if sys.platform == "linux" else 0
+HUGE_PAGES_MIN = 4 << 20
 KEEP_FREE = 0.15
 """The share of the available memory that a search does not use."""
 
@@ -55,8 +57,14 @@ def _address_space() -> list[int]:
     return [max(limit - int(path.read_text(encoding="ascii").split()[0]) * mmap.PAGESIZE, 0)]
 
 
-def reserve_array(shape: tuple[int, ...], dtype: type[np.generic]) -> np.ndarray[Any, Any]:
-    """An array of zeros whose pages take memory only when they are first written."""
+def reserve_array(shape: tuple[int, ...], dtype: type[np.generic], small_bytes: int = 1 << 20) -> np.ndarray[Any, Any]:
+    """An array of zeros whose pages take memory only when they are first written.
+
+    After the first `small_bytes`, which are fewer than HUGE_PAGES_MIN, it asks for huge pages.
+    """
     size = max(prod(shape) * np.dtype(dtype).itemsize, mmap.PAGESIZE)
     block = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | MAP_NORESERVE)
+    if size >= HUGE_PAGES_MIN and hasattr(mmap, "MADV_HUGEPAGE"):
+        with suppress(OSError):  # the kernel has none
+            block.madvise(mmap.MADV_HUGEPAGE, small_bytes, size - small_bytes)
     return np.frombuffer(block, dtype=dtype, count=prod(shape)).reshape(shape)

@@ -17,8 +17,12 @@ import numpy as np
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.memory import reserve_array
+from logproof.checkers.machine_code.entry import Call
+from logproof.checkers.machine_code.source import prepare
 
 Array = np.ndarray[Any, np.dtype[Any]]
+Batches = tuple[Array, Array, int, int]
+"""See `hash_table.insert_batches`."""
 FIRST_LENGTH = 1 << 15
 MAX_LOAD = 0.7
 """A hash table grows before a larger share of its slots is used."""
@@ -67,9 +71,13 @@ class Partition:
         """Whether the reserved address space has room for `count` more states."""
         return self.known + count <= len(self.states)
 
-    def insert(self, rows: Array, count: int) -> None:
+    def insert(self, batches: Batches) -> None:
         """Insert the rows that are new."""
-        self.known = hash_table.insert(rows[:count], self.table, self.states, self.parents, self.known)
+        self.known = self.prepare_insert(batches)()
+
+    def prepare_insert(self, batches: Batches) -> Call:
+        """The call that inserts rows, and returns how many states there are then. Its last word is `known`."""
+        return prepare(hash_table.insert_batches, batches, self.table, self.states, self.parents, self.known)
 
     def length_for(self, count: int) -> int:
         """The length of the hash table after `count` more states."""
@@ -77,8 +85,13 @@ class Partition:
 
     def grow(self, length: int) -> None:
         """Enlarge the hash table."""
-        self.table = np.zeros(length, np.uint64)
-        hash_table.rebuild(self.table, self.states, self.known)
+        old, self.table = self.table, reserve_array((length,), np.uint64, 0)
+        hash_table.move_slots(self.table, old)
+
+    def index(self) -> None:
+        """Make the hash table anew, after states were written or dropped."""
+        self.table = reserve_array((grown_length(FIRST_LENGTH, self.known),), np.uint64, 0)
+        hash_table.rebuild(self.table, self.states, self.known, self.states.shape[1] == 1)
 
     def next_level(self) -> int:
         """Continue with the level that was found last. Returns how many states it has."""
@@ -108,11 +121,13 @@ class CompactPartition:
         """Whether the reserved address space has room for `count` more states."""
         return self.filled + count <= len(self.next_frontier)
 
-    def insert(self, rows: Array, count: int) -> None:
+    def insert(self, batches: Batches) -> None:
         """Insert the rows that are new."""
-        before = self.filled
-        self.filled = hash_table.insert_hashes(rows[:count], self.table, self.next_frontier, self.parents, before)
-        self.known += self.filled - before
+        out, filled, tasks, number = batches
+        for task in range(tasks):
+            rows, before = out[task, number, : filled[task, number]], self.filled
+            self.filled = hash_table.insert_hashes(rows, self.table, self.next_frontier, self.parents, before)
+            self.known += self.filled - before
 
     def length_for(self, count: int) -> int:
         """The length of the hash table after `count` more states."""
@@ -183,6 +198,20 @@ class Store:
         if not all(p.has_room(n) for p, n in zip(self.partitions, incoming, strict=True)):
             raise OutOfMemory
         return growing
+
+    def release_tables(self) -> None:
+        """Free the hash tables. Nothing can be inserted from now on."""
+        for partition in self.partitions:
+            partition.table = np.zeros(0, np.uint64)
+
+    def release(self) -> None:
+        """Forget all states, and free their memory."""
+        self.partitions = []
+
+    def room_in(self, partition: Partition) -> int:
+        """How many more states a partition can take without growing, and within its share of the memory."""
+        share = (self.limit_bytes - self.bytes) // (PARTITIONS * (8 * self.words + 4))
+        return min(min(int(MAX_LOAD * len(partition.table)), len(partition.states)) - partition.known, share)
 
     def check_room(self, sizes: list[tuple[int, int]]) -> None:
         """Raise OutOfMemory unless each partition can hold so many states, and so many of them in one level."""

@@ -117,7 +117,7 @@ def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] |
     """
     before = trace.states[-1]
     invariants = [p for p in instance.spec.invariants if checked is None or p.__name__ in checked]
-    for predicate in (*invariants, *instance.spec.reachable):
+    for predicate in (*invariants, *instance.spec.constraints, *instance.spec.reachable):
         error = caught_fault(partial(instance.predicate(predicate), before))
         if error is not None:
             return Violated(fault_of(error), trace, f"{predicate.__name__}: {message_of(error)}")

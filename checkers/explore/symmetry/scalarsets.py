@@ -28,7 +28,7 @@ from logproof.checkers.explore.translation.translate import Translator
 from logproof.checkers.refinement.steps import upper_instance
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance, parameters_of
-from logproof.specs.language.schema import Scalar, Struct, ids_in
+from logproof.specs.language.schema import Scalar, Shape, Struct, ids_in
 
 INITIAL_MAX = 1000
 """Up to this number of initial states, each one is renamed. Otherwise the code of `initial` is checked."""
@@ -42,7 +42,7 @@ class CalledFunction:
     role: str
     """What the function is in the spec, such as "an action"."""
     records: tuple[Struct, ...]
-    parameters: tuple[tuple[str, Scalar], ...] = ()
+    parameters: tuple[tuple[str, Shape], ...] = ()
 
 
 def functions_of(instance: Instance) -> Iterator[CalledFunction]:
@@ -52,6 +52,8 @@ def functions_of(instance: Instance) -> Iterator[CalledFunction]:
         yield CalledFunction(action.source, "an action", (state,), action.parameters)
     for invariant in spec.invariants:
         yield CalledFunction(invariant, "an invariant", (state,), parameters_of(invariant, instance.bounds))
+    for constraint in spec.constraints:
+        yield CalledFunction(constraint, "a constraint", (state,), parameters_of(constraint, instance.bounds))
     for predicate in spec.reachable:
         yield CalledFunction(predicate, "a `reachable` predicate", (state,), parameters_of(predicate, instance.bounds))
     for step_property in spec.step_properties:
@@ -116,7 +118,9 @@ def remarks_on_function(
     """The errors and reasons in one function."""
     walk = TypedWalk(instance.bounds, kinds)
     records = [Place(struct, (name,)) for struct, name in zip(one.records, ("state", "after"), strict=False)]
-    values: list[Value] = [*records, *(walk.any_of(name, scalar, function) for name, scalar in one.parameters)]
+    values: list[Value] = [*records]
+    for name, shape in one.parameters:
+        values.append(walk.any_of(name, shape, function) if isinstance(shape, Scalar) else Place(shape, (f"({name})",)))
     try:
         source = cached_source(function, (None,) * len(values))
     except SpecError as error:
@@ -139,7 +143,7 @@ def initial_remarks(instance: Instance, symmetry: Symmetry) -> set[Remark]:
     function = instance.initial.source
     states = list(islice(instance.initial_states(), INITIAL_MAX + 1))
     if len(states) > INITIAL_MAX:
-        one = CalledFunction(function, "`initial`", (instance.struct,), instance.initial.parameters)
+        one = CalledFunction(function, "`initial`", (instance.struct,), instance.initial.shapes)
         found = {remark for remark in remarks_on_functions(instance, [one], dict(symmetry.kinds)) if remark.kinds}
         first = set(dict(first_ids(instance.struct)).values()) & dict(symmetry.kinds).keys()
         return found | {

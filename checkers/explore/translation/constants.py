@@ -17,14 +17,14 @@ FOLDED: dict[type[ast.operator], Callable[[Any, Any], Any]] = {
 }  # fmt: skip
 
 
-def constant_of(value: object, bounds: Mapping[str, int], ablations: tuple[str, ...]) -> ast.expr:
+def constant_of(value: object, bounds: Mapping[str, int], ablations: tuple[str, ...], flags: str = FLAGS) -> ast.expr:
     """The expression for a constant. Raises SpecError for a value that spec code can't use."""
     if isinstance(value, Expression):
         value = evaluate(value, bounds)
     if isinstance(value, Ablation):
         if value.name not in ablations:
             raise SpecError(f"ablation {value.name} is not among those of the spec")
-        return ast.parse(f"(({FLAGS} >> {ablations.index(value.name)}) & 1 != 0)", mode="eval").body
+        return ast.parse(f"(({flags} >> {ablations.index(value.name)}) & 1 != 0)", mode="eval").body
     if value is None:
         raise SpecError("None: write NONE for no value")
     if not isinstance(value, int):

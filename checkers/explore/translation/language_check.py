@@ -18,16 +18,18 @@ def check_language(instance: Instance, translator: Translator, effects: Effects)
     spec = instance.spec
     refused: list[str] = []
     others = Translator(instance.bounds, translator.ablations)  # what only some modules need
-    asked: tuple[Function, ...] = (*spec.invariants, *spec.step_properties, *spec.reachable)
-    needed = (*(action.source for action in instance.actions), *asked)
+    asked: tuple[Function, ...] = (*spec.invariants, *spec.step_properties, *spec.reachable, *spec.constraints)
     for one, functions in (
-        (translator, needed),
+        (translator, tuple(action.source for action in instance.actions)),
+        (translator, asked),
         (others, (*liveness_predicates(spec), *(r.mapping for r in spec.refines))),
     ):
         try:
             one.require(functions)
         except SpecError as error:
             refused += str(error).splitlines()
+        if translator.covered is not None:
+            translator.covered.is_in_properties = True
     if not refused:  # what can't be translated can't be looked through either
         refused += [line for predicate in (*asked, *liveness_predicates(spec)) for line in effects.forbidden(predicate)]
         refused += [line for r in spec.refines for line in effects.forbidden(r.mapping, allowed=(1,))]

@@ -14,7 +14,8 @@ from types import FunctionType, ModuleType
 from typing import Any, Protocol, cast
 
 from logproof.checkers.explore.translation import tuples
-from logproof.checkers.explore.translation.constants import constant_of, fold_constants
+from logproof.checkers.explore.translation.constants import FLAGS, constant_of, fold_constants
+from logproof.checkers.explore.translation.covered_lines import CoveredLines
 from logproof.checkers.explore.translation.refusals import instead_of
 from logproof.checkers.explore.translation.source import MISSING, Source
 from logproof.checkers.explore.translation.syntax import as_int, assigned_names, counters_in, name_expression, root_of
@@ -59,6 +60,7 @@ class Collection(Protocol):
     refusals: list[str]
     returned_values: dict[str, int]
     accepting: set[FunctionType]
+    covered: CoveredLines | None
 
     def translate(self, source: Source) -> str:
         """Translate a function, and return its name."""
@@ -86,6 +88,8 @@ class StatementTranslator(ast.NodeTransformer):
         """The new names of the variables of the enclosing generator expressions."""
         self.counters = counters_in(body) - set(source.parameters)
         """Locals that are never negative: variables of loops over range(n) that are not assigned elsewhere."""
+        self.words = {} if translator.covered is None else translator.covered.words_of(source)
+        """For each line that notes when it runs, the word in which it does."""
         self.whole = True
         """Whether nothing has been refused in the function so far."""
 
@@ -131,6 +135,9 @@ class StatementTranslator(ast.NodeTransformer):
         """Translate a list of statements."""
         found: list[ast.stmt] = []
         for statement in statements:
+            word = self.words.get(getattr(statement, "lineno", 0))
+            if word is not None:  # only the first time, or threads would fight for the word
+                found += ast.parse(f"if {FLAGS}[{word}] == 0:\n    {FLAGS}[{word}] = 1").body
             result = self.visit(statement)
             found += result if isinstance(result, list) else [result]
         return found or [ast.Pass()]
@@ -138,7 +145,8 @@ class StatementTranslator(ast.NodeTransformer):
     def constant(self, node: ast.AST | None, value: object) -> ast.expr:
         """The expression for a value that is known before the run."""
         try:
-            return constant_of(value, self.translator.bounds, self.translator.ablations)
+            flags = FLAGS if self.translator.covered is None else f"{FLAGS}[0]"
+            return constant_of(value, self.translator.bounds, self.translator.ablations, flags)
         except SpecError as error:
             raise self.refusal(node, str(error)) from error
 
@@ -203,6 +211,10 @@ class StatementTranslator(ast.NodeTransformer):
             raise self.refusal(node, "a loop has no `else`: set a local in the loop and test it afterwards")
         span = self.range_of(node.iter, node.target)
         return ast.copy_location(ast.For(node.target, span, self.block(node.body), []), node)
+
+    def visit_If(self, node: ast.If) -> ast.AST:
+        test, body = self.visit(node.test), self.block(node.body)
+        return ast.copy_location(ast.If(test, body, self.block(node.orelse) if node.orelse else []), node)
 
     def visit_Expr(self, node: ast.Expr) -> ast.AST:
         return ast.Pass() if isinstance(node.value, ast.Constant) else self.generic_visit(node)  # a docstring

@@ -17,6 +17,7 @@ from typing import Any, cast
 
 from logproof.checkers.explore.compiler.bindings import for_each_text
 from logproof.checkers.explore.translation.constants import FLAGS
+from logproof.checkers.explore.translation.covered_lines import CoveredLines
 from logproof.checkers.explore.translation.function_translator import FunctionTranslator
 from logproof.checkers.explore.translation.source import Source, place_of, source_of
 from logproof.checkers.explore.translation.statement_translator import PREFIX
@@ -43,6 +44,8 @@ class Translator:
         """The number of values that each translated function returns together, or 0 for a single one."""
         self.accepting: set[FunctionType] = set()
         """The functions that may return nothing on some paths."""
+        self.covered: CoveredLines | None = None
+        """The lines that note when they run. `_flags` is an array then, whose first word has the ablations."""
         self._names: dict[tuple[FunctionType, tuple[str, ...]], str] = {}
         self._taken: set[str] = set()
         self._definitions: dict[str, str] = {}

@@ -28,7 +28,7 @@ from logproof.checkers.prove.symbolic.paths import Outcome, Paths
 from logproof.checkers.prove.symbolic.quantifiers import SymbolicRange, elements, quantify
 from logproof.checkers.prove.symbolic.ranges import array_length, limits, lowest, refuse_open_domains, refuse_open_sizes
 from logproof.checkers.prove.symbolic.solver import solver
-from logproof.checkers.prove.symbolic.state import SymbolicRecord, cells_of, length_of
+from logproof.checkers.prove.symbolic.state import SymbolicRecord, build, cells_of, length_of, read
 from logproof.checkers.prove.symbolic.steps import InitialStates, SymbolicState, SymbolicStep
 from logproof.checkers.prove.symbolic.tables import symbolic_table
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
@@ -143,13 +143,22 @@ class SymbolicInstance:
         named = tuple((name, self.value(f"param!{action.name}.{name}", s)) for name, s in scalars.items())
         return named, tuple(t for name, value in named for t in self.limits(domains[name], scalars[name], value))
 
+    def array_parameters(self, action: BoundAction) -> tuple[tuple[tuple[str, Any], ...], tuple[z3.BoolRef, ...]]:
+        """The same for `initial` with an array among its parameters."""
+        domains, unknown = getattr(action.source, "domains", {}), UnknownValues(self, "")
+        refuse_open_sizes(domains.items(), self.bounds)
+        nodes = {name: build(shape, domains[name], unknown, f"param!initial.{name}") for name, shape in action.arrays}
+        cells = [cell for node in nodes.values() for cell in cells_of(node)]
+        limits = tuple(term for cell in cells for term in self.limits(cell.declared, cell.scalar, cell.value))
+        return tuple((name, read(node)) for name, node in nodes.items()), limits
+
     def initial(self, state: SymbolicState) -> InitialStates:
         """All initial states at once. Raises SpecError if there is none."""
         action = self.instance.initial
         before = [c.value for c in state.cells]
         for cell in state.cells:
             cell.value = self.default(cell)
-        parameters, limits = self.parameters(action)
+        parameters, limits = self.array_parameters(action) if action.arrays else self.parameters(action)
         paths = Paths(state.cells, (*self.open_bounds, *limits))
         with arithmetic.using_sort(self.numbers):
             try:

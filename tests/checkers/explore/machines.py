@@ -7,7 +7,7 @@ plain Python over the table alone, which shares no code with the explorer.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import combinations
 from typing import Any
@@ -153,7 +153,11 @@ SPEC = Spec(
     invariants=(not_bad,),
     step_properties=(allowed,),
     reachable=(is_met,),
-    liveness=(Eventually("always_again", at_goal, FAIRNESS), Eventually("answered", at_goal, FAIRNESS, triggered)),
+    liveness=(
+        Eventually("always_again", at_goal, FAIRNESS),
+        Eventually("answered", at_goal, FAIRNESS, triggered),
+        Eventually("stays", at_goal, FAIRNESS, stays=True),
+    ),
     refines=(Refinement(Spec("upper", "A table.", Upper, at_zero, (move,)), seen_from_above, {}),),
 )
 Pair = tuple[int, int]
@@ -178,7 +182,11 @@ class Table:
     @property
     def instance(self) -> Instance:
         """The spec whose initial states hold this table."""
-        instance = at(SPEC)
+        return self.instance_of(SPEC)
+
+    def instance_of(self, spec: Spec) -> Instance:
+        """The same for another spec of machines."""
+        instance = at(spec)
         starts = BoundAction("begin", self.begin, self.begin, (("node", Scalar(0, NODES - 1, "int")),))
         instance.__dict__["initial"] = starts
         return instance
@@ -250,6 +258,18 @@ class Table:
             for size in range(1, len(waiting) + 1)
             for some in map(frozenset, combinations(sorted(waiting), size))
         )
+
+    def stays(self) -> bool:
+        """Whether every fair run is at the goal from some time on."""
+        return not any(
+            not some <= self.goal and self.is_connected(some) and self.is_fair(some)
+            for size in range(1, len(self.depth) + 1)
+            for some in map(frozenset, combinations(sorted(self.depth), size))
+        )
+
+    def within(self, inside: frozenset[int]) -> Table:
+        """The machine that takes no step from a node outside a constraint."""
+        return replace(self, steps=tuple({k: to for k, to in row.items() if k in inside} for row in self.steps))
 
     def closure(self, nodes: set[int], within: set[int]) -> set[int]:
         """The nodes reached from some, without leaving others."""

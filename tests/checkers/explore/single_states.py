@@ -23,7 +23,7 @@ from logproof.specs.language.instance import FIXED, Instance, at
 from tests.checkers.explore.planted import CLUB, COUNCIL, GAUGE, POST, TAPE
 
 Found = tuple[frozenset[Words], tuple[int, ...]]
-"""The states that a state leads to, and how often each action was taken."""
+"""The other states that a state leads to, and how often each action was taken."""
 PLANTED: dict[str, tuple[Spec, dict[str, int]]] = {
     "gauge": (GAUGE, {}),
     "post": (POST, {}),
@@ -73,11 +73,12 @@ class SingleStates:
         """Where a state leads."""
         task = self.search.tasks[0]
         self.search.store.partitions[0].states[0] = np.array(words, np.uint64)
-        task.run(self.search.store, self.search.control, (0, 0, 1))
+        task.run(self.search.store.partitions[0].states, self.search.control, (0, 0, 1))
         if task.report[successors.REASON] == FAULT:
             return None
         rows = [task.out[p, n, : len(words)] for p, count in enumerate(task.filled) for n in range(int(count))]
-        return frozenset(tuple(int(w) for w in row) for row in rows), tuple(int(n) for n in task.fired)
+        fired = tuple(task.report[successors.COUNTS : -1].tolist())
+        return frozenset(tuple(int(w) for w in row) for row in rows) - {words}, fired
 
 
 def plain_outcome(instance: Instance, words: Words) -> Outcome:
@@ -95,7 +96,7 @@ def plain_found(instance: Instance, state: Record) -> Found | None:
     except FAULT_ERRORS:
         return None
     fired = tuple(sum(name == a.name for name, _ in steps) for a in instance.actions)
-    return frozenset(words for _, words in steps), fired
+    return frozenset(words for _, words in steps) - {instance.encode(state)}, fired
 
 
 @dataclass(frozen=True)

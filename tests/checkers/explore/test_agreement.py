@@ -41,12 +41,13 @@ def walked(instance: Instance, seed: int, steps: int) -> Iterator[Words]:
         words = (after or initial)[int(chance.integers(len(after or initial)))]
 
 
-def up_to_symmetry(instance: Instance, outcome: Outcome) -> Outcome:
+def up_to_symmetry(instance: Instance, outcome: Outcome, words: Words) -> Outcome:
     """The same, with one word for all states that differ by a renaming."""
     if outcome.found is None:
         return outcome
     states, fired = outcome.found
-    return Outcome(outcome.broken, outcome.met, (frozenset(representative(instance, w) for w in states), fired))
+    others = frozenset(representative(instance, w) for w in states) - {representative(instance, words)}
+    return Outcome(outcome.broken, outcome.met, (others, fired))
 
 
 def disagreements(instance: Instance, options: Options, steps: int) -> Iterator[tuple[Words, Outcome, Outcome]]:
@@ -55,7 +56,7 @@ def disagreements(instance: Instance, options: Options, steps: int) -> Iterator[
     for words in walked(instance, 1, steps):
         plain, compiled = plain_outcome(instance, words), code.outcome(words)
         if options.symmetry.kinds:
-            plain, compiled = up_to_symmetry(instance, plain), up_to_symmetry(instance, compiled)
+            plain, compiled = up_to_symmetry(instance, plain, words), up_to_symmetry(instance, compiled, words)
         if plain != compiled:
             yield words, plain, compiled
 

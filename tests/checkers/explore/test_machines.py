@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -10,14 +12,15 @@ from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search import breadth_first as search_module
+from logproof.checkers.explore.search.state_store import OutOfMemory, Store
 from logproof.checkers.verdict import Verdict, Violated
-from tests.checkers.explore.machines import ROWS, Table, drawn
+from tests.checkers.explore.machines import ROWS, SPEC, Table, drawn, triggered
 
 MEMORY = 1 << 24
 PROPERTIES = ("not_bad", "allowed")
 
 
-def complaints(seed: int) -> list[str]:
+def complaints(seed: int, **more: object) -> list[str]:
     """What the explorer says of a random machine that is not so."""
     table = drawn(seed)
     refine, deadlock = bool(seed & 1), bool(seed & 2)
@@ -28,7 +31,7 @@ def complaints(seed: int) -> list[str]:
         memory_bytes=MEMORY,
         hash_bits=64 if seed % 5 == 4 else 0,
     )
-    result = explore(table.instance, options)
+    result = explore(table.instance, replace(options, **more))
     broken = table.violations(refine=refine, deadlock=deadlock)
     if broken:
         return wrong_violation(table, result.verdict, broken)
@@ -58,7 +61,8 @@ def wrong_counts(table: Table, result: Exploration) -> list[str]:
         "fired": actions,
         "reached": {"is_met": min(met, default=None)},
     }
-    verdict = "holds" if all(actions.values()) and met else "unknown"
+    changes = any(target != node for node in table.depth for target in table.leads(node))
+    verdict = "holds" if all(actions.values()) and met and changes else "unknown"
     wrong = [f"{name} is {getattr(result, name)}, not {value}" for name, value in expected.items()
              if getattr(result, name) != value]  # fmt: skip
     return wrong if result.verdict.verdict == verdict else [*wrong, f"{result.verdict}, not {verdict}"]
@@ -71,6 +75,7 @@ def wrong_liveness(table: Table) -> list[str]:
         "always_again": "holds" if table.lives(with_trigger=False) else "violated",
         "answered": "holds" if table.lives(with_trigger=True) else "violated",
     }
+    expected["stays"] = "holds" if table.stays() else "violated"
     if not table.trigger & set(table.depth):
         expected["answered"] = "unknown"
     wrong = [f"{name} is {found[name].verdict}, not {value}" for name, value in expected.items()
@@ -93,6 +98,47 @@ def test_the_explorer_says_of_random_specs_what_is_true(
     assert {seed: wrong for seed in seeds[tasks % 2 :: 2] if (wrong := complaints(seed))} == {}
 
 
+@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 2_000), marks=pytest.mark.deep)], ids=len)
+def test_thin_levels_in_machine_code_find_the_same(monkeypatch, seeds):
+    monkeypatch.setattr(search_module, "THIN_DEPTH_MIN", -1)
+    assert {seed: wrong for seed in seeds if (wrong := complaints(seed))} == {}
+
+
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 300), marks=pytest.mark.deep)], ids=len)
+def test_a_search_on_disk_finds_the_same(monkeypatch, tmp_path, seeds):
+    right = Store.make_room
+
+    def full_after_the_initial_states(store, incoming):
+        if store.count:
+            raise OutOfMemory
+        return right(store, incoming)
+
+    def complaints_on_disk(seed):
+        with monkeypatch.context() as patch:
+            patch.setattr(Store, "make_room", full_after_the_initial_states)
+            patch.setattr(f"{__name__}.wrong_liveness", lambda _: [])
+            return complaints(seed, spill=tmp_path, hash_bits=0)
+
+    assert {seed: wrong for seed in seeds if (wrong := complaints_on_disk(seed))} == {}
+
+
+CONSTRAINED = replace(SPEC, constraints=(triggered,))
+
+
+@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 2_000), marks=pytest.mark.deep)], ids=len)
+def test_a_state_outside_a_constraint_is_checked_but_not_counted_or_expanded(seeds):
+    for whole in map(drawn, seeds):
+        table = whole.within(whole.trigger)
+        result = explore(whole.instance_of(CONSTRAINED), SearchOptions(memory_bytes=MEMORY, workers=1))
+        if broken := table.violations(refine=False, deadlock=False):
+            assert wrong_violation(whole, result.verdict, broken) == []
+        else:
+            inside = {node: depth for node, depth in table.depth.items() if node in whole.trigger}
+            assert (result.distinct_states, result.max_depth) == (len(inside), max(inside.values(), default=0))
+            assert result.transitions == sum(len(whole.leads(node)) for node in inside)
+            assert result.verdict.verdict != "violated"
+
+
 def test_a_deadlock_is_found_before_a_step_that_fails_from_the_same_level(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_module, "CHUNK_SIZE", 1)
     monkeypatch.setattr(search_module, "CHUNKS_PER_ROUND", 1)
@@ -104,6 +150,7 @@ def test_the_random_specs_are_of_all_kinds() -> None:
     tables = [drawn(seed) for seed in range(200)]
     broken = {what for table in tables for what, _ in table.violations(refine=True, deadlock=True)}
     assert broken == {"not_bad", "deadlock", "refines upper", "range", "assertion", "allowed"}
+    assert {table.stays() for table in tables if table.lives(with_trigger=False)} == {True, False}
     alive = {(table.lives(with_trigger=False), table.lives(with_trigger=True)) for table in tables}
     assert alive == {(True, True), (False, True), (False, False)}
     assert np.mean([not table.violations(refine=False, deadlock=False) for table in tables]) > 0.3

@@ -17,9 +17,10 @@ def compiled_differences(instance: Instance, states: Sequence[Record]) -> list[R
     """The states of which compiled code says something else than plain Python, up to the names of ids."""
     code = SingleStates(instance, Options(symmetry_of(instance.struct)))
     words = [instance.encode(state) for state in states]
-    outcomes = [(up_to_symmetry(instance, plain_outcome(instance, w)), code.outcome(w)) for w in words]
-    pairs = zip(states, outcomes, strict=True)
-    return [state for state, (plain, compiled) in pairs if plain != up_to_symmetry(instance, compiled)]
+    outcomes = (
+        [up_to_symmetry(instance, one, w) for one in (plain_outcome(instance, w), code.outcome(w))] for w in words
+    )
+    return [state for state, (plain, compiled) in zip(states, outcomes, strict=True) if plain != compiled]
 
 
 def symbolic_figures(instance: Instance, states: Sequence[Record]) -> tuple[int, int, int]:

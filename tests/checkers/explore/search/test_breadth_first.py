@@ -175,7 +175,7 @@ from logproof.checkers.machine_code import entry
 from tests.checkers.explore.searches import BREAKS_STRONG_ISR, SMALL, counterexample, figures, found
 from tests.checkers.explore.searches import replication
 compiled, compile = [], entry.object_code
-entry.object_code = lambda text: compiled.append(text) or compile(text)
+entry.object_code = lambda *given: compiled.append(given) or compile(*given)
 fixed = found(SMALL)
 violated = found(SMALL, BREAKS_STRONG_ISR)
 text = counterexample(replication(SMALL, BREAKS_STRONG_ISR), violated)
@@ -304,9 +304,7 @@ def test_a_search_that_runs_out_of_memory_says_how_far_it_came_and_what_to_do(ha
     assert isinstance(result.verdict, Unknown)
     assert 0 < result.distinct_states < 957
     assert result.verdict.reason.startswith(f"out of memory at {result.distinct_states} states (")
-    hint = (
-        "try --symmetry, smaller bounds" if hash_bits else "try --symmetry, --compact 64 (hashes only), smaller bounds"
-    )
+    hint = f"try --symmetry, {'' if hash_bits else '--spill DIRECTORY, --compact 64 (hashes only), '}smaller bounds"
     assert result.verdict.reason.endswith(hint)
 
 

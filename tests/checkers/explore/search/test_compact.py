@@ -6,11 +6,15 @@ from typing import Any
 
 import numpy as np
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
+from logproof.checkers.explore.search.hash_table import hash_state
 from logproof.checkers.explore.search.state_store import CompactPartition, Partition
 from logproof.checkers.verdict import Holds, Violated
 from tests.checkers.explore.searches import BREAKS_STRONG_ISR, SMALL, figures, found, replication, search
+from tests.checkers.explore.single_states import graph, planted
 
 
 @pytest.mark.parametrize("bounds", [SMALL, pytest.param((3, 2, 2, 1), marks=pytest.mark.deep)])
@@ -39,19 +43,29 @@ def test_a_counterexample_is_found_again_by_searching_backwards(hash_bits: int) 
 
 
 def test_hashes_that_meet_hide_states_from_a_compact_search_alone(monkeypatch: pytest.MonkeyPatch) -> None:
+    instance = planted("tape of 32 bits")  # its states have two words
     for kind in (Partition, CompactPartition):
         monkeypatch.setattr(kind, "insert", with_weak_hashes(kind.insert))
-    exact, compact = search(replication())[1], search(replication(), hash_bits=64)[1]
+    exact, compact = (search(instance, properties=(), hash_bits=bits)[1] for bits in (0, 64))
     assert isinstance(exact.verdict, Holds)
-    assert exact.distinct_states == 957
-    assert compact.distinct_states < 957
+    assert exact.distinct_states == len(graph("tape of 32 bits").states) > compact.distinct_states
+
+
+@given(st.integers(0, 2**64 - 1))
+@settings(max_examples=50, derandomize=True, database=None, deadline=None)
+def test_the_hash_of_one_word_tells_the_word_so_it_can_stand_for_it(word):
+    hashed = int(hash_state(np.array([[word]], np.uint64), 0))
+    hashed ^= hashed >> 29 ^ hashed >> 58
+    hashed = hashed * pow(0xC4CEB9FE1A85EC53, -1, 2**64) % 2**64
+    assert (hashed ^ hashed >> 32) * pow(0xFF51AFD7ED558CCD, -1, 2**64) % 2**64 == word
 
 
 def with_weak_hashes(insert: Any) -> Any:
-    """The same, all but ten bits of each hash lost."""
+    """The same, all but two bits of each hash lost."""
 
-    def weak(self: Any, rows: Any, count: int) -> None:
-        rows[:count, -2] &= np.uint64(0x3FF)
-        insert(self, rows, count)
+    def weak(self: Any, batches: Any) -> None:
+        out, _, _, number = batches
+        out[:, number, :, -2] &= np.uint64(3)
+        insert(self, batches)
 
     return weak

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
-from logproof.checkers.explore.search.batch import canonicalise
 from logproof.checkers.explore.symmetry.choice import decide_symmetry
 from logproof.checkers.explore.symmetry.renaming import Symmetry, rename_ids, symmetry_of
 from logproof.checkers.verdict import Violated
@@ -42,7 +41,7 @@ def test_the_canonical_form_is_that_of_the_whole_orbit_and_of_nothing_else(name:
     forms: dict[Any, set[Any]] = {}
     for words in sorted(graph(name).states)[::5]:
         forms.setdefault(representative(instance, words), set()).update(
-            canonicalise(engine.compiled, engine.tasks[0], other) for other in orbit(instance, words)
+            engine.tasks[0].canonical_form(other) for other in orbit(instance, words)
         )
     assert {len(found) for found in forms.values()} == {1}
     assert len({next(iter(found)) for found in forms.values()}) == len(forms)

@@ -1,14 +1,15 @@
 """Describes what a step changed, as short texts in columns: one per replica, for example, and one for the rest.
 
-The texts follow from the structure of the state. A nested record appears once, with its changed fields in brackets; a
-small record in an array appears as a whole; a network appears as the messages that were added and removed. A record
-class can change its own rendering with `specs.language.rendering`.
+The texts follow from the structure of the state. A nested record appears once, with its changed fields in brackets,
+also in an array or a sequence; a network appears as the messages that were added and removed. A record class can change
+its own rendering with `specs.language.rendering`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any
 
 from logproof.specs.language import Items, Record, SeqOf
@@ -16,8 +17,6 @@ from logproof.specs.language.instance import Instance
 from logproof.specs.language.rendering import Drawn, drawings_of
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
 
-WHOLE_RECORD = 4
-"""A changed record in an array is shown as a whole if it has at most this many fields, all scalar."""
 UNLABELLED = "\0"
 """Marks the beginning of a text without a label, until the text is in its place."""
 
@@ -58,13 +57,20 @@ def one_column(instance: Instance) -> Columns:
     return Columns((), (), tuple(instance.struct.by_name))
 
 
+def describe_changes(states: Sequence[Record]) -> list[str]:
+    """What each state has changed, in one text. The first one is compared with the defaults."""
+    struct = states[0].struct
+    cells = CellRenderer(struct, Columns((), (), tuple(struct.by_name)))
+    return [cells.changes(before, after)[0] for before, after in pairwise((struct.default(), *states))]
+
+
 class CellRenderer:
     """Renders the states of an instance."""
 
-    def __init__(self, instance: Instance, columns: Columns) -> None:
-        """The first cell is always the shared one, even if no field is shared."""
-        self.instance, self.columns = instance, columns
-        self.shapes = instance.struct.by_name
+    def __init__(self, subject: Instance | Struct, columns: Columns) -> None:
+        """The first cell is always the shared one. Without an instance, records don't render themselves."""
+        self.instance, self.columns = subject if isinstance(subject, Instance) else None, columns
+        self.shapes = (subject.struct if isinstance(subject, Instance) else subject).by_name
         self.elements = {name: shape.element for name, shape in self.shapes.items() if isinstance(shape, Vector)}
 
     def changes(self, before: Record, after: Record) -> list[str]:
@@ -102,7 +108,7 @@ class CellRenderer:
     # -------------------------------------------------------------------------------------------------- what changed
 
     def _column_changes(self, shape: Shape, before: Any, after: Any, name: str) -> list[str]:
-        if isinstance(shape, Struct) and not shape.is_counted and name == self.instance.spec.columns:
+        if isinstance(shape, Struct) and not shape.is_counted and self.instance and name == self.instance.spec.columns:
             return list(self._field_changes(shape, before, after))
         return list(self._changes_of(shape, before, after, name))
 
@@ -115,6 +121,8 @@ class CellRenderer:
             yield from self._element_changes(shape, before, after, name)
         elif shape.is_bag:
             yield from self._message_changes(shape, before, after, name)
+        elif shape.is_counted and len(before) == len(after) and isinstance(shape.slots.element, Struct):
+            yield from self._element_changes(shape.slots, before.items, after.items, name)
         elif shape.is_counted:
             yield f"{name}={self.show(shape, after)}"
         else:
@@ -123,7 +131,7 @@ class CellRenderer:
 
     def _element_changes(self, shape: Vector, before: Items[Any], after: Items[Any], name: str) -> Iterator[str]:
         for index, (old, new) in enumerate(zip(before.values, after.values, strict=True)):
-            if old != new and is_small(shape.element):
+            if is_all_new(shape.element, old, new):
                 yield f"{name}[{index}]={self.show(shape.element, new)}"
             else:
                 yield from self._changes_of(shape.element, old, new, f"{name}[{index}]")
@@ -137,7 +145,7 @@ class CellRenderer:
 
     def _field_changes(self, shape: Struct, before: Record, after: Record) -> Iterator[str]:
         covered: set[str] = set()
-        for drawn in drawings_of(shape.record):
+        for drawn in self._drawings(shape):
             covered.update(drawn.fields)
             if any(before.values[name] != after.values[name] for name in drawn.fields):
                 yield self._render_field(drawn, after)
@@ -147,12 +155,16 @@ class CellRenderer:
 
     # --------------------------------------------------------------------------------------------------- whole values
 
+    def _drawings(self, shape: Struct) -> tuple[Drawn, ...]:
+        return tuple(drawings_of(shape.record)) if self.instance else ()
+
     def _render_field(self, drawn: Drawn, value: Record) -> str:
+        assert self.instance is not None
         text = str(self.instance.rebind(drawn.text)(value))
         return f"{drawn.label}={text}" if drawn.label else f"{UNLABELLED}{text}"
 
     def _render_fields(self, shape: Struct, value: Record) -> list[str]:
-        asked = drawings_of(shape.record)
+        asked = self._drawings(shape)
         covered = {name for drawn in asked for name in drawn.fields}
         tokens = [self._render_field(drawn, value) for drawn in asked]
         return tokens + [f"{n}={self.show(s, value.values[n])}" for n, s in shape.fields if n not in covered]
@@ -167,7 +179,7 @@ class CellRenderer:
             shown = ", ".join(self.show(shape.slots.element, element) for element in value.elements)
             return f"{{{shown}}}" if shape.is_bag else f"[{shown}]"
         tokens = self._render_fields(shape, value)
-        return tokens[0] if len(tokens) == 1 and drawings_of(shape.record) else f"({' '.join(tokens)})"
+        return tokens[0] if len(tokens) == 1 and self._drawings(shape) else f"({' '.join(tokens)})"
 
 
 def _join_label(name: str, token: str) -> str:
@@ -175,11 +187,11 @@ def _join_label(name: str, token: str) -> str:
     return f"{name}={token.removeprefix(UNLABELLED)}" if token.startswith(UNLABELLED) else f"{name}.{token}"
 
 
-def is_small(shape: Shape) -> bool:
-    """Whether to show a changed record as a whole rather than its changed fields."""
+def is_all_new(shape: Shape, before: Any, after: Any) -> bool:
+    """Whether a value is a record of scalars, all of which have changed."""
     if not isinstance(shape, Struct) or shape.is_counted:
         return False
-    return len(shape.fields) <= WHOLE_RECORD and all(isinstance(inner, Scalar) for _, inner in shape.fields)
+    return all(isinstance(inner, Scalar) and before.values[name] != after.values[name] for name, inner in shape.fields)
 
 
 def _difference(messages: list[str], others: list[str]) -> list[str]:

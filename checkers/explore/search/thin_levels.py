@@ -1,0 +1,101 @@
+"""Searches levels of few states in machine code, where a round in Python would take a thousand times as long.
+
+It does what the rounds would do, in the same order, with the same functions, which it calls by their addresses. It
+leaves every level to them in which something happens: a violation, a `reachable` predicate, a table that must grow,
+the end of the search.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from logproof.checkers.explore.compiler.successors import COUNTS, DONE, MET, PARTITIONS, REASON
+from logproof.checkers.explore.search.batch import HIGH, LOW, Buffers
+from logproof.checkers.explore.search.state_store import Array, Store
+from logproof.checkers.machine_code.entry import RESULT_WORDS
+from logproof.checkers.machine_code.intrinsics import address_of, call_at
+from logproof.checkers.machine_code.source import machine_code
+
+BEGIN, END, KNOWN, KNOWN_MAX = range(4)
+"""What is known of a partition."""
+STATUS = 0xFFFFFFFF
+"""The bits that a compiled function returns."""
+
+
+def search_thin_levels(
+    store: Store, buffers: Buffers, control: Array, counts: Array, limits: tuple[int, int, int]
+) -> int:
+    """Search from the current level of an exact store on. Returns how many levels were expanded.
+
+    `limits` are those of the number of levels, of the states of one, and of all states.
+    """
+    task, partitions = buffers.tasks[0], list(enumerate(store.partitions))
+    expanding = [task.prepare(partition.rows(), control, (number, 0, 0)) for number, partition in partitions]
+    inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
+    calls = tuple((some[0].address, np.array([c.words for c in some], np.uint64)) for some in (expanding, inserting))
+    places = np.array([(p.begin, p.end, p.known, p.known + store.room_in(p)) for p in store.partitions], np.int64)
+    memory = (task.filled, task.report, np.zeros(RESULT_WORDS, np.int64))
+    levels = run_levels(calls, places, memory, counts, limits)
+    for partition, place in zip(store.partitions, places.tolist(), strict=True):
+        partition.begin, partition.end, partition.known, _ = place
+    return levels
+
+
+@machine_code
+def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: Any) -> int:
+    """See `search_thin_levels`. `calls` has the address of each function, and its words for each partition."""
+    filled, report, _ = memory
+    levels_max, level_max, states_max = limits
+    for level in range(levels_max):
+        size, states = 0, 0
+        for p in range(PARTITIONS):
+            size += places[p, END] - places[p, BEGIN]
+        if size > level_max or not expand_level(calls[0], places, memory):
+            return level
+        for p in range(PARTITIONS):
+            states += places[p, KNOWN] + filled[p]
+            if places[p, KNOWN] + filled[p] > places[p, KNOWN_MAX] or states >= states_max:
+                return level
+        if not insert_level(calls[1], places, memory):
+            return level
+        for k in range(counts.shape[0]):
+            counts[k] += report[COUNTS + k]
+    return int(levels_max)
+
+
+@machine_code
+def expand_level(call: Any, places: Array, memory: Any) -> bool:
+    """Expand the current level into the buffers. Returns whether nothing has happened."""
+    function, words = call
+    filled, report, result = memory
+    for p in range(PARTITIONS):
+        filled[p] = 0
+    for k in range(report.shape[0]):
+        report[k] = 0
+    for p in range(PARTITIONS):
+        if places[p, END] > places[p, BEGIN]:
+            words[p, LOW], words[p, HIGH] = places[p, BEGIN], places[p, END]
+            status = call_at(function, address_of(result), address_of(words[p])) & STATUS
+            if status != 0 or report[REASON] != DONE or report[MET] != 0:
+                return False
+    return True
+
+
+@machine_code
+def insert_level(call: Any, places: Array, memory: Any) -> bool:
+    """Insert the states in the buffers, and make the new ones the current level. Returns whether there are any."""
+    function, words = call
+    filled, _, result = memory
+    new = 0
+    for p in range(PARTITIONS):
+        if filled[p] > 0:
+            words[p, words.shape[1] - 1] = places[p, KNOWN]
+            call_at(function, address_of(result), address_of(words[p]))
+            new += result[0] - places[p, KNOWN]
+            places[p, KNOWN] = result[0]
+    if new > 0:
+        for p in range(PARTITIONS):
+            places[p, BEGIN], places[p, END] = places[p, END], places[p, KNOWN]
+    return new > 0

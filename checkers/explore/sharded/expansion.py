@@ -1,0 +1,137 @@
+"""Expands states, and collects their successors by shard."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+import numpy as np
+
+from logproof.checkers.explore.compiler import successors
+from logproof.checkers.explore.compiler.compile import Program
+from logproof.checkers.explore.compiler.successors import PARTITION_BITS, PARTITIONS
+from logproof.checkers.explore.search.batch import CHUNK_SIZE, Buffers, Task
+from logproof.checkers.explore.search.breadth_first import STATE_VIOLATIONS, STEP_VIOLATIONS, Violation, check_no_steps
+from logproof.checkers.explore.search.hash_table import add_hashes, copy_words
+from logproof.checkers.explore.search.memory import reserve_array
+from logproof.checkers.explore.search.state_store import NO_PARENT, Array
+from logproof.checkers.machine_code.intrinsics import int64, uint64
+from logproof.checkers.machine_code.source import machine_code
+
+SHARDS_IN_PARTITION = 32
+SHARDS = PARTITIONS * SHARDS_IN_PARTITION
+"""Fixed, so that the files do not depend on the memory or on the number of workers."""
+
+
+@dataclass
+class Findings:
+    """What the expansion of some states has shown."""
+
+    counts: Array
+    """See `Counters.counts`."""
+    met: int = 0
+    """A bit for each `reachable` predicate that was met."""
+    violations: list[Violation] = field(default_factory=list)
+
+    def add(self, other: Findings) -> None:
+        """Add what other states of the same level have shown."""
+        self.counts = self.counts + other.counts
+        self.met |= other.met
+        self.violations += other.violations
+
+    @property
+    def shortest(self) -> Violation | None:
+        """The violation with the shortest counterexample: one of a state comes before one of a step."""
+        return min(self.violations, key=lambda one: (one.reason in STEP_VIOLATIONS, one.words), default=None)
+
+
+class Buckets:
+    """States by shard, with repetitions. `overflow` gets those of a shard whenever its bucket is full."""
+
+    def __init__(self, words: int, size_bytes: int, overflow: Callable[[int, Array], None]) -> None:
+        rows = max(size_bytes // (SHARDS * 8 * words), 1)
+        self.states, self.filled = reserve_array((SHARDS, rows, words), np.uint64), np.zeros(SHARDS, np.int64)
+        self.overflow = overflow
+
+    def add(self, rows: Array) -> None:
+        """Add rows that have the words of a state and then its hash."""
+        while len(rows):
+            rows = rows[distribute(rows, self.states, self.filled) :]
+            for shard in np.flatnonzero(self.filled == self.states.shape[1]).tolist() if len(rows) else ():
+                self.overflow(shard, self.take(shard))
+
+    def add_states(self, states: Array) -> None:
+        """Add states without their hashes."""
+        self.add(with_hashes(states))
+
+    def take(self, shard: int) -> Array:
+        """Empty a bucket. The result is valid until more states are added."""
+        count, self.filled[shard] = self.filled[shard], 0
+        return self.states[shard, :count]
+
+    def flush(self) -> None:
+        """Hand all states to `overflow`."""
+        for shard in np.flatnonzero(self.filled).tolist():
+            self.overflow(shard, self.take(shard))
+
+
+def with_hashes(states: Array) -> Array:
+    """States as the rows that a search inserts."""
+    rows = np.zeros((len(states), states.shape[1] + 2), np.uint64)
+    add_hashes(states, rows)
+    return rows
+
+
+@machine_code
+def distribute(rows: Any, buckets: Any, filled: Any) -> int:
+    """Put rows into their buckets, until one is full. Returns how many were put."""
+    for n in range(rows.shape[0]):
+        hashed = rows[n, buckets.shape[2]]
+        low = hashed & uint64(SHARDS_IN_PARTITION - 1)  # the hash tables use the bits after those of the partition
+        shard = int64(hashed >> uint64(64 - PARTITION_BITS)) * SHARDS_IN_PARTITION + int64(low)
+        if filled[shard] == buckets.shape[1]:
+            return n
+        copy_words(buckets[shard], filled[shard], rows, n)
+        filled[shard] += 1
+    return int(rows.shape[0])
+
+
+class Expander:
+    """Expands states in one thread."""
+
+    def __init__(self, program: Program) -> None:
+        self.task = Buffers(program, 1).tasks[0]
+        self.begin_level(np.zeros(0, np.int64))
+
+    def optimise(self) -> None:
+        """Use thoroughly optimised code from now on."""
+        self.task.expand = self.task.program.module.thorough("expand")
+
+    def begin_level(self, control: Array) -> None:
+        """Forget what the last level has shown."""
+        self.control = control.copy()
+        self.findings = Findings(np.zeros(self.task.program.actions + 1, np.int64))
+
+    def expand(self, states: Array, buckets: Buckets) -> None:
+        """Check states, and put their successors into buckets. After a violation, only a shorter one is looked for."""
+        for task in self.pieces(states):
+            if not self.findings.violations:
+                for rows, count in zip(task.out, task.filled.tolist(), strict=True):
+                    buckets.add(rows[:count])
+
+    def pieces(self, states: Array) -> Iterator[Task]:
+        """Expand states, and yield the task whenever its buffers are full."""
+        task, findings, low = self.task, self.findings, 0
+        while low < len(states) and not any(one.reason in STATE_VIOLATIONS for one in findings.violations):
+            task.run(states, self.control, (0, low, min(low + CHUNK_SIZE, len(states))))
+            low, reason = task.stopped, int(task.report[successors.REASON])
+            findings.counts += task.report[successors.COUNTS :]
+            findings.met |= int(task.report[successors.MET])
+            if reason in STATE_VIOLATIONS or reason in STEP_VIOLATIONS:
+                if reason in STATE_VIOLATIONS or not findings.violations:
+                    words, which = tuple(states[low].tolist()), int(task.report[successors.PROPERTY])
+                    findings.violations.append(Violation(reason, which, words, NO_PARENT, 0))
+                check_no_steps(self.control)
+                low += 1
+            yield task

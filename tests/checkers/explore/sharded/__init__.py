@@ -1,0 +1,1 @@
+"""Searches beyond the memory of one machine."""
