@@ -23,7 +23,7 @@ def cached_answer(name: str, question: Question, answer: Callable[[], bytes]) ->
     The first line of the file is a digest of the question and the answer, so a file that is cut off, damaged or renamed
     counts as missing. A cache that can't be written costs only time.
     """
-    path = cache_folder() / f"{name}-{question.digest}"
+    path = path_of(name, question)
     with suppress(OSError):
         seal, _, found = path.read_bytes().partition(b"\n")
         if seal == digest_of((question.digest, found)).encode():
@@ -33,6 +33,11 @@ def cached_answer(name: str, question: Question, answer: Callable[[], bytes]) ->
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, f"{digest_of((question.digest, found))}\n".encode() + found)
     return found
+
+
+def path_of(name: str, question: Question) -> Path:
+    """The file of an answer."""
+    return cache_folder() / f"{name}-{question.digest}"
 
 
 def cache_folder() -> Path:

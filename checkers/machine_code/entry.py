@@ -17,7 +17,7 @@ import numpy as np
 from llvmlite import ir
 
 from logproof.checkers.machine_code import memory
-from logproof.checkers.machine_code.cache_folder import cached_answer
+from logproof.checkers.machine_code.cache_folder import cached_answer, path_of
 from logproof.checkers.machine_code.faults import ERRORS
 from logproof.checkers.machine_code.kinds import (
     I32,
@@ -105,9 +105,17 @@ class Entry:
             returns = write(unit)
             return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module), self.is_thorough)
 
-        question = toolchain() | {"source": digest_of([self.text]), "arguments": f"{kinds} {self.is_thorough}"}
-        returns, _, code = cached_answer(f"{self.folder}/{self.name}", question, compile_now).partition(b"\n")
+        returns, _, code = cached_answer(*self.place_in_cache(kinds), compile_now).partition(b"\n")
         return link(code), result_from(returns.decode())
+
+    def place_in_cache(self, kinds: tuple[Kind, ...]) -> tuple[str, Question]:
+        """The name and the question of the machine code."""
+        asked = {"source": digest_of([self.text]), "arguments": f"{kinds} {self.is_thorough}"}
+        return f"{self.folder}/{self.name}", toolchain() | asked
+
+    def is_cached(self, *arguments: Any) -> bool:
+        """Whether a call with such arguments would most likely compile nothing."""
+        return path_of(*self.place_in_cache(tuple(map(kind_of, arguments)))).exists()
 
 
 class Call:

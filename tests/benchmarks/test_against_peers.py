@@ -164,3 +164,26 @@ def test_beside_a_peer(benchmark, folder, shape, peer):
     ratios = f"{theirs.wall / ours.wall:.2f} times our time, {theirs.cpu / ours.cpu:.2f} times our CPU time"
     benchmark.extra_info |= {"logproof": str(ours), peer.__name__: str(theirs), "ratios": ratios}
     print(f"\n{shape}: {peer.__name__} {theirs}; logproof {ours}; {ratios}")
+
+
+def test_on_disk_beside_in_memory(benchmark, folder):
+    command = [*PROGRAM, f"{SHAPES / 'grid.py'}:SPEC"]
+    in_memory = measure(command, DISTINCT, folder)
+    on_disk = benchmark.pedantic(measure, ([*command, "--max-memory", "800M", "--spill", "spill"], DISTINCT, folder))
+    assert in_memory.states == on_disk.states == 11**8
+    benchmark.extra_info |= {"in memory": str(in_memory), "on disk": str(on_disk)}
+    print(f"\nin memory {in_memory}; on disk {on_disk}; {in_memory.wall / on_disk.wall:.2f} of the speed")
+
+
+@pytest.mark.parametrize("workers", [1, 2, 4])
+def test_on_dask_beside_in_memory(benchmark, folder, workers):
+    distributed = pytest.importorskip("distributed")
+    options = {"threads_per_worker": 1, "dashboard_address": None, "host": "127.0.0.1", "scheduler_port": 0}
+    in_memory = explorer("commit", folder)
+    with distributed.LocalCluster(n_workers=workers, **options) as cluster:
+        command = [*explorer_command("commit", folder), "--executor", cluster.scheduler_address.replace("tcp", "dask")]
+        on_dask = benchmark.pedantic(measure, (command, DISTINCT, folder))
+    (traffic,) = re.findall(r"sent .* per state", (folder / "output").read_text())
+    assert in_memory.states == on_dask.states
+    benchmark.extra_info |= {"in memory": str(in_memory), "on Dask": f"{on_dask.wall:.1f} s, {traffic}"}
+    print(f"\nin memory {in_memory}; {workers} workers {on_dask.wall:.1f} s, {traffic}")

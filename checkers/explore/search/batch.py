@@ -56,11 +56,15 @@ class Task:
         self.expand: Entry = program.module.expand
         self._prepared: tuple[Entry, Array, Call] | None = None
 
-    def prepare(self, rows: Array, control: Array, piece: Chunk) -> Call:
-        """The call that expands a piece. See `Generator.expand`."""
+    def arguments(self, rows: Array, control: Array, piece: Chunk) -> tuple[Any, ...]:
+        """See `Generator.expand`."""
         partition, low, high = piece
         buffers = (self.out.reshape(-1), self.filled, *self.workspace)
-        return self.expand.prepare(rows, low, high, PARTITIONS, partition, *buffers, control, self.report)
+        return rows, low, high, PARTITIONS, partition, *buffers, control, self.report
+
+    def prepare(self, rows: Array, control: Array, piece: Chunk) -> Call:
+        """The call that expands a piece."""
+        return self.expand.prepare(*self.arguments(rows, control, piece))
 
     def run(self, rows: Array, control: Array, piece: Chunk) -> None:
         """Expand a piece of some rows; the buffers then hold what came of it."""

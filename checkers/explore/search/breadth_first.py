@@ -142,6 +142,9 @@ class Search:
         task.run(partition.rows(), self.control, (0, 0, 0))
         partition.insert((self.buffers.out, self.buffers.filled, 1, 0))
         partition.grow(partition.table.shape[0])
+        arguments = task.arguments(partition.rows(), self.control, (0, 0, 0))
+        if self.compiled.module.thorough("expand").is_cached(*arguments):
+            self.seconds_before_thorough = 0
 
     # -- the search
 

@@ -26,6 +26,8 @@ from logproof.checkers.machine_code.source import machine_code
 PREFETCH_DISTANCE = 24
 """How many rows ahead slots are prefetched; states half as far."""
 
+WORDS_IN_LINE = 8
+
 Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint64]]
 Vector = np.ndarray[tuple[int], np.dtype[np.uint64]]
 
@@ -150,7 +152,8 @@ def insert(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int
             ahead = rows[n + PREFETCH_DISTANCE // 2, width]
             slot = table[first_slot(ahead, length)]
             if slot != 0 and same_tag(slot, ahead):
-                prefetch(states, position_in(slot))
+                for k in range(0, width, WORDS_IN_LINE):
+                    prefetch(states[position_in(slot)], k)
         hashed = rows[n, width]
         at = first_slot(hashed, length)
         while True:

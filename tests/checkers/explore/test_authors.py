@@ -192,12 +192,15 @@ def test_wide_states_are_packed_as_plain_python_packs_them(tmp_path, seed):
 
 
 def test_thoroughly_optimised_code_finds_the_same(tmp_path, monkeypatch):
-    instance = at(spec_of(tmp_path, ARRAYS.format(total=2)))
+    monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))  # without the code of an earlier run of this test
+    instance = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"thorough"')))
     plain = search(instance)
     monkeypatch.setattr(breadth_first, "THOROUGH_SECONDS_PER_BYTE", -1)
     engine, result = search(instance)
     assert (plain[0].tasks[0].expand.is_thorough, engine.tasks[0].expand.is_thorough) == (False, True)
     assert (figures(result), levels(engine)) == (figures(plain[1]), levels(plain[0]))
+    monkeypatch.setattr(breadth_first, "THOROUGH_SECONDS_PER_BYTE", 1)
+    assert search(instance)[0].tasks[0].expand.is_thorough
 
 
 LINE = """
