@@ -32,13 +32,8 @@ def test_an_install_by_name_would_be_seen(arguments: str, *, is_by_name: bool) -
     assert bool(BY_NAME.search(f"run: pip install {arguments}".encode())) == is_by_name
 
 
-@pytest.mark.xfail(reason="its entry on Dask still does", strict=True)
-def test_the_changelog_does_not_say_to_install_logproof_by_its_name() -> None:
-    assert not BY_NAME.search((ROOT / "CHANGELOG.md").read_bytes())
-
-
 def test_nothing_says_to_install_logproof_by_its_name() -> None:
-    paths = [path for path in files_of_the_tree() if path.is_file() and path.name != "CHANGELOG.md"]
+    paths = [path for path in files_of_the_tree() if path.is_file()]
     texts = {path.relative_to(ROOT): path.read_bytes() for path in paths}
     assert [str(path) for path, text in texts.items() if b"install" in text and BY_NAME.search(text)] == []
 

@@ -6,6 +6,7 @@ Source: the tasks of TLC's workers, but of a fixed size and order, so that resul
 from __future__ import annotations
 
 from copy import deepcopy
+from typing import Any
 
 import numpy as np
 
