@@ -250,13 +250,16 @@ _TXN = _area(
      "KIP-98, KIP-588, KIP-890; kafka.coordinator.transaction.TransactionCoordinator"),
     ("TXN-3", "ESH",
      ("Atomic visibility: read-committed consumers see all of a committed transaction in order of the log and "
-      "nothing of an aborted or open one; the last stable offset is exact."),
+      "nothing of an aborted or open one; the last stable offset is exact. With version 1 of transactions, only "
+      "if no record, marker or EndTxn is delayed into the next transaction."),
      "KIP-98; ProducerStateManager, TransactionIndex; Adya, Weak Consistency"),
     ("TXN-4", "ESH",
-     "Consume-transform-produce is exactly once: offsets commit if and only if the outputs do (KIP-447).",
+     ("Consume-transform-produce is exactly once: offsets commit if and only if the outputs do (KIP-447). With "
+      "version 1, only as far as TXN-3 holds."),
      "KIP-98, KIP-447; org.apache.kafka.streams"),
     ("TXN-5", "ES",
-     "No hanging transaction, no record of one transaction in another (KIP-890).",
+     ("No hanging transaction, no record of one transaction in another (KIP-890). With version 1, only if no record "
+      "is delayed into the next transaction, and no replaced coordinator answers."),
      "KIP-890; kafka.coordinator.transaction.TransactionCoordinator"),
     ("TXN-6", "ES",
      "Liveness: each transaction ends, at the latest by its timeout; each client gets its producer id.",

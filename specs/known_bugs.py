@@ -10,6 +10,7 @@ from __future__ import annotations
 from logproof.specs.groups.known_bugs import GROUP_BUGS
 from logproof.specs.known_bug import KnownBug
 from logproof.specs.quorum.known_bugs import QUORUM_BUGS
+from logproof.specs.transactions.known_bugs import TRANSACTION_BUGS
 
 KNOWN_BUGS = (
     KnownBug(
@@ -198,32 +199,22 @@ KNOWN_BUGS = (
     *QUORUM_BUGS,
     *GROUP_BUGS,
     KnownBug(
-        "P08",
-        "The first batches on a new partition are written out of order",
-        "A producer has two requests in flight to a partition that was just created. The leader refuses the first "
-        "one because it does not know of the partition yet. When the second arrives, the leader has no state of the "
-        "producer and accepts any sequence number. The first request is out of sequence from then on.",
-        ("KAFKA-15591", "KAFKA-14312"),
-        (("idempotent_producer", "any_first_sequence"),),
+        "F01",
+        "A follower that lags sets a consumer back",
+        "A consumer reads from a follower that has not reached its position. If that counts as out of range, the "
+        "consumer resets its position and reads records again.",
+        ("KIP-392",),
+        (("replica_reads", "position_not_checked"),),
     ),
     KnownBug(
-        "T01",
-        "A late record leaves a transaction open for ever",
-        "A record arrives at its partition after its transaction was aborted, or before the coordinator knows of the "
-        "transaction. The leader takes it for the start of a new one, which nobody will ever end. Consumers that read "
-        "committed records cannot get past it.",
-        ("KAFKA-14402", "KIP-890"),
-        (("transactions", "unverified_transaction"),),
+        "F05",
+        "A leader waits for ever because of a change of the ISR",
+        "The ISR has shrunk to the leader, which raises its high watermark only when a follower in sync fetches. Or "
+        "the controller has refused a new member, and the leader still counts on it.",
+        ("KAFKA-13091", "KAFKA-15021"),
+        (("replication_progress", "only_fetches_commit"), ("replication_progress", "refused_change_stays_pending")),
     ),
-    KnownBug(
-        "T04",
-        "An abort marker is written between the verification of a record and the record",
-        "The leader asks the coordinator whether the transaction of a record is open, and it is. Then the transaction "
-        "is aborted, and its marker is written. The leader still relies on the answer and appends the record, which "
-        "opens a transaction that nobody will ever end.",
-        ("KAFKA-14884",),
-        (("transactions", "verified_before_the_marker"),),
-    ),
+    *TRANSACTION_BUGS,
     KnownBug(
         "C01",
         "A deleted key comes back after compaction",

@@ -20,7 +20,7 @@ from tests.command_line import logproof
 DOCS = Path(__file__).parent.parent / "docs"
 GALLERY = DOCS.parent / "reports" / "gallery"
 BUG = re.compile(
-    r"^\| `(?P<variant>\w+)`(?: \((?P<spec>\w+)\))? \|[^|]*\| (?P<property>\w+)[^|]*\| (?P<steps>\d+)",
+    r"^\| `(?P<variant>\w+)`(?: \((?P<spec>\w+)\))? \|[^|]*\| (?P<property>(?:refines )?\w+)[^|]*\| (?P<steps>\d+)",
     re.MULTILINE,
 )
 DRAWING = re.compile(r"```text\nlogproof replay (\S+)\n.*?```", re.DOTALL)

@@ -14,6 +14,8 @@ from logproof.specs.language import NONE
 
 LATER_BOUNDS: Final = {"fetch_size": 1, "parked_fetches": 0, "acks_1": 0}
 """With these bounds, `replication_messages` is the spec that it was before it had them, but for `leader_append`."""
+LATER_BOUNDS_OF_TRANSACTIONS: Final = {"version": 2, "max_expirations": 0}
+"""With these bounds, `transactions` is the spec that it was before it had them."""
 APPEND_BELOW_MIN_ISR: Final = "leader_append_with_acks_1"
 
 
@@ -24,6 +26,8 @@ def migrate(counterexample: Counterexample) -> Counterexample:
     read one record of the metadata log at a time. A leader also appended while its ISR was below the minimum, as it now
     does only with acks=1.
     """
+    if counterexample.subject == "transactions":
+        return replace(counterexample, bounds=LATER_BOUNDS_OF_TRANSACTIONS | dict(counterexample.bounds))
     if counterexample.subject != "replication_messages" or LATER_BOUNDS.keys() & counterexample.bounds.keys():
         return counterexample
     state, steps = dict(counterexample.initial), []

@@ -14,6 +14,7 @@ MODULES = (
     "logproof.checkers.prove.proofs.log_order",
     "logproof.checkers.prove.proofs.replication",
     "logproof.checkers.prove.proofs.committed_offsets",
+    "logproof.checkers.prove.proofs.idempotent_producer",
     "logproof.checkers.prove.proofs.cooperative_rebalance",
     "logproof.checkers.prove.proofs.partition_owners",
     "logproof.checkers.prove.proofs.partitioning",

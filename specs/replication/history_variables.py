@@ -14,10 +14,10 @@ Left out: as in `specs.replication`; consumers that read from followers.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import cast
 
 from logproof.specs import log_order
-from logproof.specs.language import Ablation, Array, Expect, Int, Maybe, Refinement, Variant, action
+from logproof.specs.language import Array, Expect, Int, Maybe, Refinement, action
+from logproof.specs.redeclare import redeclare
 from logproof.specs.replication import protocol as replication
 from logproof.specs.replication import state as replication_state
 from logproof.specs.replication.protocol import leader_advance_high_watermark as advance
@@ -56,17 +56,11 @@ def exposure_is_forgotten(s: State) -> bool:
 
 
 EXPECTATIONS = {
-    "truncate_to_own_high_watermark": Expect(
-        "refines log_order", 16, {"replicas": 3, "log_size": 2, "max_records": 2, "max_leader_epoch": 2}
+    "truncate_to_own_high_watermark": (
+        Expect("refines log_order", 16, {"replicas": 3, "log_size": 2, "max_records": 2, "max_leader_epoch": 2}),
     ),
 }
 """The expected violations of this spec, by the name of the ablation."""
-
-
-def redeclare(flag: Ablation) -> Variant:
-    """An ablation of the protocol, with the property that it must break in this spec."""
-    expects = (EXPECTATIONS[flag.name],) if flag.name in EXPECTATIONS else ()
-    return Variant(flag.name, flag.doc, (cast("bool", flag),), expects=expects)
 
 
 SPEC = replace(
@@ -77,5 +71,5 @@ SPEC = replace(
     actions=tuple(leader_advance_high_watermark if a is advance else a for a in replication.SPEC.actions),
     reachable=(exposure_is_forgotten,),
     refines=(Refinement(log_order.SPEC, exposed_log, {"log_size": LOG_SIZE, "max_records": MAX_RECORDS}),),
-    variants=tuple(redeclare(flag) for flag in replication.SPEC.ablations),
+    variants=tuple(redeclare(flag, EXPECTATIONS) for flag in replication.SPEC.ablations),
 )

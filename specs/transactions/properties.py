@@ -13,6 +13,7 @@ from logproof.specs.transactions.state import (
     MAX_TRANSACTIONS,
     ONGOING,
     PARTITIONS,
+    PREPARE_COMMIT,
     Partition,
     State,
     has_entry,
@@ -22,15 +23,20 @@ from logproof.specs.transactions.state import (
 
 
 def outcome_for_readers(partition: Partition, offset: int) -> int:
-    """What a read_committed reader takes a record for: the kind of the next marker, or DATA if there is none yet."""
+    """What a read_committed reader takes a record for: the kind of the next marker, or DATA if there is none yet.
+
+    If the leader has forgotten the record's transaction before its marker, nothing holds readers back or warns them.
+    """
     for later in range(len(partition.log)):
         if later > offset and partition.log[later].kind != DATA:
             return partition.log[later].kind
+        if later >= offset and later + 1 == partition.forgotten:
+            return COMMIT
     return DATA
 
 
 def readers_see_the_outcome(s: State) -> bool:
-    """TXN-3: a record that readers take for committed or aborted is one of a transaction with that outcome."""
+    """TXN-3, TXN-5: a record that readers take for committed or aborted is one of a transaction with that outcome."""
     return all(
         s.partitions[p].log[offset].kind != DATA
         or outcome_for_readers(s.partitions[p], offset)
@@ -46,6 +52,13 @@ def producers_are_told_the_outcome(s: State) -> bool:
         s.transactions[t].told in (DATA, s.transactions[t].outcome)
         or (s.transactions[t].told == ABORT and s.transactions[t].outcome == DATA)
         for t in range(MAX_TRANSACTIONS)
+    )
+
+
+def commits_are_asked_for(s: State) -> bool:
+    """TXN-3: a transaction is committed only if its producer has asked for that."""
+    return all(
+        s.transactions[t].outcome != COMMIT or s.transactions[t].asked == COMMIT for t in range(MAX_TRANSACTIONS)
     )
 
 
@@ -67,6 +80,28 @@ def nothing_hangs(s: State) -> bool:
         or ((s.coordinator.state == ONGOING or is_ending(s.coordinator)) and contains(s.coordinator.partitions, p))
         for p in range(PARTITIONS)
     )
+
+
+def fenced_producers_change_nothing(before: State, after: State) -> bool:
+    """TXN-2: no record follows an entry of a later epoch, and only the present epoch opens or commits a transaction."""
+    for p in range(PARTITIONS):
+        end = len(before.partitions[p].log)
+        log = after.partitions[p].log
+        if (
+            len(log) > end
+            and log[end].kind == DATA
+            and any(log[offset].producer_epoch > log[end].producer_epoch for offset in range(end))
+        ):
+            return False
+    c = before.coordinator
+    if c.state != ONGOING and after.coordinator.state == ONGOING:
+        return after.transactions[after.coordinator.transaction].producer_epoch == c.producer_epoch
+    if c.state == ONGOING and after.coordinator.state == PREPARE_COMMIT:
+        return any(
+            after.transactions[t].asked == COMMIT and after.transactions[t].producer_epoch == c.producer_epoch
+            for t in range(MAX_TRANSACTIONS)
+        )
+    return True
 
 
 def readers_can_go_on(s: State) -> bool:

@@ -2,7 +2,8 @@
 
 What is modelled: producers with one transactional id; the coordinator, which fails over while its predecessor has not
 heard of it, still answers from memory and still sends markers; partitions whose leaders change and lose what was not
-replicated. Each request and marker that was ever sent may arrive at any time, any number of times.
+replicated. Each request and marker that was ever sent may arrive at any time, any number of times. A
+partition forgets a producer that has been idle for long.
 
 The rules are those of version 2 (KIP-890): each end of a transaction raises the producer epoch. So a late record or a
 late request to end a transaction has an old epoch, and is refused. With version 1 only a new producer, a timeout or an
@@ -16,9 +17,8 @@ abort by the coordinator raises it, and two things go wrong:
 
 Source: KIP-98, KIP-890, KIP-1228; TransactionCoordinator (endTransaction), TransactionMetadata,
 AddPartitionsToTxnManager, UnifiedLog (maybeStartTransactionVerification) and ProducerAppendInfo (checkProducerEpoch) of
-Apache Kafka 4.4.
-Left out: epochs that run out, producer state that expires, sequence numbers (see `specs.idempotent_producer`), offsets
-that are committed in transactions.
+Apache Kafka 4.4; ProducerStateManager (isProducerExpired).
+Left out: what the other specs of `specs.transactions` have; sequence numbers (see `specs.idempotent_producer`).
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def raise_producer_epoch(s: State) -> None:
 
 def decide(s: State, outcome: int) -> None:
     """The coordinator writes the outcome to its log, and sends markers until all partitions have theirs."""
-    if not ablations.VERSION_1:
+    if not state.is_version_1():
         raise_producer_epoch(s)
     c = s.coordinator
     c.state = state.PREPARE_COMMIT if outcome == COMMIT else state.PREPARE_ABORT
@@ -105,7 +105,7 @@ def time_out(s: State) -> bool:
     """The coordinator aborts a transaction that takes too long, in an epoch that its producer does not have."""
     if s.coordinator.state != ONGOING or s.coordinator.producer_epoch >= MAX_PRODUCER_EPOCH:
         return False
-    if ablations.VERSION_1:
+    if state.is_version_1() and not ablations.TIMEOUT_KEEPS_EPOCH:
         raise_producer_epoch(s)
     decide(s, ABORT)
     return True
@@ -144,12 +144,12 @@ def handle_end_transaction(s: State, transaction: int, answered: bool) -> bool: 
     epoch = s.transactions[transaction].producer_epoch
     if asked == DATA or state.is_ending(c) or c.producer_epoch >= MAX_PRODUCER_EPOCH:
         return False
-    epoch_after_end = epoch if ablations.VERSION_1 else epoch + 1
+    epoch_after_end = epoch if state.is_version_1() else epoch + 1
     is_retry = c.producer_epoch == epoch_after_end and c.state == (
         state.COMPLETE_COMMIT if asked == COMMIT else state.COMPLETE_ABORT
     )
-    is_current = c.producer_epoch == epoch
-    aborts_nothing = is_current and c.state != ONGOING and asked == ABORT and not ablations.VERSION_1
+    is_current = c.producer_epoch == epoch or (ablations.OLD_EPOCH_ENDS_TRANSACTION and c.state == ONGOING)
+    aborts_nothing = is_current and c.state != ONGOING and asked == ABORT and not state.is_version_1()
     if aborts_nothing:
         c.transaction = NONE
         c.partitions = 0
@@ -174,7 +174,7 @@ def init_producer(s: State, producer: int, answered: bool) -> bool:  # noqa: FBT
     s.producers[producer].epoch = 0
     s.producers[producer].transaction = NONE
     if c.state == ONGOING:
-        if ablations.VERSION_1:
+        if state.is_version_1():
             raise_producer_epoch(s)
         decide(s, ABORT)
         return True
@@ -194,7 +194,7 @@ def send(s: State, producer: int, partition: int) -> bool:
     With version 1 it adds the partition to the transaction first. With version 2 the partition's leader does that.
     """
     p = s.producers[producer]
-    if ablations.VERSION_1 and (state.is_ending(s.coordinator) or p.epoch != s.coordinator.producer_epoch):
+    if state.is_version_1() and (state.is_ending(s.coordinator) or p.epoch != s.coordinator.producer_epoch):
         return False
     if p.phase == READY and s.begun < state.MAX_TRANSACTIONS and p.epoch < MAX_PRODUCER_EPOCH:
         p.phase = WRITING
@@ -203,7 +203,7 @@ def send(s: State, producer: int, partition: int) -> bool:
         s.begun = s.begun + 1
     if p.phase != WRITING or contains(s.transactions[p.transaction].sent, partition):
         return False
-    if ablations.VERSION_1 and not add_partition(s, p.transaction, partition):
+    if state.is_version_1() and not add_partition(s, p.transaction, partition):
         return False
     s.transactions[p.transaction].sent = insert(s.transactions[p.transaction].sent, partition)
     return True
@@ -254,7 +254,7 @@ def verify(s: State, transaction: int, partition: int, by_former: bool) -> bool:
     if by_former and s.coordinator.epoch == 0:
         return False
     is_added = c.state == ONGOING and contains(c.partitions, partition)
-    if not is_added and (by_former or ablations.VERSION_1 or not add_partition(s, transaction, partition)):
+    if not is_added and (by_former or state.is_version_1() or not add_partition(s, transaction, partition)):
         return False
     p.verified = insert(p.verified, transaction)
     return True
@@ -300,7 +300,9 @@ def handle_marker(s: State, transaction: int, partition: int, sender: int) -> bo
     if not state.has_open_transaction(p):
         if state.has_entry(p, transaction, is_marker=True):
             return False
-    elif t.marker_epoch == state.last_producer_epoch(p) and not (ablations.VERSION_1 or ablations.MARKER_OF_SAME_EPOCH):
+    elif t.marker_epoch == state.last_producer_epoch(p) and not (
+        state.is_version_1() or ablations.MARKER_OF_SAME_EPOCH
+    ):
         return False
     write(s, partition, transaction, t.outcome, sender)
     return True
@@ -335,6 +337,26 @@ def elect_leader(s: State, partition: int) -> bool:
     return True
 
 
+@action(partition=PARTITION)
+def expire_producer(s: State, partition: int) -> bool:
+    """A partition forgets a producer without an open transaction, producer.id.expiration.ms after its last entry.
+
+    That is a day. By then all is replicated, and a former coordinator has heard of its successor.
+    """
+    p = s.partitions[partition]
+    if s.expirations >= state.MAX_EXPIRATIONS or not state.knows_producer(p) or p.high_watermark < len(p.log):
+        return False
+    if state.has_open_transaction(p) and not ablations.OPEN_TRANSACTION_EXPIRES:
+        return False
+    s.expirations = s.expirations + 1
+    p.forgotten = len(p.log)
+    p.verified = 0
+    if not ablations.EXPIRED_RIGHT_AFTER_MARKER:
+        s.former_coordinator.state = state.EMPTY
+        s.former_coordinator.partitions = 0
+    return True
+
+
 STABLE_OFFSET_MOVES = Eventually(
     "stable_offset_moves",
     properties.readers_can_go_on,
@@ -362,15 +384,18 @@ SPEC = Spec(
         handle_marker,
         replicate,
         elect_leader,
+        expire_producer,
     ),
     invariants=(
         properties.readers_see_the_outcome,
         properties.producers_are_told_the_outcome,
+        properties.commits_are_asked_for,
         properties.committed_is_written,
         properties.nothing_hangs,
     ),
+    step_properties=(properties.fenced_producers_change_nothing,),
     reachable=(properties.all_are_committed, properties.aborted_record_is_hidden),
     liveness=(STABLE_OFFSET_MOVES,),
     variants=ablations.VARIANTS,
-    vacuous_if_zero=((fail_over, state.MAX_COORDINATOR_EPOCH),),
+    vacuous_if_zero=((fail_over, state.MAX_COORDINATOR_EPOCH), (expire_producer, state.MAX_EXPIRATIONS)),
 )

@@ -9,6 +9,7 @@ Source: as `specs.transactions.protocol`.
 from __future__ import annotations
 
 from logproof.specs.language import Array, Id, Int, Maybe, Nested, Record, Seq, SetOf, bound
+from logproof.specs.transactions import ablations
 
 MAX_TRANSACTIONS = bound("max_transactions", 2, low=1, high=4, doc="transactions that are ever begun")
 PARTITIONS = bound("partitions", 1, low=1, high=3, doc="partitions that they write to")
@@ -16,6 +17,8 @@ PRODUCERS = bound("producers", 1, low=1, high=3, doc="processes with the same tr
 MAX_PRODUCER_EPOCH = bound("max_producer_epoch", 4, low=1, high=9, doc="last epoch of the producer id; the first is 0")
 MAX_COORDINATOR_EPOCH = bound("max_coordinator_epoch", 1, low=0, high=3, doc="last epoch of the coordinator")
 LOG_SIZE = bound("log_size", 4, low=2, high=8, doc="records and markers that fit a partition")
+VERSION = bound("version", 2, low=1, high=2, doc="1: KIP-98; 2: KIP-890, where each transaction has its own epoch")
+MAX_EXPIRATIONS = bound("max_expirations", 1, low=0, high=3, doc="how often a partition forgets an idle producer")
 
 TRANSACTION = Int(0, MAX_TRANSACTIONS - 1)
 PARTITION = Id("partition", PARTITIONS)
@@ -97,11 +100,13 @@ class Partition(Record):
     """A partition at its leader. All replicas in sync have what lies below the high watermark.
 
     `verified` are the transactions of which a coordinator has said, since the last entry, that they are open here.
+    The leader no longer knows what the entries below `forgotten` say of the producer.
     """
 
     log = Seq(Entry, LOG_SIZE)
     high_watermark = Int(0, LOG_SIZE)
     verified = SetOf(TRANSACTION)
+    forgotten = Int(0, LOG_SIZE)
 
 
 class State(Record):
@@ -113,6 +118,12 @@ class State(Record):
     transactions = Array(Transaction, MAX_TRANSACTIONS)
     begun = Int(0, MAX_TRANSACTIONS)
     partitions = Array(Partition, PARTITION)
+    expirations = Int(0, MAX_EXPIRATIONS)
+
+
+def is_version_1() -> bool:
+    """Whether a producer keeps its epoch from one transaction to the next."""
+    return VERSION == 1 or ablations.VERSION_1
 
 
 def is_ending(coordinator: Coordinator) -> bool:
@@ -120,19 +131,24 @@ def is_ending(coordinator: Coordinator) -> bool:
     return coordinator.state in (PREPARE_COMMIT, PREPARE_ABORT)
 
 
+def knows_producer(partition: Partition) -> bool:
+    """Whether the leader has the producer's state."""
+    return len(partition.log) > partition.forgotten
+
+
 def has_open_transaction(partition: Partition) -> bool:
     """Whether records stand behind the last marker, so that read_committed readers wait there."""
-    return len(partition.log) > 0 and partition.log[len(partition.log) - 1].kind == DATA
+    return knows_producer(partition) and partition.log[len(partition.log) - 1].kind == DATA
 
 
 def last_producer_epoch(partition: Partition) -> int:
     """The producer's epoch as the leader knows it; -1 if it does not know the producer."""
-    return partition.log[len(partition.log) - 1].producer_epoch if len(partition.log) > 0 else -1
+    return partition.log[len(partition.log) - 1].producer_epoch if knows_producer(partition) else -1
 
 
 def last_coordinator_epoch(partition: Partition) -> int:
     """The epoch of the last coordinator whose marker the leader has."""
-    return partition.log[len(partition.log) - 1].coordinator_epoch if len(partition.log) > 0 else 0
+    return partition.log[len(partition.log) - 1].coordinator_epoch if knows_producer(partition) else 0
 
 
 def has_entry(partition: Partition, transaction: int, is_marker: bool) -> bool:  # noqa: FBT001 - of spec functions

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
+from logproof.checkers.counterexample.file_format import load
+from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.verdict import Holds
+from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import at
 from logproof.specs.transactions.protocol import SPEC
 
@@ -22,11 +26,11 @@ class Size(NamedTuple):
 
 
 SIZES = {
-    "two transactions in one partition": Size({}, states=22_717, depth=19),
+    "two transactions in one partition": Size({}, states=43_670, depth=21),
     "three transactions": Size(
-        {"max_transactions": 3, "max_producer_epoch": 5, "log_size": 6}, states=341_816, depth=27
+        {"max_transactions": 3, "max_producer_epoch": 5, "log_size": 6, "max_expirations": 0}, states=341_816, depth=27
     ),
-    "two partitions": Size({"partitions": 2, "log_size": 3}, states=870_977, depth=29),
+    "two partitions": Size({"partitions": 2, "log_size": 3, "max_expirations": 0}, states=870_977, depth=29),
 }
 
 
@@ -46,3 +50,28 @@ def test_version_2_holds_in_so_many_states(size: Size) -> None:
 )
 def test_nothing_hangs_where_one_guard_is_off_but_the_other_on(variant: str, bounds: dict[str, int]) -> None:
     assert explore(at(SPEC, variant, **bounds), SearchOptions(properties=("nothing_hangs",))).verdict == Holds()
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize(
+    ("name", "states"),
+    [
+        ("transactions_version_1", 131_436),
+        ("transaction_coordinator", 45_390),
+        ("read_committed", 7_104),
+        ("exactly_once", 31_342),
+    ],
+)
+def test_the_other_parts_hold_in_so_many_states(name, states):
+    found = explore(at(find_spec(name)))
+    assert (Holds(), states) == (found.verdict, found.distinct_states)
+
+
+def test_sequence_numbers_wrap_where_their_ablation_breaks():
+    assert explore(at(find_spec("sequence_numbers"), sequences=3, max_faults=0)).verdict == Holds()
+
+
+def test_a_counterexample_from_before_the_bounds_of_versions_and_expiry_replays():
+    replayed = replay(load(Path(__file__).with_name("transactions_stored_by_5e26a40.json")))
+    assert isinstance(replayed, Replayed)
+    assert (replayed.violated.broken, replayed.violated.trace.depth) == ("readers_see_the_outcome", 11)

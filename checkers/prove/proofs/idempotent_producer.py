@@ -1,0 +1,55 @@
+"""The proof of the idempotent producer: each record is appended once and in order.
+
+The invariants of `specs.sequence_window` are inductive as they are. Each of its ablations must break the proof.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+from logproof.checkers.clock import now
+from logproof.checkers.prove.induction.induction import Invariant
+from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.proof import Proof, ProofResult
+from logproof.specs.language.instance import FIXED, at
+from logproof.specs.sequence_window import SPEC
+
+REPLICAS, REPLICAS_DEEP = 3, 5
+UNBOUNDED = ("max_records", "window", "max_epoch")
+BREAKS = {
+    "one_batch_remembered": ("handle_produce", "sequences_are_offsets"),
+    "one_more_in_flight": ("send", "logs_end_within_the_window"),
+    "any_first_sequence": ("handle_produce", "written_once_and_in_order"),
+    "acknowledged_before_replication": ("acknowledge", "logs_end_within_the_window"),
+}
+"""The section and the obligation that each ablation breaks."""
+
+
+def producer_invariant(variant: str, replicas: int) -> Invariant:
+    """All properties of the spec. An ablation has its bounds, since Z3 finds no counterexample under quantifiers."""
+    unbounded = UNBOUNDED if variant == FIXED else ()
+    return Invariant(at(SPEC, variant, replicas=replicas), SPEC.invariants, unbounded=unbounded)
+
+
+def prove_idempotent_producer(*, deep: bool) -> ProofResult:
+    """Three replicas, or five in a deep run."""
+    started = now()
+    build = partial(producer_invariant, FIXED, REPLICAS_DEEP if deep else REPLICAS)
+    tasks = [Task(build, section) for section in build().sections]
+    controls = [Task(partial(producer_invariant, a, REPLICAS), part, (goal,)) for a, (part, goal) in BREAKS.items()]
+    summaries = run_sections([*tasks, *controls])
+    found = tuple(control_of(a, s) for a, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    return summarise(summaries[: len(tasks)], found, started)
+
+
+PROOFS = (
+    Proof(
+        "idempotent_producer",
+        ("TXN-1",),
+        "Each record is appended once and in order, through retries and elections, if a replica remembers as many "
+        "batches as can be in flight.",
+        {"replicas": REPLICAS, **dict.fromkeys(UNBOUNDED, "any"), "steps": "any"},
+        prove_idempotent_producer,
+        bounds_deep={"replicas": REPLICAS_DEEP},
+    ),
+)
