@@ -5,9 +5,10 @@ They correspond to the commands `logproof explore`, `check` and `replay`, but re
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import TypeVar, Unpack
 
 import msgspec
 
@@ -18,19 +19,21 @@ from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.symmetry.scalarsets import check_code
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
-from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult
-from logproof.checkers.history.check_history import check_history as check_recorded_history
+from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.consistency.hierarchy import LEVELS
-from logproof.checkers.history.formats.detect import read_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.history import History, Json
+from logproof.checkers.history.recordings import ReadOptions, Recordings
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import UserError, Violated
 from logproof.old_names import current_property
+from logproof.reports.check_request import LogOptions, request_of
 from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance
+
+Value = TypeVar("Value")
 
 
 def explore(
@@ -98,27 +101,39 @@ def instance_of(spec: Spec | str, variant: str, ablations: Iterable[str], bounds
     return instance
 
 
-def check_history(
-    history: str | Path | History | Iterable[Mapping[str, Json]],
+def check_history(  # noqa: PLR0913 - as the options of the command
+    history: str | Path | History | Iterable[Mapping[str, Json]] | Sequence[str | Path],
     *,
     model: str | Spec | None = None,
     initial: Json = None,
     level: str | None = None,
     max_size: int = UNPACKED_BYTES_MAX,
+    group: str | Mapping[str | Path, str] | None = None,
+    topic: str | Mapping[str | Path, str] | None = None,
+    partition: int | Mapping[str | Path, int] | None = None,
+    sent: Sequence[str | Path] = (),
+    **options: Unpack[LogOptions],
 ) -> CheckResult:
     """Check a recorded history: linearizability, and for logs also Kafka's anomalies.
 
     Args:
-        history: A file in any format that `logproof check` reads, or the events themselves, each a dict as in a line of
-            a JSON Lines file.
+        history: A file in any format that `logproof check` reads, or a list of such files; or the events themselves,
+            each a dict as in a line of a JSON Lines file.
         model: What was recorded, such as "register" or "log"; or a sequential specification, as a `Spec` or as
             "path/to/own_spec.py:SPEC". By default, all models that have these operations.
         initial: The initial value of registers, counters, sets or keys of a store.
         level: A consistency level of logs to check as well.
         max_size: A file that has more bytes when it is unpacked is refused.
+        group: The consumer group of the files that tools wrote, or that of each file.
+        topic: Their topic, in the same way.
+        partition: Their partition, in the same way, if they name none.
+        sent: Further exports, whose records were acknowledged and not read.
+        **options: What a recording of logs does not say, as for `logproof check`: `partial` and `ends_early` (bools);
+            `compacted`, `retention`, `recreated` and `pipeline` (a text or a list); `id`, `promise` and `isolation`.
 
     Returns:
         The result. Its `verdict` is "holds", "violated" or "unknown"; `linearizability` and `anomalies` say why.
+        For logs, `account.balances` has the table by topic and group.
 
     Raises:
         UserError: The history can't be read or is malformed, the model or level is unknown, or the model has none of
@@ -138,19 +153,33 @@ def check_history(
     """
     if level is not None and level not in LEVELS:
         raise UserError(f"unknown consistency level {level!r}; choose from {', '.join(LEVELS)}")
-    if isinstance(history, str | Path):
-        events = read_history(Path(history), bytes_max=max_size)
-    elif isinstance(history, History):
-        events = history
-    else:
-        events = read_json_lines((msgspec.json.encode(event) + b"\n" for event in history), "history")
-        if not len(events):
-            raise UserError("history: has no events; a history has at least one")
     own = load_spec(model) if isinstance(model, str) and ":" in model else model
     asked = instantiate(own, {}) if isinstance(own, Spec) else own
-    return check_recorded_history(
-        events, CheckOptions(model=asked, settings=settings_of(events), level=level, initial=initial)
-    )
+    request = request_of(CheckOptions(model=asked, level=level, initial=initial), options)
+    files = [history] if isinstance(history, str | Path) else history
+    if isinstance(files, Sequence) and files and all(isinstance(each, str | Path) for each in files):
+        reading = ReadOptions(
+            bytes_max=max_size,
+            topics=by_file(topic),
+            partitions=by_file(partition),
+            groups=by_file(group),
+            sent=[*map(Path, sent)],
+        )
+        return check_recordings(Recordings([Path(str(each)) for each in files], reading), request)[1]
+    if sent or (group, topic, partition) != (None, None, None):
+        raise UserError("group, topic, partition and sent are about files, and the history is given as events")
+    if not isinstance(files, History):
+        files = read_json_lines((msgspec.json.encode(event) + b"\n" for event in files), "history")
+        if not len(files):
+            raise UserError("history: has no events; a history has at least one")
+    return check_recordings(files, request)[1]
+
+
+def by_file(values: Value | Mapping[str | Path, Value] | None) -> dict[str, Value]:
+    """The value for each file, or under "" for all."""
+    if isinstance(values, Mapping):
+        return {str(file): value for file, value in values.items()}
+    return {} if values is None else {"": values}
 
 
 def replay(path: str | Path) -> replaying.Replay:

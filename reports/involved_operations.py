@@ -9,7 +9,7 @@ import numpy as np
 from logproof.checkers.history.grouping import Evidence, Ints
 from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
 
-REFERENCES = ("operations", "writers", "readers", "writer", "reader")
+REFERENCES = ("operations", "writers", "readers", "writer", "reader", "committer", "seen")
 """The fields of evidence that refer to operations."""
 NEIGHBOURS_MAX = 4
 """The number of other operations that are found for each operation."""
@@ -17,7 +17,7 @@ NEIGHBOURS_MAX = 4
 
 def references(evidence: Evidence) -> Iterator[int]:
     """The indexes of the operations that evidence refers to."""
-    for name in REFERENCES:
+    for name in REFERENCES if "file" not in evidence else ():
         value = evidence.get(name)
         yield from (int(one) for one in value if isinstance(one, int)) if isinstance(value, list) else ()
         if isinstance(value, int):

@@ -31,15 +31,18 @@ def headline(losses: Losses, *, is_alarm: bool = True) -> str:
     """
     total = quantity(losses.acknowledged, "acknowledged message")
     more = f"{losses.never_polled:,} more {_be(losses.never_polled, past=True)} never polled"
+    polled = losses.acknowledged - losses.never_polled - losses.removed
     if losses.gone and losses.never_polled:
         return f"{losses.gone:,} of {total} {_be(losses.gone)} gone, and {more}"
     if losses.gone:
         return f"{losses.gone:,} of {total} {_be(losses.gone)} gone"
     if losses.never_polled and not is_alarm:
-        polled = losses.acknowledged - losses.never_polled
         return f"no acknowledged message is known to be gone: {polled:,} of {losses.acknowledged:,} were polled"
     if losses.never_polled:
         return f"{losses.never_polled:,} of {total} {_be(losses.never_polled, past=True)} never polled"
+    if losses.removed:
+        rest = f"were polled, and the other {losses.removed:,} may have been removed on purpose"
+        return f"no acknowledged message is known to be gone: {polled:,} of {losses.acknowledged:,} {rest}"
     return f"no acknowledged message is gone: {losses.acknowledged:,} of {losses.acknowledged:,} were polled"
 
 

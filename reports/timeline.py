@@ -18,6 +18,7 @@ from itertools import takewhile
 from logproof.checkers.history.history import NONE, EventType, History
 from logproof.checkers.history.labels import format_name, label
 from logproof.checkers.history.linearizability.check import NotLinearizable
+from logproof.checkers.printable import printable
 from logproof.reports.counterexample import Look
 from logproof.reports.text_table import wrap
 
@@ -54,7 +55,7 @@ class Timeline:
         bars = []
         for invoke in sorted(set(self.operations)):
             completion = int(self.history.partner[invoke])
-            text = label(self.history, invoke)
+            text = printable(label(self.history, invoke))
             numbered = f"#{place[invoke]} {text}" if invoke in place else text
             end = None if completion == NONE else number[completion]
             returned = completion != NONE and self.history.type[completion] != EventType.INFO
@@ -71,7 +72,7 @@ class Timeline:
 
     def process(self, lane: int) -> str:
         """The name of the process of a lane."""
-        return format_name(self.history.processes.names[lane])
+        return printable(format_name(self.history.processes.names[lane]))
 
 
 def timeline_of_core(history: History, failure: NotLinearizable, core: Sequence[int] | None = None) -> Timeline:
@@ -140,9 +141,8 @@ def _notes(timeline: Timeline, bars: Sequence[Bar], look: Look) -> Iterator[str]
             continue
         history = timeline.history
         who = f"process {timeline.process(int(history.process[invoke]))}"
-        first, *rest = wrap(
-            f"index {history.index[invoke]}, {who}: {label(history, invoke)}: {sentence}", look.width - 2
-        )
+        note = f"index {history.index[invoke]}, {who}: {label(history, invoke)}: {sentence}"
+        first, *rest = map(printable, wrap(note, look.width - 2))
         yield from ["", first, *(f"  {line}" for line in rest)]
 
 

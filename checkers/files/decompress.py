@@ -18,6 +18,7 @@ from itertools import chain
 from pathlib import Path
 from typing import cast
 
+import numpy as np
 import zstandard
 
 from logproof.checkers.history.formats.limits import EVENT_BYTES_MAX
@@ -193,15 +194,20 @@ def whole_lines(chunks: Iterable[bytes], name: str) -> Iterator[bytes]:
         parts.append(chunk)
         size += len(chunk)
         if size >= BLOCK_BYTES and b"\n" in chunk:
-            data = b"".join(parts)
-            end = data.rindex(b"\n") + 1
-            yield data[:end]
-            lines += data.count(b"\n")
-            parts, size = [data[end:]], len(data) - end
+            end = chunk.rindex(b"\n") + 1
+            block = b"".join([*parts[:-1], memoryview(chunk)[:end]])
+            yield block
+            lines += count_lines(block)
+            parts, size = [chunk[end:]], len(chunk) - end
         if size > EVENT_BYTES_MAX:
             raise UserError(f"{name}, line {lines + 1}: is longer than the limit of {EVENT_BYTES_MAX >> 20} MiB")
     if size:
         yield b"".join(parts)
+
+
+def count_lines(block: bytes) -> int:
+    """The number of line feeds. numpy counts them several times faster than `bytes.count`."""
+    return int(np.count_nonzero(np.frombuffer(block, np.uint8) == ord("\n")))
 
 
 def numbered_lines(chunks: Iterable[bytes], name: str) -> Iterator[tuple[int, bytes]]:

@@ -2,7 +2,7 @@
 
 Logs and committed offsets are checked for Kafka's anomalies, except those that the settings allow, and for
 linearizability. All other objects are checked for linearizability only. Another consistency level is checked on
-request.
+request. The messages of logs are also accounted for, group by group (`checkers.history.accounting`).
 
 An operation that no model covers may have changed what later operations return. Then only the history before the first
 such operation is checked. It can be violated, but the verdict is never "holds" (`checkers.history.coverage`). The
@@ -17,8 +17,12 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.history.accounting.account import Account, account_for
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
-from logproof.checkers.history.anomalies.catalogue import find_anomalies
+from logproof.checkers.history.anomalies.analysis import Analysis, analyse
+from logproof.checkers.history.anomalies.catalogue import anomalies_in
+from logproof.checkers.history.anomalies.identity import foreign_keys
+from logproof.checkers.history.anomalies.ordering import gravest_polls
 from logproof.checkers.history.anomalies.settings import Isolation, Settings
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.consistency.violations import Violation
@@ -37,7 +41,11 @@ from logproof.checkers.history.linearizability.check import STEPS_MAX, Lineariza
 from logproof.checkers.history.linearizability.log_order import only_ends_are_stale, uncorrected_ends
 from logproof.checkers.history.linearizability.models.catalogue import MODELS, require_model
 from logproof.checkers.history.linearizability.set_order import is_set
+from logproof.checkers.history.message_ids import identify_by_field
+from logproof.checkers.history.restarts import separate_restarts
+from logproof.checkers.history.topics import TOPIC_FUNCTIONS
 from logproof.checkers.history.weaker_models import weaker_model
+from logproof.checkers.history.window import without_the_past
 from logproof.checkers.verdict import UserError, VerdictName, worst
 from logproof.specs.language.instance import Instance
 
@@ -70,7 +78,7 @@ TELLING = frozenset(Kind) - {
     *(Kind.SEND, Kind.ASSIGN, Kind.SUBSCRIBE, Kind.WRITE, Kind.PUT, Kind.APPEND, Kind.ADD, Kind.DELETE, Kind.ENQUEUE)
 }
 """The kinds of micro-operations whose results can show what became of others. The rest only write or prepare."""
-LOG_FUNCTIONS = {"send", "poll", "txn", "assign", "subscribe"}
+LOG_FUNCTIONS = {"send", "poll", "txn", "assign", "subscribe", *TOPIC_FUNCTIONS}
 """The functions that belong to the model of logs even if they have no micro-operations."""
 
 
@@ -124,11 +132,19 @@ class CheckResult:
     """Whether the logs are not linearizable, but would be if clients could be told an end that is out of date."""
     shortened_logs: int = 0
     """The number of logs whose end went back for good, as far as clients know."""
+    account: Account | None = None
+    """What became of the messages, for each topic and group. None if the history has no logs."""
+    suggested_options: tuple[tuple[str, ...], ...] = ()
+    """Options of `logproof check`, such as ("--partial",), with each of which the verdict would not be violated."""
+    has_one_order: bool = True
+    """False for several files and for the output of tools. Then linearizability is not checked, and does not count."""
+    analysis: Analysis | None = field(default=None, repr=False, compare=False)
+    """The analysis of the logs of one history, as far as it was checked."""
 
     @property
     def linearizabilities(self) -> tuple[Linearizability, ...]:
         """The linearizability results of all models."""
-        return (self.linearizability, *self.others)
+        return (self.linearizability, *self.others) if self.has_one_order else ()
 
     @property
     def forbidden(self) -> tuple[str, ...]:
@@ -152,7 +168,7 @@ class CheckResult:
             "unknown" in (result.verdict, *(partition.verdict for partition in result.partitions))
             for result in self.linearizabilities
         )
-        return unknown or bool(self.uncovered.counts or self.silent_models)
+        return unknown or bool(self.uncovered.counts or self.silent_models or (self.account and self.account.doubts))
 
 
 def check_history(history: History, options: CheckOptions) -> CheckResult:
@@ -163,44 +179,91 @@ def check_history(history: History, options: CheckOptions) -> CheckResult:
         if isinstance(options.model, str):
             require_model(options.model)
         require_operations(history, options.model)
-    first = models[0] if models else NO_MODEL
-    model = first if isinstance(first, str) else first.spec.name
-    if options.level is not None and first != LOG:
-        raise UserError(f"--level {options.level} applies to logs only, and the model of this history is {model}")
     operations = operation_starts(history)
     not_covered = find_uncovered_operations(history, models, options.ignored)
     settings = options.settings
     covered_history = set_initial_value(history, models, options.initial)
     if not_covered.counts:
         covered_history, settings = covered_history.prefix_before(not_covered.first), replace(settings, drained=False)
-    has_logs = LOG in models or OFFSETS in models
+    analysis = None
+    if LOG in models or OFFSETS in models:
+        analysis = analyse(separate_restarts(identify_by_field(covered_history, settings)), settings)
+        covered_history = without_the_past(
+            analysis.history, foreign_keys(analysis.history, settings), partial=settings.partial
+        )
+    require_fitting_options(options, name_of_first(models), analysis)
     isolated = apply_isolation(covered_history, settings.isolation)
-    results = [check_linearizability(isolated, each, steps_max=options.steps_max) for each in models]
-    if not_covered.counts:
-        results = [allow_any_initial_value(isolated, result, options.steps_max) for result in results]
-    initial_values = {result.model: find_initial_value(isolated, result, options.steps_max) for result in results}
-    weaker = {result.model: weaker_model(isolated, result, options.steps_max) for result in results}
-    return CheckResult(
-        model=model,
+    found = replace(
+        check_models(isolated, models, options, is_cut=bool(not_covered.counts)),
         operations=len(operations),
         settings=settings,
-        anomalies=find_anomalies(covered_history, settings) if has_logs else {},
-        allowed=allowed_anomalies(settings) if has_logs else {},
-        linearizability=results[0] if results else Linearizability("unknown", NO_MODEL, 0, ()),
-        level=options.level,
-        violations=find_violations(isolated, options.level) if options.level is not None else (),
-        others=tuple(results[1:]),
         uncovered_functions=count_uncovered_functions(history, operations, models),
         uncovered=not_covered,
         silent_models=tuple(
             str(each) for each in models if isinstance(each, str) and not tells_something(history, each)
         ),
-        suggested_initial_values={name: start for name, start in initial_values.items() if start is not None},
-        weaker_models={name: other for name, other in weaker.items() if other is not None and not not_covered.counts},
-        cores={r.model: find_cores(isolated, r, options.cores_max) for r in results if r.verdict == "violated"},
-        only_ends_are_stale=any(has_only_stale_ends(isolated, result) for result in results),
-        shortened_logs=max((count_shortened_logs(isolated, result) for result in results), default=0),
     )
+    return found if analysis is None else with_anomalies(found, analysis)
+
+
+def check_models(
+    history: History, models: Sequence[str | Instance], options: CheckOptions, *, is_cut: bool
+) -> CheckResult:
+    """A result with linearizability and the consistency level alone. `is_cut`: the history is a prefix of another."""
+    results = [check_linearizability(history, each, steps_max=options.steps_max) for each in models]
+    if is_cut:
+        results = [allow_any_initial_value(history, result, options.steps_max) for result in results]
+    initial_values = {result.model: find_initial_value(history, result, options.steps_max) for result in results}
+    weaker = {result.model: weaker_model(history, result, options.steps_max) for result in results}
+    return CheckResult(
+        model=name_of_first(models),
+        operations=0,
+        settings=options.settings,
+        anomalies={},
+        allowed={},
+        linearizability=results[0] if results else Linearizability("unknown", NO_MODEL, 0, ()),
+        level=options.level,
+        violations=find_violations(history, options.level) if options.level is not None else (),
+        others=tuple(results[1:]),
+        suggested_initial_values={name: start for name, start in initial_values.items() if start is not None},
+        weaker_models={name: other for name, other in weaker.items() if other is not None and not is_cut},
+        cores={r.model: find_cores(history, r, options.cores_max) for r in results if r.verdict == "violated"},
+        only_ends_are_stale=any(has_only_stale_ends(history, result) for result in results),
+        shortened_logs=max((count_shortened_logs(history, result) for result in results), default=0),
+    )
+
+
+def name_of_first(models: Sequence[str | Instance]) -> str:
+    """The name of the first of some models."""
+    first = models[0] if models else NO_MODEL
+    return first if isinstance(first, str) else first.spec.name
+
+
+def require_fitting_options(options: CheckOptions, model: str, analysis: Analysis | None) -> None:
+    """Raise UserError if an option is about logs and there are none, or if a level needs missing messages."""
+    settings, level = options.settings, options.level
+    if level is not None and model != LOG:
+        raise UserError(f"--level {level} applies to logs only, and the model of this history is {model}")
+    if level is not None and analysis is not None and (settings.partial or analysis.is_removed.any()):
+        raise UserError(f"--level {level} needs every message, but this history is partial, or messages were removed")
+    is_for_logs = settings.partial or settings.compacted or settings.retention or settings.id or settings.pipelines
+    if is_for_logs and analysis is None and model != NO_MODEL:
+        options_of_logs = "--partial, --compacted, --retention, --id and --pipeline"
+        raise UserError(f"{options_of_logs} apply to logs only, and the model of this history is {model}")
+
+
+def with_anomalies(found: CheckResult, analysis: Analysis) -> CheckResult:
+    """The result with the anomalies and the account of its logs."""
+    settings = analysis.settings
+    account = account_for(
+        analysis.fates, ("missed_by_group", "passed_over", *(["duplicate"] if settings.partial else []))
+    )
+    allowed = allowed_anomalies(settings)
+    for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
+        if name in allowed and not gravest_polls(analysis, skips=skips)[1]:
+            del allowed[name]
+    anomalies = {**anomalies_in(analysis), **account.anomalies}
+    return replace(found, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
 
 
 def has_only_stale_ends(history: History, result: Linearizability) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -38,7 +39,10 @@ class RowColumns:
 
 def int_column(numbers: Sequence[int]) -> NDArray[np.int64]:
     """A column of integers. Raises OverflowError if a number needs more than 64 bits."""
-    return np.fromiter(numbers, np.int64, len(numbers))
+    try:
+        return np.frombuffer(bytearray(struct.pack(f"{len(numbers)}q", *numbers)), np.int64)  # faster than np.fromiter
+    except struct.error as error:
+        raise OverflowError from error
 
 
 @dataclass(frozen=True, slots=True)

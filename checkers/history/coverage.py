@@ -5,6 +5,7 @@ history is checked only up to the first such operation. These never count:
 - Failed operations, and notes: events of type info without an invoke, those of the process "nemesis", and the
   observations that the anomalies of logs use (`OBSERVATIONS`).
 - Functions that access no data (`HARMLESS_FUNCTIONS`), and those that the user asks to ignore.
+- Operations on topics whose effect is known: see `checkers.history.topics`.
 - Operations on other kinds of objects: if the user selects the model of logs, the queues need not be checked.
 
 A delete belongs to the registers or to the store of a history. If the history has both or neither, no model covers it.
@@ -23,6 +24,7 @@ from numpy.typing import NDArray
 from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.linearizability.calls import operations_of
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
+from logproof.checkers.history.topics import understood_events
 from logproof.specs.language.instance import Instance
 
 OBSERVATIONS = ("batch", "record", "high_watermark", "last_stable_offset", "leader", "assigned", "revoked", "fenced")
@@ -70,6 +72,7 @@ def find_uncovered_operations(
     matters = ~_is_note(history, event) & ~np.isin(
         history.function[event], _function_codes(history, (*HARMLESS_FUNCTIONS, *ignored))
     )
+    matters &= ~np.isin(event, understood_events(history))
     event, invoke = event[matters], invoke[matters]
     if len(event) == 0:
         return UncoveredOperations()

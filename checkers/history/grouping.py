@@ -38,6 +38,40 @@ def number_tuples(*columns: NDArray[np.integer[Any]]) -> Ints:
     return found
 
 
+def rank_in_groups(group: Ints) -> Ints:
+    """For each element, the number of earlier elements in its group."""
+    order = np.argsort(group, kind="stable")
+    starts = group_starts(group[order])
+    result = np.empty(len(order), np.int64)
+    result[order] = np.arange(len(order)) - np.repeat(starts, np.diff(np.append(starts, len(order))))
+    return result
+
+
+def count_in(chosen: Bools, low: Ints, high: Ints) -> Ints:
+    """How many elements of a mask are set from each `low` to its `high`, exclusive."""
+    if len(low) == 0:
+        return low
+    before: NDArray[Any] = np.zeros(len(chosen) + 1, np.int32 if len(chosen) < 1 << 31 else np.int64)
+    np.cumsum(chosen, out=before[1:])
+    counts: Ints = np.subtract(before[high], before[low], dtype=np.int64)
+    return counts
+
+
+def last_before(group: NDArray[Any], time: NDArray[Any], mark_group: NDArray[Any], mark_time: NDArray[Any]) -> Ints:
+    """For each row, the last mark of its group at or before its time; -1 if there is none. No time is negative."""
+    if len(mark_group) == 0 or len(group) == 0:
+        return np.full(len(group), -1)
+    order = np.lexsort((mark_time, mark_group))
+    is_first = is_group_start(mark_group[order])
+    groups, span = mark_group[order][is_first], int(mark_time.max()) + 1
+    marks = (np.cumsum(is_first) - 1) * span + mark_time[order]
+    wanted = np.searchsorted(groups, group) * span
+    wanted += np.minimum(time, span - 1)
+    found = order[np.searchsorted(marks, wanted, "right") - 1]
+    found[(mark_group[found] != group) | (mark_time[found] > time)] = -1
+    return found
+
+
 Evidence = dict[str, Json]
 """What shows one occurrence of an anomaly, as JSON values."""
 
@@ -120,6 +154,18 @@ class Findings(Sequence[Evidence]):
         if isinstance(index, slice):
             return Findings(self.rows[index], self.make_evidence)
         return self.make_evidence(int(self.rows[index]))
+
+
+def chain_findings(parts: Sequence[tuple[Ints, Callable[[int], Evidence]]]) -> Findings:
+    """Several lists of evidence as one. Each is given by its rows and the function that makes evidence of a row."""
+    ends = np.cumsum([0, *(len(rows) for rows, _ in parts)])
+
+    def show(number: int) -> Evidence:
+        part = int(np.searchsorted(ends, number, "right")) - 1
+        rows, show_row = parts[part]
+        return show_row(int(rows[number - ends[part]]))
+
+    return Findings(np.arange(ends[-1]), show)
 
 
 def descending_order(amount: NDArray[Any]) -> Ints:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import Any
 
@@ -73,6 +73,7 @@ class Codes:
     def __init__(self) -> None:
         self.names: list[Json] = []
         self._codes: dict[object, int] = {}
+        self._namesakes: dict[int, list[int]] = {}
 
     def code(self, name: Json) -> int:
         """The code of a name; a new one if the name is new."""
@@ -87,6 +88,23 @@ class Codes:
         """Give a code a new name, which must not have a code yet."""
         del self._codes[self.names[code]]
         self.names[code], self._codes[name] = name, code
+
+    def copy(self) -> Codes:
+        """Codes that can grow without changing these."""
+        copy = Codes()
+        copy.names, copy._codes, copy._namesakes = list(self.names), dict(self._codes), dict(self._namesakes)
+        return copy
+
+    def add_namesake(self, name: Json) -> int:
+        """A new code for a name that has one. `code` and `find` still return the first."""
+        self._namesakes[self.find(name)] = [*self.namesakes(name), len(self.names)]
+        self.names.append(name)
+        return len(self.names) - 1
+
+    def namesakes(self, name: Json) -> list[int]:
+        """All codes of a name."""
+        code = self.find(name)
+        return self._namesakes.get(code, [] if code == NONE else [code])
 
     def find(self, name: Json) -> int:
         """The code of a name; NONE if the name never occurred."""
@@ -136,6 +154,12 @@ class History:
     """Further fields of events, such as a group, a generation or a producer id. Events without any are left out."""
     initial: Json = None
     """The initial value of registers, counters, sets and the keys of a store; None if they start empty."""
+    notes: tuple[str, ...] = ()
+    """What the reader of the file left out."""
+    deleted: Mapping[int, int] = field(default_factory=dict)
+    """Key -> the event at which the deletion of its topic began; see `checkers.history.restarts`."""
+    payloads: NDArray[np.int64] | None = None
+    """The column `value` as it was recorded, if it has the ids of messages now; see `checkers.history.message_ids`."""
 
     def __len__(self) -> int:
         return len(self.type)

@@ -15,8 +15,9 @@ from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import NONE, History, Json
 from logproof.checkers.history.labels import format_name
 from logproof.checkers.quantity import quantity
+from logproof.reports.account_story import explain_table, suggestions, table_of
 from logproof.reports.history_clock import Clock, clock_of
-from logproof.reports.involved_operations import involved_operations, neighbours
+from logproof.reports.involved_operations import REFERENCES, involved_operations, neighbours
 from logproof.reports.loss_story import describe_groups, follow
 from logproof.reports.pages.lanes import SCRIPT as LANES_SCRIPT
 from logproof.reports.pages.lanes import Lanes, lanes_of
@@ -68,26 +69,41 @@ class Verdict:
     with_all_evidence: bool = False
 
 
-def history_page(history: History, found: CheckResult, verdict: Verdict, losses: Losses | None) -> str:
-    """The page of a history, of which `losses` says what became of the acknowledged messages."""
-    judgement = verdict.judgement
-    clock = clock_of(history)
+def history_page(history: History | None, found: CheckResult, verdict: Verdict, losses: Losses | None) -> str:
+    """The page of a history, of which `losses` says what became of the acknowledged messages.
+
+    There is no history for several files, or for the output of tools. Then nothing is drawn.
+    """
+    judgement, account, everything = verdict.judgement, found.account, verdict.with_all_evidence
     has_losses = losses is not None and losses.gone > 0
-    run = charts_of(history, lost_acknowledgements(history, found.settings) if has_losses else np.empty(0, np.int64))
+    story: tuple[list[tuple[str, str]], Lanes | None]
+    cores: tuple[CoreView, ...]
     findings = tuple(_findings(history, found, verdict, LOST if has_losses else frozenset()))
+    if history is None:
+        source = ", ".join(each.name for each in account.sources) if account else ""
+        run, about, groups, story, cores = None, source, [], ([], None), ()
+    else:
+        clock, source = clock_of(history), history.source
+        lost = lost_acknowledgements(found.analysis) if has_losses and found.analysis else np.empty(0, np.int64)
+        run, about, story = charts_of(history, lost), _about(history, found, clock), _story(history, losses, clock)
+        groups, cores = [] if losses is None else list(describe_groups(losses, clock)), tuple(_cores(history, found))
     return render_page(
         "history.html",
-        f"{judgement.verdict}: {history.source}",
+        f"{judgement.verdict}: {source}",
         scripts=[LANES_SCRIPT, *([CHARTS_SCRIPT] if run else [])],
         data=run and run.data,
         judgement=judgement,
         headline=verdict.headline,
-        about=_about(history, found, clock),
-        groups=[] if losses is None else list(describe_groups(losses, clock)),
-        story=_story(history, losses, clock),
+        about=about,
+        partial=found.settings.partial,
+        suggestions=list(suggestions(found)),
+        table=account and table_of(account, everything=everything),
+        below_table=list(explain_table(account, everything=everything)) if account else [],
+        groups=groups,
+        story=story,
         run=run,
         findings=findings,
-        cores=tuple(_cores(history, found)),
+        cores=cores,
         remarks=verdict.remarks,
         allowed=[
             (name, len(found.anomalies[name]), why) for name, why in found.allowed.items() if name in found.anomalies
@@ -127,7 +143,9 @@ def _draw(history: History, involved: Sequence[int], meaning: str) -> Lanes | No
     return lanes_of(Timeline(history, sorted({*shown, *around}), frozenset(shown)), meaning)
 
 
-def _findings(history: History, found: CheckResult, verdict: Verdict, told: frozenset[str]) -> Iterator[FindingView]:
+def _findings(
+    history: History | None, found: CheckResult, verdict: Verdict, told: frozenset[str]
+) -> Iterator[FindingView]:
     """Yield the findings, the most severe first. Nothing is drawn for those that the story has `told`."""
     drawn: set[frozenset[int]] = set()
     listed_max, drawn_max = (EVIDENCE_ALL, DRAWN_ALL) if verdict.with_all_evidence else (EVIDENCE_MAX, DRAWN_MAX)
@@ -143,7 +161,9 @@ def _findings(history: History, found: CheckResult, verdict: Verdict, told: froz
             headings=tuple("what happened" if name == "edges" else name for name in headings),
             rows=tuple(tuple(_format_field(one, name) for name in headings) for one in listed),
             more=len(evidence) - len(listed),
-            drawings=tuple(_draw_evidence(history, listed[: 0 if finding.name in told else drawn_max], drawn)),
+            drawings=()
+            if history is None or finding.name in told
+            else tuple(_draw_evidence(history, listed[:drawn_max], drawn)),
         )
 
 
@@ -152,7 +172,7 @@ def _format_field(evidence: Evidence, name: str) -> str:
     value = evidence.get(name)
     if name == "edges" and isinstance(value, list):
         return "; ".join(str(edge["sentence"]) for edge in value)
-    return _format(value)
+    return value if isinstance(value, str) and name in (*REFERENCES, "file") else _format(value)
 
 
 def _draw_evidence(history: History, evidence: Sequence[Evidence], drawn: set[frozenset[int]]) -> Iterator[Lanes]:

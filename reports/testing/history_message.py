@@ -9,13 +9,16 @@ from pathlib import Path
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.catalogue import ANOMALIES, EXPLANATIONS
+from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, OF_ACCOUNTS
 from logproof.checkers.history.check_history import CheckResult
 from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.printable import printable
 from logproof.checkers.verdict import UserError
+from logproof.reports.account_story import suggestions
+from logproof.reports.check_request import LogOptions, command_words
 from logproof.reports.cli.history_verdict.explanation import explanation
 from logproof.reports.cli.history_verdict.json_form import doubts, losses_in
-from logproof.reports.cli.history_verdict.text import LOST, format_evidence, tell_losses
+from logproof.reports.cli.history_verdict.text import LOST, format_evidence, tell_account, tell_losses
 from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.loss_story import headline
 from logproof.reports.testing.kept_files import shorten_path
@@ -35,8 +38,9 @@ def linearizability_failure(history: History, found: CheckResult) -> str | None:
         if result.violation is not None:
             return "\n".join(explanation(history, result, everything=False)).strip()
     reasons = [result.reason or "unknown" for result in found.linearizabilities if result.verdict != "holds"]
+    reasons += [] if found.has_one_order else ["linearizability needs to know when a topic was created again"]
     reasons += doubts(found)
-    return f"no verdict: {' '.join(reasons)}" if reasons else None
+    return f"no verdict: {printable(' '.join(reasons))}" if reasons else None
 
 
 # ----------------------------------------------------------------------------------------------------------- anomalies
@@ -55,6 +59,7 @@ NEEDS: Mapping[str, tuple[str, ...]] = {
     "write_cycle_process": (SENDS,),
     "write_cycle_realtime": (SENDS,),
     "committed_offset_regression": (COMMITS,),
+    "missed_by_group": (SENDS, COMMITS, "poll"),
     "two_owners": ("assigned",),
     "sequence_out_of_order": ("batch",),
     "sequence_repeated": ("batch",),
@@ -65,14 +70,18 @@ NEEDS: Mapping[str, tuple[str, ...]] = {
 """What a history must have so that it could show an anomaly: rows of a kind, or a function. Others need RECORDS."""
 
 
-def require_evidence(history: History, names: Sequence[str]) -> str | None:
+def require_evidence(history: History, names: Sequence[str], options: LogOptions) -> str | None:
     """Why a history could not show one of these anomalies, so that their absence says nothing; None if it could.
 
     Raises UserError for an unknown anomaly.
     """
     for name in names:
-        if name not in ANOMALIES:
-            raise UserError(f"unknown anomaly {name!r}; choose from {', '.join(ANOMALIES)}")
+        if name not in EXPLANATIONS:
+            raise UserError(f"unknown anomaly {name!r}; choose from {', '.join(EXPLANATIONS)}")
+        if name in ("missing_output", "duplicate_output") and not options.get("pipeline"):
+            raise UserError(f'{name} is about a pipeline: name its topics with pipeline="in:out"')
+        if name == "duplicate_output" and options.get("promise") != "exactly-once":
+            raise UserError(f'{name} breaks only promise="exactly-once"')
     missing = [(need, name) for name in names for need in NEEDS.get(name, (RECORDS,)) if not has(history, need)]
     if not missing:
         return None
@@ -92,11 +101,13 @@ def has(history: History, need: str) -> bool:
 def describe_anomalies(history: History, result: CheckResult, names: Sequence[str]) -> Iterator[str]:
     """Yield what is wrong: what became of acknowledged messages, and each anomaly with the operations involved."""
     found = {name: evidence for name, evidence in result.anomalies.items() if name in names}
-    losses = None if LOST.isdisjoint(found) else losses_in(history, result)
+    losses = None if LOST.isdisjoint(found) else losses_in(result)
     if losses is not None:
         yield headline(losses)
         yield from tell_losses(history, losses, is_headline=False)
-        yield ""
+    if found and result.account is not None and not {*OF_ACCOUNTS, "lost_write"}.isdisjoint(found):
+        yield from map(printable, tell_account(result.account, everything=False))
+    yield from map(printable, suggestions(result)) if found else ()
     involved: set[int] = set()
     for name, evidence in found.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
@@ -116,9 +127,9 @@ def unseen_warning(result: CheckResult) -> str:
     )
 
 
-def check_command(path: Path, model: str | None, initial: Json) -> str:
+def check_command(path: Path, model: str | None, initial: Json, options: LogOptions | None = None) -> str:
     """The command that judges a kept history again and shows everything."""
     words = ["logproof", "check", shorten_path(path)]
     words += [] if model is None else ["--model", model]
     words += [] if initial is None else ["--initial", json.dumps(initial)]
-    return f"see more: {shlex.join([*words, '--html', 'page.html'])}"
+    return f"see more: {' '.join([shlex.join(words), *command_words(options or {}), '--html page.html'])}"

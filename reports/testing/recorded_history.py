@@ -24,17 +24,19 @@ from itertools import count
 from pathlib import Path
 from threading import Lock, current_thread
 from types import TracebackType
-from typing import Any, Self
+from typing import Any, Self, Unpack
 from weakref import WeakKeyDictionary
 
-from logproof.checkers.history.anomalies.settings import settings_of
-from logproof.checkers.history.check_history import LOG, OFFSETS, CheckOptions, CheckResult, check_history
+from logproof.checkers.history.check_history import LOG, OFFSETS, CheckOptions, CheckResult
+from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.findings.failure_rule import OTHERS, SHORTENED_LOG
 from logproof.checkers.history.formats.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.load_spec import instantiate
+from logproof.checkers.printable import printable
 from logproof.checkers.verdict import UserError
+from logproof.reports.check_request import LogOptions, request_of
 from logproof.reports.cli.history_verdict.json_form import doubts
 from logproof.reports.testing.call_values import Invocation, invocation_of
 from logproof.reports.testing.history_message import (
@@ -179,11 +181,20 @@ class RecordedHistory:
             right = "use numbers, text, lists and dicts that stand for the values"
             raise UserError(f"history.call({event.function!r}) with {event.value!r}: {error}; {right}") from error
 
-    def check(self, model: str | Spec | None = None, *, level: str | None = None, initial: Json = None) -> CheckResult:
+    def check(
+        self,
+        model: str | Spec | None = None,
+        *,
+        level: str | None = None,
+        initial: Json = None,
+        **options: Unpack[LogOptions],
+    ) -> CheckResult:
         """Check what was recorded so far. The arguments are those of `logproof.check_history`."""
-        return self._check(self._read(), model, level, initial)
+        return self._check(self._read(), model, level, initial, options)
 
-    def assert_linearizable(self, model: str | Spec | None = None, *, initial: Json = None) -> None:
+    def assert_linearizable(
+        self, model: str | Spec | None = None, *, initial: Json = None, **options: Unpack[LogOptions]
+    ) -> None:
         """Assert that some order of the calls explains all results and agrees with real time.
 
         `model` is the kind of object, such as "register", "log" or "queue", or a specification of your own. By default,
@@ -191,26 +202,32 @@ class RecordedHistory:
         """
         __tracebackhide__ = True
         history = self._read()
-        self._fail_if(linearizability_failure(history, self._check(history, model, None, initial)), model, initial)
+        found = self._check(history, model, None, initial, options)
+        self._fail_if(linearizability_failure(history, found), model, initial, options)
 
-    def assert_no(self, *anomalies: str) -> None:
+    def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
         """Assert that a history of logs has none of these anomalies. Without names: none that Kafka's settings forbid.
 
-        Raises AssertionError also if the history could not show them, for example because nobody polled. Warns if
+        The options are those of `logproof.check_history`, such as `partial=True` or `pipeline="in:out"`. Raises
+        AssertionError also if the history could not show the anomalies, for example because nobody polled. Warns if
         `lost_write` is named without `unseen`, and acknowledged messages were never read.
         """
         __tracebackhide__ = True
         history = self._read()
-        self._fail_if(require_evidence(history, anomalies))
-        found = self._check(history, None, None, None)
-        if not anomalies and not {LOG, OFFSETS} & {result.model for result in found.linearizabilities}:
+        self._fail_if(require_evidence(history, anomalies, options), options=options)
+        found = self._check(history, None, None, None, options)
+        if not anomalies and not {LOG, OFFSETS} & {found.model, *(result.model for result in found.others)}:
             self._fail_if(f"no verdict: the history has no logs, but {found.model}; use assert_linearizable()")
-        self._fail_if("\n".join(describe_anomalies(history, found, anomalies or found.forbidden)))
+        self._fail_if("\n".join(describe_anomalies(history, found, anomalies or found.forbidden)), options=options)
         if found.shortened_logs and not anomalies:
-            self._fail_if(OTHERS[SHORTENED_LOG])
-        if found.uncovered.counts or (found.silent_models and not anomalies):
-            self._fail_if(f"no verdict: {' '.join(doubts(found))}")
-        if "lost_write" in anomalies and "unseen" in found.anomalies:
+            self._fail_if(OTHERS[SHORTENED_LOG], options=options)
+        if (
+            found.uncovered.counts
+            or (found.silent_models and not anomalies)
+            or (found.account and found.account.doubts)
+        ):
+            self._fail_if(f"no verdict: {printable(' '.join(doubts(found)))}", options=options)
+        if "lost_write" in anomalies and "unseen" in found.forbidden:
             warnings.warn(unseen_warning(found), stacklevel=2)
 
     def save(self, path: str | Path) -> None:
@@ -249,13 +266,21 @@ class RecordedHistory:
         return read_history(self._recorder.partial, "json-lines")
 
     @staticmethod
-    def _check(history: History, model: str | Spec | None, level: str | None, initial: Json) -> CheckResult:
+    def _check(
+        history: History, model: str | Spec | None, level: str | None, initial: Json, options: LogOptions
+    ) -> CheckResult:
         asked = instantiate(model, {}) if isinstance(model, Spec) else model
-        return check_history(history, CheckOptions(asked, settings_of(history), level, initial=initial))
+        return check_recordings(history, request_of(CheckOptions(asked, level=level, initial=initial), options))[1]
 
-    def _fail_if(self, message: str | None, model: str | Spec | None = None, initial: Json = None) -> None:
+    def _fail_if(
+        self,
+        message: str | None,
+        model: str | Spec | None = None,
+        initial: Json = None,
+        options: LogOptions | None = None,
+    ) -> None:
         __tracebackhide__ = True
         if message:
             self._has_told = True
             name = subject_of(model) if isinstance(model, Spec) else model
-            raise AssertionError(f"{message}\n\n{check_command(self.path, name, initial)}")
+            raise AssertionError(f"{message}\n\n{check_command(self.path, name, initial, options)}")

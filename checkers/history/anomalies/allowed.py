@@ -1,7 +1,8 @@
 """Which anomalies are allowed under which settings, and why. The functions that find anomalies don't decide this.
 
 Source: Jepsen's workload for Kafka (jepsen.tests.kafka), for what is allowed always, with write-write dependencies and
-with subscribe. Ours: what read_uncommitted allows, read_write_cycle, and what a history that ends early allows.
+with subscribe. Ours: what read_uncommitted allows, read_write_cycle, and what a history that ends early or is partial
+allows. What subscribe allows holds only for the processes and keys that it concerns: see `ordering.gravest_polls`.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ ALLOWED: tuple[Allowance, ...] = (
     ),
     Allowance(
         ("poll_skip", "nonmonotonic_poll"),
-        lambda settings: settings.subscribed,
+        lambda settings: settings.subscribed or settings.partial,
         "with subscribe",
         "a rebalance between two transactions can move a consumer's position",
     ),
@@ -65,6 +66,18 @@ ALLOWED: tuple[Allowance, ...] = (
         lambda settings: settings.isolation == "read_uncommitted",
         "with read_uncommitted",
         "such consumers get records of open and aborted transactions",
+    ),
+    Allowance(
+        ("unseen",),
+        lambda settings: settings.partial,
+        "with --partial",
+        "these messages may be read later, or may have been read before",
+    ),
+    Allowance(
+        ("duplicate",),
+        lambda settings: settings.partial and settings.id is None,
+        "with --partial and without --id",
+        "a producer that was not recorded may have sent the same payload",
     ),
     Allowance(
         ("unseen",),

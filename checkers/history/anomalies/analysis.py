@@ -1,20 +1,21 @@
 """What all anomalies are computed from: who sent and who polled each message, and the order of messages in each log.
 
-A message is a pair of a key and a value. A slot is an offset of a key at which a message was seen. Both are numbered
-from 0 in ascending order, by key first, so that consecutive slots of a key are its version order without gaps.
+A message is a key and a value; `checkers.history.anomalies.identity` tells apart those that have the same. A slot is an
+offset of a key at which a message was seen. Both are numbered from 0 in ascending order, by key first, so that
+consecutive slots of a key are its version order without gaps.
 
 Source: Jepsen's workload for Kafka (jepsen.tests.kafka), for version orders, readers and writers. A version order is
 built from all polls, even those of aborted transactions, because a consumer only sees what is committed, whatever
-happens to its own transaction. Of the sends, only those are used whose effect is proved to be visible. Values are
-assumed to be unique per key. If a value was sent more than once, a send that succeeded counts as its writer; otherwise
-one that may have succeeded; otherwise one that failed. If several messages were seen at one offset, the version order
+happens to its own transaction. Of the sends, only those are used whose effect is proved to be visible. If a message
+was sent more than once, a send that succeeded counts as its writer; otherwise one that may have succeeded; otherwise
+one that failed. If several messages were seen at one offset, the version order
 has the last one that was polled, or, if none was polled, the last one that was acknowledged.
 Left out: records without a value, which can't be told apart.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
@@ -22,6 +23,10 @@ from typing import Any, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.history.accounting.account import fates_of
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.from_history import ledger_of
+from logproof.checkers.history.anomalies.identity import Mentions, foreign_keys, identify
 from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.grouping import (
     Bools,
@@ -33,6 +38,8 @@ from logproof.checkers.history.grouping import (
     sort_order,
 )
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Json, Kind
+from logproof.checkers.history.outcomes import outcomes, rows_at_outcomes
+from logproof.checkers.history.topics import TOPIC_FUNCTIONS
 
 Computed = TypeVar("Computed")
 
@@ -79,35 +86,6 @@ class VersionOrders:
         return slot - int(self.begin[self.key[slot]])
 
 
-def outcomes(history: History) -> NDArray[np.int8]:
-    """The outcome of each operation, stored at its completion, or at its invocation while it is open (INFO).
-
-    All other events have INVOKE.
-    """
-    known = np.array(history.type)
-    known[(known == EventType.INVOKE) & (history.partner == NONE)] = EventType.INFO
-    return known
-
-
-def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDArray[np.int32]]:
-    """The rows of some kinds, and the outcome that each belongs to, ordered by outcome.
-
-    If a completion has no rows of these kinds, those of its invocation are used.
-    """
-    rows = np.flatnonzero(np.isin(history.kind, np.array(kinds)))
-    owner = history.event[rows]
-    partner = history.partner[owner]
-    invoked = (history.type[owner] == EventType.INVOKE) & (partner != NONE)
-    has_rows = np.zeros(len(history) + 1, bool)
-    has_rows[owner[~invoked]] = True
-    kept = ~invoked | ~has_rows[partner]
-    rows, owner = rows[kept], np.where(invoked, partner, owner)[kept]
-    if np.any(owner[1:] < owner[:-1]):
-        order = np.argsort(owner, kind="stable")
-        rows, owner = rows[order], owner[order]
-    return rows, owner
-
-
 @dataclass(frozen=True, eq=False)
 class Analysis:
     """A history and what is computed from it.
@@ -124,6 +102,8 @@ class Analysis:
     writer_of: Ints  # the outcome that sent it, or NONE
     reader_of: Ints  # the first ok outcome that polled it, or NONE
     committed: Bools  # by event: whether its sends are proved to be visible
+    is_foreign: Bools  # by message: whether it is no fault that it has no writer
+    may_be_polled: Bools  # by message: whether a record with its value, of which the send is not known, may be it
     _computed: dict[Callable[[Analysis], Any], Any] = field(default_factory=dict)
 
     def compute_once(self, function: Callable[[Analysis], Computed]) -> Computed:
@@ -155,6 +135,26 @@ class Analysis:
         offset = np.concatenate((self.sends.offset[sends], self.reads.offset[reads]))
         message = np.concatenate((self.sends.message[sends], self.reads.message[reads]))
         return version_orders(number_pairs(key, offset), message, len(self.messages), len(self.history.keys.names))
+
+    @cached_property
+    def fates(self) -> Fates:
+        """What became of each message according to the accounting. Raises UserError for a setting that is wrong."""
+        return fates_of(ledger_of(self.history, self.settings), self.settings)
+
+    @cached_property
+    def is_removed(self) -> Bools:
+        """Whether the broker may have removed the message of each slot on purpose, before anybody went past it."""
+        has_events = any(self.history.functions.find(name) != NONE for name in TOPIC_FUNCTIONS)
+        if not (has_events or self.settings.compacted or self.settings.retention):
+            return np.zeros(len(self.orders.key), bool)
+        return self.by_slot(self.fates.removal.is_removable & ~self.fates.is_passed)
+
+    def by_slot(self, chosen: Bools) -> Bools:
+        """For each slot, whether a mask of the accounting has one of the messages at its offset."""
+        messages, orders = self.fates.messages, self.orders
+        at_offset = np.bincount(self.fates.first_at_offset[chosen], minlength=len(chosen)) > 0
+        found: Bools = at_offset[messages.find(orders.key, orders.offset)]
+        return found
 
     @cached_property
     def first_place(self) -> Ints:
@@ -211,8 +211,10 @@ def analyse(history: History, settings: Settings) -> Analysis:
     read_rows = np.flatnonzero((history.kind == Kind.RECORD) & (history.value != NIL))
     read_rows = read_rows[outcome[history.event[read_rows]] != EventType.INVOKE]
     rows = np.concatenate((send_rows, read_rows))
-    messages = number_pairs(history.key[rows], history.value[rows])
-    count = len(send_rows)
+    count, contents = len(send_rows), number_pairs(history.key[rows], history.value[rows])
+    mentions = Mentions(contents.number, history.offset[rows], outcome[send_event])
+    identity = identify(contents, mentions, foreign_keys(history, settings), settings)
+    messages = identity.messages
     sends = MessageRefs(send_event, history.key[send_rows], history.offset[send_rows], messages.number[:count])
     reads = MessageRefs(
         history.event[read_rows], history.key[read_rows], history.offset[read_rows], messages.number[count:]
@@ -231,6 +233,8 @@ def analyse(history: History, settings: Settings) -> Analysis:
         writer_of=writers(sends, outcome, len(messages)),
         reader_of=reader_of,
         committed=(outcome == EventType.OK) | ((outcome == EventType.INFO) & is_polled),
+        is_foreign=identity.is_foreign,
+        may_be_polled=identity.may_be_polled,
     )
 
 

@@ -210,8 +210,26 @@ ANOMALIES: Mapping[str, Anomaly] = {
         ("REP-7", "LOG-3"),
     ),
 }
+OF_ACCOUNTS: Mapping[str, tuple[Severity, str]] = {
+    "missed_by_group": (
+        "loss",
+        "A group committed beyond an acknowledged message that none of its members was given. (OFF-2)",
+    ),
+    "passed_over": (
+        "loss",
+        "A reader went past a message without being given it, although another reader has seen it. (LOG-1, OFF-4)",
+    ),
+    "missing_output": ("loss", "An input of a pipeline that must have its output has none. (TXN-4)"),
+    "duplicate_output": ("loss", "An input of a pipeline that promises exactly-once has several outputs. (TXN-4)"),
+}
+"""The findings that only `checkers.history.accounting` makes, with their severities and explanations."""
 EXPLANATIONS: Mapping[str, str] = {
-    name: f"{anomaly.explanation} ({', '.join(anomaly.guarantees)})" for name, anomaly in ANOMALIES.items()
+    **{name: f"{anomaly.explanation} ({', '.join(anomaly.guarantees)})" for name, anomaly in ANOMALIES.items()},
+    **{name: explanation for name, (_, explanation) in OF_ACCOUNTS.items()},
+}
+SEVERITY_OF: Mapping[str, Severity] = {
+    **{name: anomaly.severity for name, anomaly in ANOMALIES.items()},
+    **{name: severity for name, (severity, _) in OF_ACCOUNTS.items()},
 }
 
 
@@ -221,6 +239,10 @@ def find_anomalies(history: History, settings: Settings) -> dict[str, Sequence[E
     Most evidence is built only when an item is accessed; `len` is always cheap. Evidence refers to an event by its
     index in the history, and to an operation by the index of its completion, or of its invocation while it is open.
     """
-    analysis = analyse(history, settings)
+    return anomalies_in(analyse(history, settings))
+
+
+def anomalies_in(analysis: Analysis) -> dict[str, Sequence[Evidence]]:
+    """The same for a history that is analysed already."""
     found = {name: anomaly.find(analysis) for name, anomaly in ANOMALIES.items()}
     return {name: evidence for name, evidence in found.items() if len(evidence)}

@@ -15,11 +15,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.analysis import Analysis, rows_at_outcomes
+from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.event_fields import events_with_field, string_field
 from logproof.checkers.history.anomalies.visibility import lost_messages
 from logproof.checkers.history.grouping import Evidence, Ints, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Codes, EventType, Kind
+from logproof.checkers.history.outcomes import rows_at_outcomes
 
 COMMITTERS_MAX = 32
 """The largest number of transactions with a certain commit that are listed."""
@@ -97,17 +98,28 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
     rows, owner = rows_at_outcomes(history, [Kind.COMMIT])
     committers: dict[tuple[str | None, int, int], list[int]] = {}
     in_force = set()
+    first_commit: dict[tuple[str | None, int], int] = {}
     for row, event in zip(rows.tolist(), owner.tolist(), strict=True):
         position = (string_field(history, event, "group"), int(history.key[row]), int(history.offset[row]))
         committers.setdefault(position, []).append(event)
         if analysis.outcome[event] != EventType.FAIL:
             in_force.add(position)
+        if analysis.outcome[event] == EventType.OK:
+            first_commit.setdefault(position[:2], event)
     found: list[Evidence] = []
     fetched = np.flatnonzero((history.kind == Kind.FETCH) & (history.offset != NIL)) if committers else rows
     for row, event in zip(fetched.tolist(), history.event[fetched].tolist(), strict=True):
         group = string_field(history, event, "group")
         position = (group, int(history.key[row]), int(history.offset[row]))
-        if position in committers and position not in in_force and analysis.outcome[event] == EventType.OK:
+        may_be_older = analysis.settings.partial and history.partner[event] < first_commit.get(
+            position[:2], len(history)
+        )
+        if (
+            position in committers
+            and position not in in_force
+            and analysis.outcome[event] == EventType.OK
+            and not may_be_older
+        ):
             by = committers[position][:COMMITTERS_MAX]
             found.append(
                 {

@@ -11,9 +11,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs, rows_at_outcomes
+from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs
 from logproof.checkers.history.grouping import Ints, first_in_groups, group_starts, number_pairs
 from logproof.checkers.history.history import NIL, NONE, EventType, Json, Kind
+from logproof.checkers.history.outcomes import rows_at_outcomes
 
 NOTHING = -1
 """The offset of a consumer that has polled nothing yet."""

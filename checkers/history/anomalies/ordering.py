@@ -10,35 +10,36 @@ compared with the last ok one. A new assign or subscribe discards the positions 
 in an event's rebalance_log are not checked within this event. Ours: an assignment that seeks to the beginning discards
 all positions, and so do unsubscribe, close and crash, after which Jepsen uses a new process. After any assignment, a
 consumer may start again with the first message of a log. Java's consumer continues where it was, but others look up the
-committed offset again (librdkafka), and without one, auto.offset.reset decides.
+committed offset again (librdkafka), and without one, auto.offset.reset decides. In a partial history, every
+assignment discards all positions. Messages that were removed on purpose are not skipped.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import cast
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs, rows_at_outcomes
+from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs
+from logproof.checkers.history.anomalies.settings import subscribes
 from logproof.checkers.history.grouping import (
     Bools,
     Evidence,
     Findings,
     Ints,
+    count_in,
     descending_order,
     group_starts,
     number_pairs,
     sort_order,
 )
-from logproof.checkers.history.history import NONE, EventType, Json, Kind
+from logproof.checkers.history.history import NONE, EventType, Kind
+from logproof.checkers.history.outcomes import rows_at_outcomes
+from logproof.checkers.history.subscriptions import ASSIGNING, is_subscribed, rebalanced_keys, seeks_to_beginning
 
 SKIPPED_MAX = 32
 """The largest number of skipped messages that are listed. There are `delta` - 1 in all."""
-ASSIGNING = ("assign", "subscribe", "unsubscribe", "close", "crash")
-"""The functions that replace what a process reads from. Those that name no keys end its reading."""
-SEEKS = ("seek_to_beginning", "seek_to_beginning?")
 
 
 @dataclass(frozen=True, eq=False)
@@ -115,8 +116,7 @@ def is_forgotten(analysis: Analysis, steps: Steps) -> Bools:
     effective = (analysis.outcome == EventType.OK) | (analysis.outcome == EventType.INFO)
     replaced = assignments(analysis)
     rows, named_in = rows_at_outcomes(history, [Kind.ASSIGN, Kind.SUBSCRIBE])
-    seeks = np.array([e for e, fields in history.fields.items() if any(map(fields.get, SEEKS))], np.int64)
-    kept = effective[named_in] & ~np.isin(named_in, np.append(seeks, history.partner[seeks]))
+    kept = effective[named_in] & ~np.isin(named_in, seeks_to_beginning(history)) & (not analysis.settings.partial)
     named_in, named = named_in[kept].astype(np.int64), history.key[rows[kept]]
     pairs = number_pairs(np.append(history.process[named_in], process), np.append(named, key)).number
     times = len(history)
@@ -135,7 +135,7 @@ def starts_over(analysis: Analysis, steps: Steps) -> Bools:
     """Whether the process was assigned keys during each step, and then began with the first message of a log."""
     history, orders = analysis.history, analysis.orders
     place = orders.place[steps.after]
-    found = (place == 0) | (orders.key[place - 1] != orders.key[place])
+    found = count_in(~analysis.is_removed, orders.begin[orders.key[place]], place) == 0
     replaced = assignments(analysis)
     for step in np.flatnonzero(found).tolist():
         between = replaced[slice(*np.searchsorted(replaced, (steps.first[step], steps.second[step])))]
@@ -153,23 +153,21 @@ def is_rebalanced(analysis: Analysis, steps: Steps) -> Bools:
         event * keys + code
         for event, fields in history.fields.items()
         for name in rebalanced_keys(fields)
-        if (code := history.keys.find(name)) != NONE
+        for code in history.keys.namesakes(name)
     ]
     return np.isin(steps.second * keys + analysis.messages.major[steps.after], np.array(rebalanced, np.int64))
 
 
-def rebalanced_keys(fields: Mapping[str, Json]) -> list[Json]:
-    """All keys in the rebalance log of an event."""
-    log: Any = fields.get("rebalance_log")
-    if not isinstance(log, list):
-        return []
-    entries = [entry.get("keys") for entry in log if isinstance(entry, dict)]
-    return [key for keys in entries if isinstance(keys, list) for key in keys]
+def without_removed(analysis: Analysis, steps: Steps) -> Steps:
+    """The steps without those that skip only messages which the broker may have removed on purpose."""
+    place = analysis.orders.place
+    skipped = count_in(~analysis.is_removed, place[steps.before] + 1, place[steps.after])
+    return steps.where((steps.delta < 1) | (skipped > 0))
 
 
 def internal_polls(analysis: Analysis) -> Steps:
     """The steps between records that were polled in one transaction."""
-    steps = internal_steps(analysis, analysis.reads_by_key)
+    steps = without_removed(analysis, internal_steps(analysis, analysis.reads_by_key))
     return steps.where(~is_rebalanced(analysis, steps))
 
 
@@ -181,8 +179,33 @@ def internal_sends(analysis: Analysis) -> Steps:
 def external_polls(analysis: Analysis) -> Steps:
     """The steps of a consumer from one transaction to the next."""
     ok = analysis.outcome == EventType.OK
-    steps = external_steps(analysis, analysis.reads_by_key, np.ones(len(ok), bool), ok)
+    steps = without_removed(analysis, external_steps(analysis, analysis.reads_by_key, np.ones(len(ok), bool), ok))
     return steps.where(~starts_over(analysis, steps))
+
+
+def is_explained_by_subscription(analysis: Analysis, steps: Steps) -> Bools:
+    """Whether a rebalance may have moved the consumer of each step, because it had the key from a subscription.
+
+    If the settings say that consumers subscribed, and the history doesn't say which, then all did.
+    """
+    history, settings = analysis.history, analysis.settings
+    if settings.subscribed != subscribes(history):
+        return np.full(len(steps.delta), settings.subscribed)
+    key = analysis.messages.major[steps.after]
+    return np.logical_or(
+        *(is_subscribed(history, at, key, partial=settings.partial) for at in (steps.first, steps.second))
+    )
+
+
+def gravest_polls(analysis: Analysis, *, skips: bool) -> tuple[Steps, bool]:
+    """The steps of consumers that skip, or else those that go back, and whether subscriptions explain them.
+
+    If there are any that no subscription explains, the others are left out.
+    """
+    steps = analysis.compute_once(external_polls)
+    steps = steps.where((steps.delta > 1) == skips)
+    explained = is_explained_by_subscription(analysis, steps) if len(steps.delta) else np.ones(0, bool)
+    return (steps, True) if explained.all() else (steps.where(~explained), False)
 
 
 def external_sends(analysis: Analysis) -> Steps:
@@ -224,12 +247,12 @@ def step_evidence(analysis: Analysis, steps: Steps, row: int) -> Evidence:
 
 def poll_skip(analysis: Analysis) -> Findings:
     """Polls of a consumer that skipped messages after its last poll."""
-    return find_skips(analysis, analysis.compute_once(external_polls))
+    return find_skips(analysis, gravest_polls(analysis, skips=True)[0])
 
 
 def nonmonotonic_poll(analysis: Analysis) -> Findings:
     """Polls of a consumer that began at or before the last message of its previous poll."""
-    return find_returns(analysis, analysis.compute_once(external_polls))
+    return find_returns(analysis, gravest_polls(analysis, skips=False)[0])
 
 
 def nonmonotonic_send(analysis: Analysis) -> Findings:

@@ -8,6 +8,7 @@ from typing import Literal
 import numpy as np
 
 from logproof.checkers.history.history import NONE, History
+from logproof.checkers.verdict import UserError
 
 Isolation = Literal["read_committed", "read_uncommitted"]
 
@@ -19,10 +20,34 @@ class Settings:
     ww_deps: bool = False
     """Whether the order of two messages in a log counts as an order of the transactions that sent them."""
     subscribed: bool = False
-    """Whether consumers got their keys from a group, and not only by assign."""
+    """Whether some consumers got their keys from a group, and not only by assign."""
     isolation: Isolation = "read_committed"
     drained: bool = True
     """Whether consumers had time to poll everything before the history ended."""
+    partial: bool = False
+    """Whether the recording is a window onto a running system: topics and groups existed before, not every producer was
+    recorded, and a consumer may start anywhere whenever it is assigned."""
+    compacted: tuple[str, ...] = ()
+    """The topics or partitions that are compacted."""
+    retention: tuple[str, ...] = ()
+    """The topics or partitions whose oldest messages may be deleted, each alone or as NAME=LOG_START_OFFSET."""
+    recreated: tuple[str, ...] = ()
+    """The topics that were deleted and created again at moments that are not recorded."""
+    id: str | None = None
+    """What identifies a message in place of its payload; see `checkers.history.message_ids`."""
+    pipelines: tuple[str, ...] = ()
+    """Pairs of topics as IN:OUT or IN:OUT:GROUP; see `checkers.history.accounting.pipelines`."""
+    promise: str = "at-least-once"
+    """How often the pipelines must write the output of an input: this, or "exactly-once"."""
+
+
+def parse_pipeline(text: str) -> tuple[str, str, str | None]:
+    """The input, the output, and the group if it is named; an empty name says that there is none. Raises UserError."""
+    first, _, rest = text.partition(":")
+    second, has_group, group = rest.partition(":")
+    if not first or not second or first == second:
+        raise UserError(f"--pipeline {text}: must be two different topics, as in:out, or in:out:group")
+    return first, second, group if has_group else None
 
 
 def settings_of(history: History) -> Settings:

@@ -19,7 +19,12 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.anomalies.ordering import Steps, external_polls, internal_polls
+from logproof.checkers.history.anomalies.ordering import (
+    Steps,
+    external_polls,
+    internal_polls,
+    is_explained_by_subscription,
+)
 from logproof.checkers.history.anomalies.visibility import lost_messages
 from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, number_pairs
 from logproof.checkers.history.history import NONE, Json
@@ -39,9 +44,8 @@ def skipped_ranges(analysis: Analysis) -> tuple[Ints, Ints]:
 
     They are in ascending order. Ranges may overlap, so the last slots are running maxima.
     """
-    steps = [analysis.compute_once(internal_polls)]
-    if not analysis.settings.subscribed:
-        steps.append(analysis.compute_once(external_polls))
+    between = analysis.compute_once(external_polls)
+    steps = [analysis.compute_once(internal_polls), between.where(~is_explained_by_subscription(analysis, between))]
     size = len(analysis.orders.key)
     first, last = zip(*(pack_ranges(analysis, step.where(step.delta > 1), size) for step in steps), strict=True)
     low, high = np.concatenate(first), np.concatenate(last)
@@ -79,7 +83,7 @@ def skipped_messages(analysis: Analysis) -> TornMessages:
     sent = sends.message[np.arange(len(pair)) - np.repeat(np.cumsum(count) - count, count) + begin[pair]]
     slot = analysis.orders.place[sent]
     at = pairs.major[pair] * size + slot
-    torn = (slot != NONE) & within(at, low, high)
+    torn = (slot != NONE) & within(at, low, high) & ~analysis.is_removed[slot]
     torn &= ~np.isin(pairs.major[pair] * messages + sent, polled)
     return TornMessages(pairs.major[pair[torn]], sent[torn], first_reader[pair[torn]])
 

@@ -54,7 +54,7 @@ def phantom_read(analysis: Analysis) -> Findings:
     reads, messages = analysis.reads, analysis.messages
     sends_recorded = bool(np.any(analysis.history.kind == Kind.SEND))
     count = np.bincount(reads.message, minlength=len(messages))
-    found = np.flatnonzero((count > 0) & (analysis.writer_of == NONE) & sends_recorded)
+    found = np.flatnonzero((count > 0) & (analysis.writer_of == NONE) & ~analysis.is_foreign & sends_recorded)
     found = found[descending_order(count[found])]
     first = first_in_groups(reads.message, len(messages), np.arange(len(reads)), NONE)
 
@@ -76,7 +76,8 @@ def lost_messages(analysis: Analysis) -> tuple[Ints, Ints]:
 
     A message is lost if nobody polled it although a later one of its key was polled. To decide this, the last slot of
     the message is compared with the first slots of those that were polled, so that the result holds however conflicts
-    and duplicates are resolved.
+    and duplicates are resolved. Unless another message has its offset, it must not have been removed on purpose, and in
+    a partial history a reader must have gone from before it to behind it.
     """
     polled = np.flatnonzero((analysis.reader_of != NONE) & (analysis.first_place != NONE))
     polled = polled[np.argsort(analysis.first_place[polled], kind="stable")]
@@ -88,7 +89,12 @@ def lost_messages(analysis: Analysis) -> tuple[Ints, Ints]:
     lost = (analysis.last_place != NONE) & (analysis.last_place <= bound[analysis.messages.major])
     lost &= (analysis.reader_of == NONE) & (writer != NONE)
     found = np.flatnonzero(lost)
-    found = found[analysis.committed[writer[found]]]
+    found = found[analysis.committed[writer[found]] & ~analysis.may_be_polled[found]]
+    if len(found):
+        slot, orders = analysis.last_place[found], analysis.orders
+        is_replaced = (np.bincount(orders.pair_slot) > 1)[slot]
+        is_due = analysis.by_slot(analysis.fates.is_passed) if analysis.settings.partial else ~analysis.is_removed
+        found = found[is_replaced | is_due[slot]]
     return found[np.argsort(analysis.last_place[found], kind="stable")], proof
 
 
@@ -115,10 +121,12 @@ def lost_write(analysis: Analysis) -> Findings:
 
 
 def unseen_messages(analysis: Analysis) -> Ints:
-    """The messages that were acknowledged and never polled, by key and value."""
+    """The messages that were acknowledged and never polled, by key and value, unless they were removed on purpose."""
     acknowledged = np.zeros(len(analysis.messages), bool)
     acknowledged[analysis.sends.message[analysis.outcome[analysis.sends.event] == EventType.OK]] = True
-    return np.flatnonzero(acknowledged & (analysis.reader_of == NONE))
+    is_removed = np.append(analysis.is_removed, False)[analysis.last_place]
+    is_removed[analysis.compute_once(lost_messages)[0]] = False
+    return np.flatnonzero(acknowledged & (analysis.reader_of == NONE) & ~analysis.may_be_polled & ~is_removed)
 
 
 def unseen(analysis: Analysis) -> Findings:

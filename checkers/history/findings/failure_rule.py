@@ -13,18 +13,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from logproof.checkers.history.anomalies.catalogue import ANOMALIES, EXPLANATIONS
+from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.check_history import LOG, CheckResult
 from logproof.checkers.history.findings.severity import SEVERITIES, Severity
 from logproof.checkers.verdict import UserError, VerdictName
 
 STALE_END_OFFSET, NOT_LINEARIZABLE, INCONSISTENT = "stale_end_offset", "not_linearizable", "inconsistent"
-SHORTENED_LOG = "shortened_log"
+SHORTENED_LOG, OFFSET_JUMP = "shortened_log", "offset_jump"
 OTHERS = {
     SHORTENED_LOG: "A client was told that a log ends before messages that were there, and nobody saw them again.",
     STALE_END_OFFSET: "A client was told an end offset that is lower than one that had been reached before it asked.",
     NOT_LINEARIZABLE: "No order of the operations explains what they returned.",
     INCONSISTENT: "The history does not have the consistency level that was asked for.",
+    OFFSET_JUMP: "The offsets of a reader jump, and the recording does not show what was in between.",
 }
 """The findings that are not anomalies."""
 RANKS = tuple(SEVERITIES)
@@ -64,8 +65,8 @@ def parse_failure_rule(text: str) -> FailureRule:
     words = [word.strip() for word in text.split(",")]
     names = tuple(word for word in words if word not in SEVERITIES)
     for name in names:
-        if name not in ANOMALIES and name not in OTHERS:
-            known = ", ".join([*SEVERITIES, *OTHERS, *ANOMALIES])
+        if name not in SEVERITY_OF and name not in OTHERS:
+            known = ", ".join([*SEVERITIES, *OTHERS, *SEVERITY_OF])
             raise UserError(f"--fail-on {text}: {name!r} is neither a severity nor a finding; choose from {known}")
     return FailureRule(max((rank for rank in RANKS if rank in words), key=RANKS.index, default=None), names)
 
@@ -92,7 +93,7 @@ def _findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
     """Yield all that is wrong. An anomaly that the settings allow is wrong only if the rule names it."""
     for name, evidence in found.anomalies.items():
         if name not in found.allowed or name in rule.names:
-            yield Finding(name, ANOMALIES[name].severity, len(evidence), EXPLANATIONS[name])
+            yield Finding(name, SEVERITY_OF[name], len(evidence), EXPLANATIONS[name])
     for result in found.linearizabilities:
         if result.verdict == "violated":
             if result.model == LOG and found.shortened_logs:
@@ -102,6 +103,8 @@ def _findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
             name, severity = _classify(found, result.model)
             objects = sum(partition.verdict == "violated" for partition in result.partitions)
             yield Finding(name, severity, max(objects, 1), OTHERS[name])
+    if OFFSET_JUMP in rule.names and found.account is not None and len(found.account.jumps):
+        yield Finding(OFFSET_JUMP, "order", len(found.account.jumps), OTHERS[OFFSET_JUMP])
     if found.violations:
         yield Finding(INCONSISTENT, "order", len(found.violations), OTHERS[INCONSISTENT])
 

@@ -12,12 +12,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.analysis import Analysis, analyse
-from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.visibility import lost_messages, unseen_messages
 from logproof.checkers.history.findings.faults import Fault, faults_of
 from logproof.checkers.history.grouping import Ints, first_in_groups
-from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.history import NONE, EventType, Json, Kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,29 +62,32 @@ class Losses:
     """The messages that are gone, most of them first."""
     example: LostMessage | None
     """Not None if any is gone."""
+    removed: int = 0
+    """The messages that nobody polled, and that the broker may have removed on purpose."""
 
 
-def losses_of(history: History, settings: Settings) -> Losses | None:
+def losses_of(analysis: Analysis) -> Losses | None:
     """What became of the acknowledged messages. None if none was acknowledged, or if nobody polled."""
-    analysis = analyse(history, settings)
+    history = analysis.history
     sent = analysis.sends.message[analysis.outcome[analysis.sends.event] == EventType.OK]
     polled = np.any(history.type[history.event[history.kind == Kind.POLL]] == EventType.OK)
     if len(sent) == 0 or not polled:
         return None
     gone, never_polled = _gone_messages(analysis)
     acknowledged_at = _acknowledgements(analysis, gone)
+    unpolled = sent[(analysis.reader_of[sent] == NONE) & ~analysis.may_be_polled[sent]]
     return Losses(
         acknowledged=len(np.unique(sent)),
         gone=len(gone),
         never_polled=never_polled,
         groups=_group_losses(analysis, gone, acknowledged_at),
         example=_example(analysis, gone, acknowledged_at) if len(gone) else None,
+        removed=len(np.setdiff1d(unpolled, unseen_messages(analysis))),
     )
 
 
-def lost_acknowledgements(history: History, settings: Settings) -> Ints:
+def lost_acknowledgements(analysis: Analysis) -> Ints:
     """The events that acknowledged the messages that are gone, one for each message."""
-    analysis = analyse(history, settings)
     return _acknowledgements(analysis, _gone_messages(analysis)[0])
 
 

@@ -7,19 +7,22 @@ from the name.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
-
-import msgspec
 
 from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX, peek, read_chunks
 from logproof.checkers.files.json_input import shorten_value
 from logproof.checkers.history.formats.jepsen_edn import read_edn
 from logproof.checkers.history.formats.jepsen_text import EVENT, LOGGED_EVENT, read_log, read_text
 from logproof.checkers.history.formats.json_lines import read_json, read_json_lines
-from logproof.checkers.history.formats.json_objects import JsonObjects
+from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
 from logproof.checkers.history.formats.porcupine import read_porcupine
 from logproof.checkers.history.history import History
+from logproof.checkers.history.tool_output import console_consumer, dump_log, verifiable
+from logproof.checkers.history.tool_output.exports import find_header, is_record, records_in
 from logproof.checkers.verdict import UserError
 
 READERS: Mapping[str, Callable[[Iterable[bytes], str], History]] = {
@@ -30,25 +33,49 @@ READERS: Mapping[str, Callable[[Iterable[bytes], str], History]] = {
     "jepsen-log": read_log,
     "porcupine": read_porcupine,
 }
+TOOL_FORMATS = ("verifiable", "kcat", "console-consumer", "dump-log", "csv", "json-export")
+"""The formats that have messages, but no order of all events; see `checkers.history.recordings`."""
 AUTO = "auto"
-FORMATS = (AUTO, *READERS)
+FORMATS = (AUTO, *READERS, *TOOL_FORMATS)
 """The values of `--format`."""
 JEPSEN_STORE_MAGIC = "JEPSEN"
 """The first bytes of a `test.jepsen`."""
 DETECTION_BYTES = 1 << 16
 """The number of bytes at the start of a file from which its format is detected."""
+Progress = Callable[[str, float | None], None]
+"""Is told the name of the file that is being read, and which share of it is done, if that is known."""
 
 
-def read_history(path: Path, format: str = AUTO, bytes_max: int = UNPACKED_BYTES_MAX) -> History:  # noqa: A002
-    """The history in a file. Raises UserError, with the place, if it can't be read, is malformed or has no events."""
+@dataclass(frozen=True, slots=True)
+class OpenFile:
+    """A file whose format is known. `chunks` has all of it, also the `start`."""
+
+    name: str
+    format: str
+    start: bytes
+    chunks: Iterator[bytes]
+
+    def read_history(self) -> History:
+        """The history. Raises UserError, with the place, if it is malformed or has no events."""
+        if self.format not in READERS:
+            raise UserError(f"{self.name}: is no history of operations, but has the format {self.format}")
+        history = READERS[self.format](self.chunks, self.name)
+        if not len(history):
+            raise UserError(f"{self.name}: has no events; a history has at least one")
+        return history
+
+
+def open_file(path: Path, format: str, bytes_max: int, progress: Progress | None = None) -> OpenFile:  # noqa: A002
+    """Open a file, and detect its format unless it is given. Raises UserError."""
     if format not in FORMATS:
         raise UserError(f"unknown format {shorten_value(format)}; choose from {', '.join(FORMATS)}")
-    start, chunks = peek(read_chunks(path, bytes_max), DETECTION_BYTES)
-    reader = READERS[detect_format(start, str(path)) if format == AUTO else format]
-    history = reader(chunks, str(path))
-    if not len(history):
-        raise UserError(f"{path}: has no events; a history has at least one")
-    return history
+    start, chunks = peek(read_chunks(path, bytes_max, progress and partial(progress, str(path))), DETECTION_BYTES)
+    return OpenFile(str(path), detect_format(start, str(path)) if format == AUTO else format, start, chunks)
+
+
+def read_history(path: Path, format: str = AUTO) -> History:  # noqa: A002 - as the option is called
+    """The history in a file. Raises UserError, with the place, if it can't be read, is malformed or has no events."""
+    return open_file(path, format, UNPACKED_BYTES_MAX).read_history()
 
 
 def detect_format(start: bytes, name: str) -> str:
@@ -57,36 +84,60 @@ def detect_format(start: bytes, name: str) -> str:
     if not text:
         raise UserError(f"{name}: has no events; a history has at least one")
     if re.match(r'\[?\s*\{\s*["}]', text):
-        return _detect_json_format(start, name)
-    if text[0] in "{[(#;":
-        return "edn"
-    if EVENT.match(text):
-        return "jepsen-txt"
-    if LOGGED_EVENT.search(text):
-        return "jepsen-log"
-    right = f"give the format with --format: {', '.join(READERS)}"
+        return _detect_json_format(start, name) or _layout_of_json(start, name)
+    for format, is_detected in (  # noqa: A001
+        ("edn", re.match(r"[\[(]?\s*(?:#[\w.]+\s*)?\{\s*:", text)),
+        ("jepsen-txt", EVENT.match(text)),
+        ("jepsen-log", LOGGED_EVENT.search(text)),
+        ("dump-log", dump_log.BEGINNING.search(text)),
+        ("console-consumer", console_consumer.BEGINNING.search(text)),
+        ("csv", find_header(start)),
+    ):
+        if is_detected:
+            return format
+    found = _detect_json_format(start, name)
+    if found is not None or text[0] in "{[(#;":
+        return found or "edn"
+    right = (
+        f"give the format with --format: {', '.join(FORMATS[1:])}. Output of a consumer needs partitions and offsets"
+    )
     if text.startswith(JEPSEN_STORE_MAGIC):
         right = "Jepsen writes the same history as history.edn and history.txt beside it: give one of these"
     first_line = shorten_value(text.partition("\n")[0])
     raise UserError(f"{name}, line 1: {first_line}: no known history format begins like this; {right}")
 
 
-def _detect_json_format(start: bytes, name: str) -> str:
-    """The format of a recording in JSON, from its first object."""
-    is_array = start.lstrip().startswith(b"[")
-    try:
-        line, text = next(JsonObjects(name).objects([start]))
-        first = msgspec.json.decode(text)
-    except (UserError, StopIteration, msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        return "json" if is_array else "json-lines"
-    fields = {str(field).lower() for field in first} if isinstance(first, dict) else set()
-    if {"input", "call"} <= fields:
-        return "porcupine"
-    if {"logger_name", "message"} <= fields:
-        return "jepsen-log"
-    if {"event", "client_id", "op_id"} <= fields:
-        raise UserError(
-            f"{name}, line {line}: is a history of S2's streams, which no model covers: their own checker "
-            "(s2-verification) judges it"
-        )
-    return "json" if is_array or b"\n" in text else "json-lines"
+def _detect_json_format(start: bytes, name: str) -> str | None:
+    """The format of a recording in JSON, from its first object that is no line of a logger. None if there is none."""
+    is_logged = False
+    for found, is_line in first_objects(start):
+        fields = {field.lower() for field in found}
+        if {"input", "call"} <= fields:
+            return "porcupine"
+        if {"event", "client_id", "op_id"} <= fields:
+            raise UserError(
+                f"{name}, line 1: is a history of S2's streams, which no model covers: their own checker "
+                "(s2-verification) judges it"
+            )
+        if "process" in found and ("f" in found or found.get("type") in ("invoke", "ok", "fail", "info")):
+            return "json-lines" if is_line else "json"
+        if isinstance(found.get("name"), str) and found["name"] in verifiable.NAMES:
+            return "verifiable"
+        if is_record(records_in(found)[0]):
+            return "kcat" if "payload" in found and fields & {"tstype", "broker"} else "json-export"
+        is_logged |= {"logger_name", "message"} <= fields
+    return "jepsen-log" if is_logged else None
+
+
+def _layout_of_json(start: bytes, name: str) -> str:
+    """The format of JSON whose first objects say nothing. One that is cut off may still name its fields."""
+    if (
+        re.search(rb'"partition(?:id)?"\s*:', start, re.IGNORECASE)
+        and re.search(rb'"offset"\s*:', start, re.IGNORECASE)
+        and b'"process"' not in start
+    ):
+        return "json-export"
+    with suppress(UserError, StopIteration):
+        if b"\n" in next(JsonObjects(name).objects([start]))[1]:
+            return "json"
+    return "json" if start.lstrip().startswith(b"[") else "json-lines"

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 from logproof.checkers.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.history.formats.completions import Completions
-from logproof.checkers.history.formats.field_values import FieldEncoder
+from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.operations import EventContent, Operations, is_list_transaction
 from logproof.checkers.history.history import NIL, EventType, Json
 from logproof.checkers.verdict import UserError
@@ -78,7 +78,7 @@ class Events:
         return name
 
     def _parse_process(self, event: Mapping[str, Json]) -> int | str:
-        process = self._require_field(event, "process")
+        process = without_fraction(self._require_field(event, "process"))
         if type(process) is not str and (type(process) is not int or abs(process) > MAX_INTEGER):
             self._fields.refuse("process", process, "must be an integer of at most 64 bits or a string")
         return process
@@ -91,7 +91,7 @@ class Events:
         time = event.get("time")
         if time is None:
             return NIL
-        return self._check_integer("time", time)
+        return self._check_integer("time", int(time) if type(time) is float and time.is_integer() else time)
 
     # ------------------------------------------------------------------------------------------------------- others
 
@@ -103,16 +103,17 @@ class Events:
     def _parse_other_fields(self, event: Mapping[str, Json]) -> Mapping[str, Json]:
         others = {name: value for name, value in event.items() if name not in COLUMN_FIELDS and value is not None}
         for name, value in others.items():
-            self._check_field(name, value)
+            if name in INTEGER_FIELDS:
+                others[name] = self._check_integer(name, without_fraction(value))
+            else:
+                self._check_field(name, value)
         if "rebalance_log" in others:
             others["rebalance_log"] = self._parse_rebalance_log(others["rebalance_log"])
         return others
 
     def _check_field(self, name: str, value: Json) -> None:
         """Raise UserError if a field that checkers rely on has an invalid value."""
-        if name in INTEGER_FIELDS:
-            self._check_integer(name, value)
-        elif name in STRING_FIELDS and type(value) is not str:
+        if name in STRING_FIELDS and type(value) is not str:
             self._fields.refuse(name, value, "must be a string")
         elif name in CHOICES and value not in CHOICES[name]:
             self._fields.refuse(name, value, f"must be {' or '.join(map(shorten_value, CHOICES[name]))}")

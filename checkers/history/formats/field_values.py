@@ -12,10 +12,17 @@ from logproof.checkers.verdict import UserError
 
 DIGITS_MAX = len(str(MAX_INTEGER))
 MUST_BE_OFFSET = "must be an offset: an integer from 0 to 2^63 - 1"
+MUST_BE_OFFSET_OR_NULL = f"{MUST_BE_OFFSET}, or null"
+EXACT_FLOAT_MAX = 1 << 53
 AMBIGUOUS_KEY = (
     "the history has this key both as an integer and as a string, so that names of objects do not tell which"
 )
 MUST_BE_KEY = "must be a key: a string or an integer of at most 64 bits"
+
+
+def without_fraction(value: Json) -> Json:
+    """The integer for a number like 12.0, as pandas writes it, if a float has it exactly. Any other value as it is."""
+    return int(value) if type(value) is float and value.is_integer() and abs(value) < EXACT_FLOAT_MAX else value
 
 
 def as_key(key: Json) -> int | str | None:
@@ -81,19 +88,16 @@ class FieldEncoder:
             code = self.member_codes[name] = self.builder.keys.code(name if is_text else number)
         return code
 
-    def check_offset(self, offset: Json, place: str) -> int:
-        """The offset itself. Raises UserError if it is invalid."""
-        if type(offset) is not int or not 0 <= offset <= MAX_INTEGER:
-            self.refuse(place, offset, MUST_BE_OFFSET)
-        return offset
+    def check_offset(self, offset: Json, place: str, right: str = MUST_BE_OFFSET) -> int:
+        """The offset as an integer. Raises UserError if it is invalid."""
+        number = offset if type(offset) is int else without_fraction(offset)
+        if type(number) is not int or not 0 <= number <= MAX_INTEGER:
+            self.refuse(place, offset, right)
+        return number
 
     def encode_nullable_offset(self, offset: Json, place: str) -> int:
         """The offset itself, or NIL for null. Raises UserError if it is invalid."""
-        if offset is None:
-            return NIL
-        if type(offset) is not int or not 0 <= offset <= MAX_INTEGER:
-            self.refuse(place, offset, f"{MUST_BE_OFFSET}, or null")
-        return offset
+        return NIL if offset is None else self.check_offset(offset, place, MUST_BE_OFFSET_OR_NULL)
 
     def require_list(self, value: Json, place: str, right: str) -> list[Any]:
         """The elements of a list. Raises UserError for any other value."""

@@ -21,7 +21,8 @@ An event has these fields. Those marked * are required; for the others, null mea
 A key names one topic-partition, register, queue or mutex. It is a string or an integer of at most 64 bits, and 3 and
 "3" are different keys. The names in a JSON object are strings: there "3" is the key 3 if the history has that key. A
 history that has both keys is refused. A value is any JSON value and keeps its type: "3", 3 and 3.0 are different
-values, and so are true and 1. An offset is an integer from 0 to 2^63 - 1.
+values, and so are true and 1. An offset is an integer from 0 to 2^63 - 1. Where an integer is due, as
+an offset, a process, an index or a generation is, 12.0 stands for 12.
 
 The value of a `fail` or an `info` may be null, which means that it is unknown. Where the invoke has a value and the
 completion has null, the value of the invoke counts.
@@ -34,6 +35,12 @@ Logs.
 - `assign`, `subscribe`: a list of keys, which replaces the previous one.
 - `commit`: `{key: offset}`, the positions that a group commits. `fetch`: a list of keys, completed `{key: offset or
   null}`: the committed positions. `end_offset`: a list of keys, completed `{key: offset or null}`: the exclusive ends.
+
+Topics. The key "orders-3" is partition 3 of the topic "orders"; any other key is a topic of its own.
+- `create_topic`, `delete_topic`: the name of a topic, or a list of them. `compact`: the same, for topics that are
+  compacted; so are those that are created with a field `cleanup_policy` that has "compact".
+- `delete_records`: `{key: offset}`, below which the messages are deleted. `log_start_offset`: `{key: offset}`, an
+  observation of what retention has left.
 
 Registers and other objects. The field `key` names the object, and may be missing if there is only one. The field
 `version`, an offset, may say which version was read or written; it is stored as the offset of the row. The result of a
@@ -63,12 +70,17 @@ process may be a broker, such as "broker-1". These observations have a meaning, 
 Anything that differs from this description is refused, with the file, the line, the field, the value and what would be
 right. So are repeated names in an object, NaN, infinite numbers, unpaired surrogates, integers of more than 4300
 digits, text that is not UTF-8, lines of more than 16 MiB, and more than 64 levels of nesting. Empty lines are skipped.
+So are the lines of a logger, which are counted: text that is no JSON and has no part of an event, and objects that have
+a `message` or `msg` and neither `type` nor `f`.
 """
 
 from __future__ import annotations
 
 import json
+import re
+from array import array
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import NoReturn
 
 import msgspec
@@ -80,13 +92,15 @@ from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
-from logproof.checkers.history.formats.json_objects import JsonObjects
+from logproof.checkers.history.formats.json_objects import JsonObjects, skipped_lines
 from logproof.checkers.history.formats.limits import NESTING_MAX
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.verdict import UserError
 
 DECODER = msgspec.json.Decoder()
 TOO_DEEP = f"is nested more than {NESTING_MAX} deep"
+PART_OF_EVENT = re.compile(rb'^\s*\{|"(?:process|type|f|value)"\s*:|["\]]\}\s*$')
+"""A line that is not JSON is a damaged event if it has this, and otherwise the line of a logger."""
 PIECE_BYTES = 1 << 13
 """If the general reader is needed for a block, the bulk reader tries again with pieces of this size."""
 
@@ -97,6 +111,7 @@ class JsonLinesReader:
     def __init__(self, name: str) -> None:
         self._name = name
         self._line = 0
+        self._skipped = array("q")
         self._builder = HistoryBuilder(name, self._where)
         fields = FieldEncoder(self._builder)
         self._events = Events(fields)
@@ -113,8 +128,11 @@ class JsonLinesReader:
                 for piece in _split_block(block):
                     if not self._add_block(piece):
                         self._add_lines(piece)
+        return self._finish()
+
+    def _finish(self) -> History:
         self._keys.finish()
-        return self._builder.build()
+        return replace(self._builder.build(), notes=skipped_lines(len(self._skipped), min(self._skipped, default=0)))
 
     def _add_block(self, block: bytes) -> bool:
         """Add the events of a block with the bulk reader. Returns False if the general reader is needed."""
@@ -136,9 +154,15 @@ class JsonLinesReader:
         except RecursionError:
             self._refuse(TOO_DEEP)
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
+            if not PART_OF_EVENT.search(line):
+                self._skipped.append(self._line)
+                return
             self._refuse(f"is not JSON: {_utf8_error(line) or error}")
         if type(event) is not dict:
             self._refuse(f"{shorten_value(event)}: must be an object, one event a line")
+        if event.keys().isdisjoint(("type", "f")) and not event.keys().isdisjoint(("message", "msg")):
+            self._skipped.append(self._line)
+            return
         colons, brackets = line.count(b":"), line.count(b"[") + line.count(b"{")
         if (colons != len(event) or brackets > NESTING_MAX) and colons != self._count_names(event):
             self._refuse_repeated_names(line)
@@ -182,8 +206,7 @@ class JsonLinesReader:
         """Read a history from objects, each with the line where it begins."""
         for self._line, text in objects:
             self._add_line(text)
-        self._keys.finish()
-        return self._builder.build()
+        return self._finish()
 
 
 def _utf8_error(line: bytes) -> str:

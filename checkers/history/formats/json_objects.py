@@ -4,14 +4,49 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from itertools import islice
+from typing import Any
+
+import msgspec
 
 from logproof.checkers.files.json_input import shorten_value
 from logproof.checkers.history.formats.limits import EVENT_BYTES_MAX
+from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 
 TOKEN = re.compile(rb'"[^"\\]*+(?:\\.[^"\\]*+)*+"|["{}\[\]\n]', re.DOTALL)
 SEPARATORS = b" \t\r\n,"
 """The bytes that may separate two objects."""
+
+
+def first_objects(start: bytes) -> Iterator[tuple[dict[str, Any], bool]]:
+    """The objects in the first bytes of a text, each with whether it has a line of its own.
+
+    If the text begins with an array, or with an object of several lines, nothing else may stand between the objects.
+    Otherwise lines without an object are passed over, and so is what stands before the object of a line.
+    """
+    text = start.decode("utf-8", "replace")
+    whole = list(islice(_decode_all(each for _, each in JsonObjects("").objects([text.encode()])), 1))
+    if re.match(r"\s*(?:\[\s*\{|\{\s*\n)", text) or (whole and b"\n" in whole[0][0]):
+        objects = _decode_all(each for _, each in JsonObjects("").objects([text.encode()]))
+        return ((found, False) for _, found in objects)
+    lines = (line[line.index("{") :].rstrip().removesuffix(",").encode() for line in text.split("\n") if "{" in line)
+    return ((found, True) for _, found in _decode_all(lines))
+
+
+def _decode_all(texts: Iterable[bytes]) -> Iterator[tuple[bytes, dict[str, Any]]]:
+    """Yield the texts that are objects, each with its object, until they end or can't be told apart."""
+    with suppress(UserError):
+        for text in texts:
+            with suppress(msgspec.DecodeError, RecursionError):
+                if isinstance(found := msgspec.json.decode(text), dict):
+                    yield text, found
+
+
+def skipped_lines(count: int, first: int) -> tuple[str, ...]:
+    """The note about the lines of a file that were no records, if there are any."""
+    return (f"{quantity(count, 'other line')} skipped, the first at line {first}",) if count else ()
 
 
 class JsonObjects:

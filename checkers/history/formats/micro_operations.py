@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any, TypeGuard
 
-from logproof.checkers.history.formats.field_values import FieldEncoder
+from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.history import NIL, EventType, Json, Kind
 
 MUST_BE_MICRO_OPERATION = (
@@ -69,4 +69,8 @@ class MicroOperations:
 
 def has_offset(content: Json) -> TypeGuard[list[Any]]:
     """Whether the content of a completed send is [offset or null, value]."""
-    return type(content) is list and len(content) == 2 and (content[0] is None or type(content[0]) is int)
+    return (
+        type(content) is list
+        and len(content) == 2
+        and (content[0] is None or type(without_fraction(content[0])) is int)
+    )

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from logproof.checkers.files.json_input import MAX_INTEGER
-from logproof.checkers.history.formats.field_values import FieldEncoder, as_key
+from logproof.checkers.history.formats.field_values import FieldEncoder, as_key, without_fraction
 from logproof.checkers.history.formats.micro_operations import MicroOperations
 from logproof.checkers.history.history import NIL, NONE, EventType, Json, Kind
 
@@ -228,8 +228,8 @@ class Operations:
 
     def _split_number_and_value(self, item: Json) -> tuple[int, int]:
         """The offset and the value of a row: an integer of at most 64 bits is the offset, anything else the value."""
-        if type(item) is int and abs(item) <= MAX_INTEGER:
-            return item, NIL
+        if type(number := without_fraction(item)) is int and abs(number) <= MAX_INTEGER:
+            return number, NIL
         return NIL, self._builder.encode_value(item)
 
 

@@ -6,7 +6,8 @@
 function), `key`, `value`, and `old` and `new` of a compare-and-set. Read from the output is `value`, or the output
 itself if it is not an object. An operation did not happen if its output is false or has `ok` false. It may have
 happened if its output has `unknown` true or an `err`, or if it has no `Return`. A get or put without a key accesses the
-only register.
+only register. Further fields of an operation, such as `Metadata`, are ignored. Those of its input and output are
+refused, since they may change what it means.
 
 If one operation returns at the same time at which another is called, they overlap, as in porcupine.
 
@@ -15,22 +16,25 @@ Source: porcupine (Athalye), Operation, and the order in which its checker sorts
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Any, NoReturn
 
 import msgspec
 
+from logproof.checkers.files.decompress import START_BYTES, numbered_lines, peek
 from logproof.checkers.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.history.builder import HistoryBuilder
 from logproof.checkers.history.formats.events import Events
-from logproof.checkers.history.formats.field_values import FieldEncoder
-from logproof.checkers.history.formats.json_objects import JsonObjects
+from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
+from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects, skipped_lines
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.verdict import UserError
 
-FIELDS = ("clientid", "input", "call", "output", "return")
 INPUT = ("op", "key", "value", "old", "new")
 OUTPUT = ("value", "ok", "exists", "unknown", "err")
+PART_OF_OPERATION = re.compile(rb'^\s*[{}"]|"(?:input|output|call|return)"\s*:', re.IGNORECASE)
 WITHOUT_KEY = {"get": "read", "put": "write"}
 READ_FUNCTIONS = ("get", "read", "dequeue", "drain")
 Instant = tuple[int, int, int]
@@ -49,7 +53,7 @@ class Operations:
         """Add an operation from a line."""
         self._line = line
         try:
-            operation = self._normalise_fields(msgspec.json.decode(text), FIELDS, "the operation")
+            operation = self._normalise_fields(msgspec.json.decode(text), None, "the operation")
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             self._refuse(f"is not JSON: {error}")
         input_fields = self._normalise_fields(operation.get("input"), INPUT, "Input")
@@ -63,7 +67,7 @@ class Operations:
                 f'Input.op = {shorten_value(function)}: must be the name of a function, such as "get" or "put"'
             )
         function = function.lower()
-        event: dict[str, Json] = {"process": operation.get("clientid", 0), "f": function}
+        event: dict[str, Json] = {"process": without_fraction(operation.get("clientid", 0)), "f": function}
         if input_fields.get("key") is None:
             event["f"] = WITHOUT_KEY.get(function, function)
         else:
@@ -80,7 +84,8 @@ class Operations:
         self._events.append(((call, 0, number), line, event | {"type": "invoke", "value": value}))
         if end is None or end in (-1, MAX_INTEGER):
             return
-        if self._parse_time(operation, "return") < call:
+        end = self._parse_time(operation, "return")
+        if end < call:
             self._refuse(f"Return = {end}: must not be before Call = {call}")
         kind = _completion_type(
             function, {"ok": output} if isinstance(output, bool) and function not in READ_FUNCTIONS else output_fields
@@ -91,18 +96,18 @@ class Operations:
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")
 
-    def _normalise_fields(self, found: Any, known: tuple[str, ...], place: str) -> Mapping[str, Any]:
-        """The fields of an object, with names in lower case and without underscores."""
+    def _normalise_fields(self, found: Any, known: tuple[str, ...] | None, place: str) -> Mapping[str, Any]:
+        """The fields of an object, with names in lower case and without underscores. None allows any names."""
         if not isinstance(found, dict):
             self._refuse(f"{place} = {shorten_value(found)}: must be an object")
         fields = {name.replace("_", "").lower(): value for name, value in found.items()}
-        unknown = [name for name in found if name.replace("_", "").lower() not in known]
-        if unknown:
+        unknown = [name for name in found if known and name.replace("_", "").lower() not in known]
+        if known and unknown:
             self._refuse(f"{place} has a field {shorten_value(unknown[0])}; there are {', '.join(known)}")
         return fields
 
     def _parse_time(self, operation: Mapping[str, Any], name: str) -> int:
-        time = operation.get(name)
+        time = without_fraction(operation.get(name))
         if type(time) is not int or abs(time) > MAX_INTEGER:
             self._refuse(f"{name.capitalize()} = {shorten_value(time)}: must be a time: an integer of at most 64 bits")
         return time
@@ -144,6 +149,18 @@ def _completion_type(function: str, output: Mapping[str, Any]) -> str:
 def read_porcupine(chunks: Iterable[bytes], name: str) -> History:
     """Read a history from porcupine's operations, one per line or in one array."""
     operations = Operations(name)
+    start, chunks = peek(iter(chunks), START_BYTES)
+    skipped: list[int] = []
+    if next((is_line for _, is_line in first_objects(start)), False):
+        chunks = _without_log_lines(chunks, name, skipped)
     for line, text in JsonObjects(name).objects(chunks):
         operations.add(text, line)
-    return operations.build()
+    return replace(operations.build(), notes=skipped_lines(len(skipped), min(skipped, default=0)))
+
+
+def _without_log_lines(chunks: Iterable[bytes], name: str, skipped: list[int]) -> Iterator[bytes]:
+    """Yield the lines, with empty ones in place of those of a logger, whose numbers are added to `skipped`."""
+    for number, line in numbered_lines(chunks, name):
+        is_logged = line.strip() and not PART_OF_OPERATION.search(line)
+        skipped += [number] if is_logged else []
+        yield b"\n" if is_logged else line + b"\n"

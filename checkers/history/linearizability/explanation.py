@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.history import NIL, History, Kind
+from logproof.checkers.history.labels import format_name
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.calls import Calls, pair_columns
 from logproof.checkers.history.linearizability.fifo_order import (
@@ -321,6 +322,17 @@ def _describe_queue_violation(found: QueueFaults, calls: Calls, history: History
         TOO_OFTEN: f"{value} was dequeued more often than it was enqueued",
         OVERTOOK_DEQUEUED: f"{earlier} was enqueued before {value}, and dequeued only after it",
         OVERTOOK_WAITING: f"{earlier} was enqueued before {value}, and no dequeue can have taken it by then",
-        NEVER_EMPTY: f"the queue was never empty while {'it' if wrong == call else 'another dequeue'} ran",
     }
+    if found.fault[wrong] == NEVER_EMPTY:
+        return _describe_unread(calls, history, wrong, "it" if wrong == call else "another dequeue")
     return sentences[int(found.fault[wrong])]
+
+
+def _describe_unread(calls: Calls, history: History, dequeue: int, subject: str) -> str:
+    """What a dequeue that found nothing should have found, with the name that the history has for the queue."""
+    key = history.decode_key(int(calls.key[dequeue]))
+    where = "" if key is None else f" in {format_name(key)}"
+    waiting = (calls.kind == Kind.ENQUEUE) & (calls.complete < calls.invoke[dequeue])
+    unread = calls.value[waiting & ~np.isin(calls.value, calls.value[calls.kind == Kind.DEQUEUE])]
+    what = f"{format_content(history, unread[0])}, which" if len(unread) else "anything, although something"
+    return f"{subject} did not get {what} was waiting unread{where}"

@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Ints, group_starts, is_group_start, number_tuples
+from logproof.checkers.history.grouping import Ints, is_group_start, number_tuples, rank_in_groups
 from logproof.checkers.history.history import NIL, Kind
 from logproof.checkers.history.linearizability.calls import Calls, pair_columns
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
@@ -305,12 +305,3 @@ def count_sends_without_offset(calls: Calls) -> int:
         pair_columns(calls.key[loose], calls.value[loose]), pair_columns(calls.key[known], calls.value[known])
     )
     return int(np.count_nonzero(~placed))
-
-
-def rank_in_groups(group: Ints) -> Ints:
-    """For each element, the number of earlier elements in its group."""
-    order = np.argsort(group, kind="stable")
-    starts = group_starts(group[order])
-    result = np.empty(len(order), np.int64)
-    result[order] = np.arange(len(order)) - np.repeat(starts, np.diff(np.append(starts, len(order))))
-    return result

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from logproof.checkers.history.check_history import CheckResult
 from logproof.checkers.history.history import History
 from logproof.checkers.history.linearizability.check import Linearizability, NotLinearizable
+from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.text_table import wrap
@@ -38,7 +39,8 @@ def explain_core(
         events = f"at most {events}"
     yield ""
     verb = "is" if failure.prefix_events == 1 else "are"
-    yield from wrap(f"Not linearizable as {model}{where}: {events} {verb} linearizable.", terminal_look().width)
+    heading = f"Not linearizable as {model}{where}: {events} {verb} linearizable."
+    yield from map(printable, wrap(heading, terminal_look().width))
     count = len(failure.core)
     if count == 1:
         yield "No order of the operations explains this one:"

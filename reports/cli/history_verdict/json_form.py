@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from logproof.checkers.history.anomalies.analysis import analyse
+from logproof.checkers.history.accounting.account import Account
+from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.metrics import consume_counts, unseen_over_time, worst_realtime_lag
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.check_history import LOG, CheckResult
 from logproof.checkers.history.findings.failure_rule import Judgement
 from logproof.checkers.history.findings.losses import Losses, losses_of
@@ -51,12 +51,13 @@ def doubts(found: CheckResult) -> Iterator[str]:
             f"No operation of the model {model} succeeded that could show a fault, such as a read or a poll. So the "
             "history says nothing about that model."
         )
+    yield from found.account.doubts if found.account else ()
 
 
 def as_json(
-    history: History, found: CheckResult, judgement: Judgement, losses: Losses | None, arguments: Namespace
+    history: History | None, found: CheckResult, judgement: Judgement, losses: Losses | None, arguments: Namespace
 ) -> dict[str, Any]:
-    """What --json prints."""
+    """What --json prints. There is no history for several files, or for the output of tools."""
     shown = None if arguments.all else SHOWN_JSON
     result: dict[str, Any] = {
         "verdict": judgement.verdict,
@@ -64,17 +65,22 @@ def as_json(
         "failures": [asdict(finding) for finding in judgement.failures],
         "tolerated": [asdict(finding) for finding in judgement.tolerated],
         "acknowledged": acknowledged(history, losses),
+        "account": account_as_json(found.account, shown),
+        "partial": found.settings.partial,
         "model": found.model,
         "operations": found.operations,
         "anomalies": {name: list(evidence[:shown]) for name, evidence in found.anomalies.items()},
         "counts": {name: len(evidence) for name, evidence in found.anomalies.items()},
         "allowed": dict(found.allowed),
-        "linearizability": linearizability(history, found, found.linearizability),
+        "linearizability": None if history is None else linearizability(history, found, found.linearizability),
         "not_judged": dict(found.uncovered_functions),
         "doubts": list(doubts(found)),
         "would_hold_with_initial": dict(found.suggested_initial_values),
         "would_hold_as": dict(found.weaker_models),
+        "would_hold_with_options": [list(words) for words in found.suggested_options],
     }
+    if history is None:
+        return result
     if found.others:
         result["others"] = {other.model: linearizability(history, found, other) for other in found.others}
     if found.level is not None:
@@ -91,18 +97,37 @@ def as_json(
                 for v in found.violations[:shown]
             ],
         }
-    return result | ({"figures": figures(history, found.settings)} if arguments.figures else {})
+    return result | (
+        {"figures": figures(found.analysis or analyse(history, found.settings))} if arguments.figures else {}
+    )
 
 
-def losses_in(history: History, found: CheckResult) -> Losses | None:
-    """What became of the acknowledged messages in the part of a history that was checked. None if it has no logs."""
-    if found.model != LOG:
+def losses_in(found: CheckResult) -> Losses | None:
+    """What became of the acknowledged messages in what was checked. None if there are none, or nobody has read."""
+    account = found.account
+    if found.model != LOG or account is None:
         return None
-    covered = history.prefix_before(found.uncovered.first) if found.uncovered.counts else history
-    return losses_of(covered, found.settings)
+    if found.analysis is not None:
+        return found.analysis.compute_once(losses_of)
+    return Losses(account.acknowledged, account.gone, account.never_read, (), None) if account.acknowledged else None
 
 
-def acknowledged(history: History, losses: Losses | None) -> dict[str, Any] | None:
+def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any] | None:
+    """The JSON object for the table of an account, and for what stands below it."""
+    if account is None:
+        return None
+    return {
+        "table": [asdict(row) for row in account.balances],
+        "pipelines": [asdict(each) for each in account.pipelines],
+        "jumps": list(account.jumps[:shown]),
+        "jump_count": len(account.jumps),
+        "unknown_sends": account.unknown_sends,
+        "files": [{"format": each.format, "notes": list(each.notes)} for each in account.sources],
+        "notes": list(account.notes),
+    }
+
+
+def acknowledged(history: History | None, losses: Losses | None) -> dict[str, Any] | None:
     """The JSON object for what became of the acknowledged messages. Events are told by their index in the history."""
     if losses is None:
         return None
@@ -115,8 +140,9 @@ def acknowledged(history: History, losses: Losses | None) -> dict[str, Any] | No
             {"key": group.key, "count": group.count, "fault": group.fault and group.fault.text}
             for group in losses.groups
         ],
-        "example": lost
-        and {
+        "example": None
+        if lost is None or history is None
+        else {
             "key": lost.key,
             "value": lost.value,
             "offset": lost.offset,
@@ -126,9 +152,8 @@ def acknowledged(history: History, losses: Losses | None) -> dict[str, Any] | No
     }
 
 
-def figures(history: History, settings: Settings) -> dict[str, Any]:
+def figures(analysis: Analysis) -> dict[str, Any]:
     """What --figures adds. Times and lags are in ns."""
-    analysis = analyse(history, settings)
     lag = worst_realtime_lag(analysis)
     return {
         "worst_realtime_lag": lag and asdict(lag),

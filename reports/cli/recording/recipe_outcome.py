@@ -63,7 +63,7 @@ def tell_story(recipe: Recipe, history: History, outcome: Outcome) -> Iterator[s
     if outcome.code:
         yield from report(history, found, judgement, everything=False)
         return
-    losses = losses_in(history, found)
+    losses = losses_in(found)
     yield verdict_line(found, judgement, losses)
     if losses is not None:
         yield from tell_losses(history, losses, is_headline=not judgement.failures)

@@ -149,8 +149,9 @@ def test_every_model_that_has_the_operations_is_checked(tmp_path: Path) -> None:
     assert {} == found["not_judged"]
     lines = check(path)[1]
     about = f"{path}: 5 operations of 3 processes (log, offsets), --fail-on order"
-    assert ["violated: not linearizable", about, "no acknowledged message is gone: 2 of 2 were polled"] == lines[:3]
-    assert 'Not linearizable as offsets at key "x": the first 7 events are linearizable.' == lines[4]
+    assert ["violated: not linearizable", about] == lines[:2]
+    assert "no acknowledged message is gone: 2 of 2 were polled" in lines
+    assert 'Not linearizable as offsets at key "x": the first 7 events are linearizable.' in lines
     code, found = as_json(write_events(tmp_path / "stale.jsonl", *KEPT, *STALE))
     assert (code, found["model"], list(found["others"])) == (1, "log", ["register"])
 

@@ -56,7 +56,7 @@ def check_and_print(history: History, level: str | None, *, draws: bool) -> str:
     found = check_history(
         history, CheckOptions(None, settings_of(history), level, STEPS_MAX, cores_max=3 if draws else 1)
     )
-    judgement, losses = judge(found, STRICT), losses_in(history, found)
+    judgement, losses = judge(found, STRICT), losses_in(found)
     printed = as_json(history, found, judgement, losses, ALL)
     json.dumps(printed, allow_nan=False)
     "\n".join(report(history, found, judgement, everything=True)).encode()

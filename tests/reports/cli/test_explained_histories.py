@@ -8,8 +8,10 @@ from typing import Any
 
 import pytest
 
+from logproof.checkers.evidence.histories import FOLDER as RECORDED
 from logproof.reports.cli.main import main
 from tests.checkers.history.histories import events
+from tests.command_line import logproof
 
 Spoken = tuple[Any, ...]
 HOWEVER = "however the earlier operations are ordered"
@@ -92,3 +94,15 @@ def test_no_weaker_model_is_named_if_a_value_came_from_nowhere(
 ) -> None:
     lines = print_explanation(tmp_path / "history.jsonl", capsys, *call(0, "enqueue", 5), *call(1, "dequeue", None, 6))
     assert [] == [line for line in lines if line.startswith("It holds as")]
+
+
+@pytest.mark.parametrize(
+    ("name", "sentence"),
+    [
+        ("forgotten_owner", "process first owns t1-2 when it runs"),
+        ("abandoned_partition", "it did not get 10, which was waiting unread in t1-2"),
+    ],
+)
+def test_an_object_is_called_as_the_history_calls_it(name: str, sentence: str) -> None:
+    lines = logproof("check", RECORDED / "findings" / f"{name}.jsonl.zst")[1]
+    assert sentence in " ".join(" ".join(lines).split())

@@ -237,3 +237,26 @@ def test_an_anomaly_that_there_is_not_is_refused(history: RecordedHistory) -> No
         pass
     with pytest.raises(UserError, match="unknown anomaly 'lost_writes'; choose from inconsistent_offsets, "):
         history.assert_no("lost_writes")
+
+
+def test_the_options_for_logs_are_those_of_the_command(history: RecordedHistory) -> None:
+    for offset in range(3):
+        with history.call("send", "in-0", offset) as call:
+            call.ok(offset)
+    with history.call("poll", client="app", group="g") as call:
+        call.ok({"in-0": [(1, 1), (2, 2)]})
+    with history.call("send", "out-0", 2, client="app") as call:
+        call.ok(0)
+    with history.call("commit", {"in-0": 3}, client="app", group="g"):
+        pass
+    with pytest.raises(AssertionError, match=r"(?s)not read yet.*window onto a running system: use --partial\."):
+        history.assert_no()
+    history.assert_no(partial=True)
+    history.assert_no("missed_by_group", "lost_write", compacted="in", ends_early=True)
+    assert "holds" == history.check(partial=True).verdict
+    with pytest.raises(AssertionError, match=r"(?s)missing_output \(1\).* --partial --pipeline in:out --html"):
+        history.assert_no(partial=True, pipeline="in:out")
+    with pytest.raises(UserError, match="missing_output is about a pipeline"):
+        history.assert_no("missing_output")
+    with pytest.raises(TypeError, match="unknown option 'partal'"):
+        history.assert_no(partal=True)

@@ -16,7 +16,7 @@ import numpy as np
 
 from logproof.checkers.history.grouping import Ints
 from logproof.checkers.history.history import NIL, NONE, History, Kind
-from logproof.checkers.history.labels import format_value
+from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.models.string_contents import Contents, number_contents
 from logproof.checkers.history.linearizability.wing_gong_lowe.encoding import Effects, Encoded
@@ -259,20 +259,25 @@ def encode_mutex(calls: Calls, history: History) -> Encoding:
 
     def show(s: Record) -> str:
         holder = s.values["holder"]
-        return (
-            "nobody holds the mutex" if holder == NONE else f"process {history.processes.names[holder]} holds the mutex"
-        )
+        who = "nobody" if holder == NONE else f"process {format_name(history.processes.names[holder])}"
+        return f"{who} {_owns(calls, history)}"
 
     return Encoding(_encode_mutex_calls(calls, process), show)
 
 
-def encode_unowned_mutex(calls: Calls, _history: History) -> Encoding:
+def encode_unowned_mutex(calls: Calls, history: History) -> Encoding:
     """Encode acquires and releases of a mutex that anyone may release, as if there were a single process."""
     nobody = np.zeros(len(calls), np.int64)
     return Encoding(
         _encode_mutex_calls(calls, nobody),
-        lambda s: f"{'nobody' if s.values['holder'] == NONE else 'somebody'} holds the mutex",
+        lambda s: f"{'nobody' if s.values['holder'] == NONE else 'somebody'} {_owns(calls, history)}",
     )
+
+
+def _owns(calls: Calls, history: History) -> str:
+    """What the holder of the object of some calls does, with the name that the history has for it."""
+    key = history.decode_key(int(calls.key[0]))
+    return "holds the mutex" if key is None else f"owns {format_name(key)}"
 
 
 def _encode_mutex_calls(calls: Calls, process: Ints) -> Encoded:

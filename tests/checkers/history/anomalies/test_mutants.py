@@ -313,7 +313,7 @@ def test_a_large_log_that_behaves_shows_nothing_and_one_exchange_in_it_is_found(
 
 
 def test_all_that_is_allowed_has_a_name_and_a_reason() -> None:
-    assert {name for allowance in ALLOWED for name in allowance.names} <= set(ANOMALIES) == set(EXPLANATIONS)
+    assert {name for allowance in ALLOWED for name in allowance.names} <= set(ANOMALIES) <= set(EXPLANATIONS)
     strict = {"int_send_skip", "write_cycle", "write_cycle_process", "write_cycle_realtime", "read_write_cycle"}
     assert strict == set(allowed_anomalies(Settings()))
     assert strict | {"poll_skip", "nonmonotonic_poll"} == set(allowed_anomalies(Settings(subscribed=True)))

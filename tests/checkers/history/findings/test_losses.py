@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from logproof.checkers.history.anomalies.analysis import analyse
 from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.findings.faults import Fault, announced_faults, faults_of
 from logproof.checkers.history.findings.losses import Losses, LossGroup, losses_of
@@ -28,7 +29,7 @@ REPLACED = [
 
 def losses(*history: Event) -> Losses | None:
     """The losses in a history."""
-    return losses_of(history_from(*events(*history)), Settings())
+    return losses_of(analyse(history_from(*events(*history)), Settings()))
 
 
 def test_messages_that_are_gone_are_counted_by_partition_and_fault() -> None:
@@ -42,7 +43,7 @@ def test_messages_that_are_gone_are_counted_by_partition_and_fault() -> None:
 
 def test_a_lost_message_is_followed_to_the_one_that_stands_at_its_offset() -> None:
     history = history_from(*events(*REPLACED))
-    found = losses_of(history, Settings())
+    found = losses_of(analyse(history, Settings()))
     assert found is not None
     assert found.example is not None
     assert [(step.event, step.sentence) for step in follow(history, found.example)] == [
@@ -63,7 +64,7 @@ def test_a_message_that_was_polled_and_then_replaced_is_gone() -> None:
     history = history_from(
         *events(*call(0, "send", ("x", "a", 0)), *polls[:2], *call(0, "send", ("x", "b", 0)), *polls[2:])
     )
-    found = losses_of(history, Settings())
+    found = losses_of(analyse(history, Settings()))
     assert found is not None
     assert found.example is not None
     assert (found.acknowledged, found.gone, found.never_polled) == (2, 1, 0)

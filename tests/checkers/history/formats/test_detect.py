@@ -14,6 +14,7 @@ from logproof.checkers.files import decompress as opening
 from logproof.checkers.files.decompress import numbered_lines, read_chunks, whole_lines
 from logproof.checkers.history.formats.detect import FORMATS, detect_format, read_history
 from logproof.checkers.history.history import EventType
+from logproof.checkers.history.recordings import TOOL_READERS
 from logproof.checkers.verdict import UserError
 from tests.checkers.history.histories import content
 
@@ -28,7 +29,8 @@ def zstd(data: bytes) -> bytes:
 
 
 def test_formats_are_what_the_option_takes() -> None:
-    assert ("auto", "json-lines", "json", "edn", "jepsen-txt", "jepsen-log", "porcupine") == FORMATS
+    assert ("auto", "json-lines", "json", "edn", "jepsen-txt", "jepsen-log", "porcupine") == FORMATS[:7]
+    assert sorted(TOOL_READERS) == sorted(FORMATS[7:])
 
 
 @pytest.mark.parametrize("data", [JSON_LINES, EDN, LOG, b"[" + EDN + b"]"], ids=["json-lines", "edn", "log", "vector"])
@@ -138,7 +140,8 @@ def test_the_output_of_porcupines_operations_says_how_they_ended(
             b"process,type\n0,ok",
             (
                 'f, line 1: "process,type": no known history format begins like this; '
-                "give the format with --format: json-lines, json, edn, jepsen-txt, jepsen-log, porcupine"
+                "give the format with --format: json-lines, json, edn, jepsen-txt, jepsen-log, porcupine, verifiable, "
+                "kcat, console-consumer, dump-log, csv, json-export. Output of a consumer needs partitions and offsets"
             ),
         ),
     ],

@@ -197,7 +197,7 @@ EXPLAINED = {
         "queue",
         [*call(0, "enqueue", "a"), *call(1, "dequeue")],
         core=(0, 2),
-        last="the queue was never empty while it ran",
+        last='it did not get "a", which was waiting unread',
     ),
     "a value is dequeued twice": ExplainedCase(
         "queue",

@@ -148,7 +148,7 @@ def test_a_lost_element_is_explained_by_the_drain_that_did_not_find_it() -> None
     history = history_from(*events(*call("enqueue", 5), *call("enqueue", 6), *call("drain", None, [5])))
     violation = check_linearizability(history, "queue").violation
     assert violation is not None
-    assert ((2, 4), ((4, "the queue was never empty while it ran"),)) == (violation.core, violation.unplaceable)
+    assert ((2, 4), ((4, "it did not get 6, which was waiting unread"),)) == (violation.core, violation.unplaceable)
 
 
 @pytest.mark.parametrize(("taken", "verdict"), [([5, 6], "holds"), ([6, 5], "violated"), ([5, 6, 6], "violated")])

@@ -1,0 +1,124 @@
+"""The account of a ledger: its table, its findings, and what it leaves open."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+import numpy as np
+
+from logproof.checkers.history.accounting import evidence
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.jumps import offset_jump
+from logproof.checkers.history.accounting.ledger import Ledger, Source, Status
+from logproof.checkers.history.accounting.pipelines import EXACTLY_ONCE, PROMISES, Pipeline, Throughput
+from logproof.checkers.history.accounting.placement import invent_offsets, place_acknowledgements, separate_lifetimes
+from logproof.checkers.history.accounting.table import Balance, balances_of
+from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.grouping import Evidence, chain_findings
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import UserError
+
+FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
+    "inconsistent_offsets": evidence.inconsistent_offsets,
+    "duplicate": evidence.duplicate,
+    "phantom_read": evidence.phantom_read,
+    "aborted_read": evidence.aborted_read,
+    "lost_write": evidence.lost_write,
+    "unseen": evidence.unseen,
+    "nonmonotonic_poll": evidence.nonmonotonic_poll,
+    "missed_by_group": evidence.missed_by_group,
+    "passed_over": evidence.passed_over,
+}
+
+
+@dataclass(frozen=True, eq=False)
+class Account:
+    """What became of the messages of some recordings."""
+
+    fates: Fates = field(repr=False)
+    pipelines: tuple[Throughput, ...]
+    anomalies: Mapping[str, Sequence[Evidence]]
+    acknowledged: int
+    gone: int
+    never_read: int
+    """The acknowledged messages that nobody was given, and that are not known to be gone."""
+    unknown_sends: int
+    """The sends whose outcome is unknown."""
+    sources: tuple[Source, ...]
+    doubts: tuple[str, ...]
+    """Why nothing found does not mean that nothing is wrong."""
+    notes: tuple[str, ...]
+
+    @cached_property
+    def balances(self) -> tuple[Balance, ...]:
+        """The table, with a row for each topic and group."""
+        return balances_of(self.fates)
+
+    @cached_property
+    def jumps(self) -> Sequence[Evidence]:
+        """The jumps in the offsets of readers that are no finding."""
+        return offset_jump(self.fates)
+
+
+def fates_of(ledger: Ledger, settings: Settings) -> Fates:
+    """What became of each message. Raises UserError if a setting names a topic that is not there."""
+    return Fates(separate_lifetimes(place_acknowledgements(invent_offsets(ledger)), settings.recreated), settings)
+
+
+def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Account:
+    """The account, with the findings of some names and those of pipelines. Raises UserError for a wrong setting."""
+    ledger, messages, promise = fates.ledger, fates.messages, fates.settings.promise
+    if promise not in PROMISES:
+        raise UserError(f"unknown promise {promise!r}; choose from {', '.join(PROMISES)}")
+    if promise == EXACTLY_ONCE and not fates.settings.pipelines:
+        raise UserError(f"--promise {promise} is about a pipeline: name its topics with --pipeline in:out")
+    pipelines = [Pipeline(fates, text) for text in fates.settings.pipelines]
+    found = {name: find(fates) for name, find in FINDERS.items() if name in names}
+    found["missing_output"] = chain_findings([(each.missing, each.show_missing) for each in pipelines])
+    if promise == EXACTLY_ONCE:
+        found["duplicate_output"] = chain_findings([(each.repeated, each.show_repeated) for each in pipelines])
+    acknowledged, gone = (
+        int(np.count_nonzero(mask)) for mask in (ledger.sends.status == Status.CERTAIN, fates.is_gone)
+    )
+    return Account(
+        fates=fates,
+        pipelines=tuple(each.throughput() for each in pipelines),
+        anomalies={name: each for name, each in found.items() if len(each)},
+        acknowledged=acknowledged,
+        gone=gone,
+        never_read=acknowledged - gone - int(np.count_nonzero(messages.is_acknowledged & messages.is_seen)),
+        unknown_sends=int(np.count_nonzero(ledger.sends.status == Status.UNCERTAIN)),
+        sources=tuple(ledger.sources),
+        doubts=(*ledger.doubts, *_doubts(fates), *filter(None, (each.doubt() for each in pipelines))),
+        notes=ledger.notes,
+    )
+
+
+def _doubts(fates: Fates) -> Iterator[str]:
+    messages, settings = fates.messages, fates.settings
+    is_compared = messages.is_acknowledged & (messages.is_seen | fates.is_gone)
+    has_both = len(fates.ledger.deliveries) and (fates.ledger.sends.status == Status.CERTAIN).any()
+    if settings.partial and has_both and not is_compared.any() and not settings.pipelines:
+        yield "No reader has come to any acknowledged message, so the recording does not show what became of them."
+    is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
+    if is_assumed.any():
+        moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
+        beyond = fates.of_clients(moves.client, moves.low, moves.high)
+        beyond -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
+        if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given).any():
+            yield (
+                "A consumer committed beyond messages that only the consumer of another file was given. That is a loss "
+                "if they are in different groups: name the group of each file with --group FILE=NAME."
+            )
+    ranges = fates.perhaps_missed
+    counts = fates.messages.count(fates.is_due, ranges)
+    if counts.any():
+        group, message = divmod(int(ranges.low[np.argmax(counts > 0)]), fates.size)
+        first = evidence.describe(fates, message)
+        yield (
+            f"Group {fates.ledger.groups[group].label} went past {quantity(int(counts.sum()), 'message')} that no "
+            f"recorded member was given, first at offset {first['offset']} of {first['key']}. But some files of its "
+            "members lack their start or their end. If nothing is missing from them, use --no-partial --ends-early."
+        )

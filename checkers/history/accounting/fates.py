@@ -1,0 +1,325 @@
+"""Decides what became of each message: who went past it without being given it, and whether it is gone.
+
+What concerns a group is a set of ranges, in which a message counts as `group * len(messages) + message`. The same goes
+for a single client. Only the order within one file is used.
+
+A reader goes past a message if it is given an earlier and then a later one, with no assignment in between. A member
+whose rebalances may be unrecorded is excused if its group was given the message. A group goes past a message if it
+commits an offset beyond it, and began at or before it.
+
+In a partial recording:
+- A group begins with its first delivery, since a commit may be about what was delivered earlier.
+- A member that had its partition before its file begins may have been given all that directly precedes its position.
+- If a group has several files, a member whose start or end is missing from its file may have been given what lies
+  before or behind all its deliveries. That is a doubt.
+- The only recorded member of a group may go on anywhere after an assignment, since others may have had the partition.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, fields, replace
+from functools import cached_property
+
+import numpy as np
+
+from logproof.checkers.history.accounting.ledger import LINE_BITS, Ledger, Marks, Offsets, Status
+from logproof.checkers.history.accounting.messages import Messages, number_messages
+from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
+from logproof.checkers.history.accounting.removal import find_removal
+from logproof.checkers.history.accounting.runs import Runs, find_runs, run_before
+from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_in_groups
+from logproof.checkers.history.history import NONE
+
+
+@dataclass(frozen=True, eq=False)
+class Moves:
+    """Moves of clients over the messages from `low` to `high`, exclusive, between the places `after` and `place`."""
+
+    client: Ints
+    low: Ints
+    high: Ints
+    after: Ints
+    place: Ints
+    shares: Bools
+
+    def where(self, rows: Bools | Ints) -> Moves:
+        """Some of the moves, chosen by a mask or by their rows."""
+        return Moves(*(getattr(self, column.name)[rows] for column in fields(self)))
+
+
+class Fates:
+    """The messages of a ledger and what became of them. Masks are by message."""
+
+    def __init__(self, ledger: Ledger, settings: Settings, other: Fates | None = None) -> None:
+        """`other` has the same ledger under other settings, and saves work."""
+        self.ledger, self.settings = ledger, settings
+        self.messages: Messages = other.messages if other else number_messages(ledger)
+        self.size = max(len(self.messages), 1)
+        self.removal = find_removal(ledger, self.messages, settings)
+        self.runs: Runs = other.runs if other else find_runs(ledger, self.messages)
+        self.group_of = np.array([client.group for client in ledger.clients], np.int64)
+        is_reader = np.zeros(len(ledger.groups), bool)
+        is_reader[self.group_of[np.append(self.runs.client, ledger.assignments.client)]] = True
+        commits = Marks.join([ledger.commits, ledger.fetches])
+        kept = is_reader[self.group_of[commits.client]]
+        self.commits, self.is_fetched = commits.where(kept), (np.arange(len(commits)) >= len(ledger.commits))[kept]
+        """The commits of the groups that have a recorded reader."""
+        self.committed = self.messages.find(self.commits.log, self.commits.offset)
+        """For each commit, the first message that it does not include."""
+
+    def of_groups(self, client: Ints, low: Ints, high: Ints, times: int = 1) -> Ranges:
+        """Ranges of messages, each for the group of a client."""
+        base = self.group_of[client] * self.size
+        return union(base + low, base + high, times)
+
+    def of_clients(self, client: Ints, low: Ints, high: Ints, times: int = 1) -> Ranges:
+        """Ranges of messages, each for a client."""
+        return union(client * self.size + low, client * self.size + high, times)
+
+    def to_groups(self, ranges: Ranges) -> Ranges:
+        """Ranges of clients as ranges of their groups."""
+        return self.of_groups(ranges.low // self.size, ranges.low % self.size, ranges.high % self.size)
+
+    @cached_property
+    def given(self) -> Ranges:
+        """What each group was given."""
+        return self.of_groups(self.runs.client, self.runs.low, self.runs.high)
+
+    # ---------------------------------------------------------------------------------------------------------- readers
+
+    @cached_property
+    def steps(self) -> Moves:
+        """The moves from one delivery to the next, over messages that had not been removed by then."""
+        runs = self.runs
+        rows = np.flatnonzero(runs.goes_forward & runs.keeps_assignment & (runs.low > np.roll(runs.high, 1)))
+        shares = runs.shares[rows] | runs.shares[rows - 1]
+        low, after = runs.high[rows - 1], runs.end[rows - 1]
+        return self._unexcused(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))
+
+    def _unexcused(self, moves: Moves) -> Moves:
+        """Moves without what had been removed, and without those that an unrecorded transaction may explain."""
+        start = self.removal.log_start_at(self.messages.log[moves.low], moves.place)
+        moves = replace(moves, low=np.maximum(moves.low, start))
+        moves = moves.where(moves.low < moves.high)
+        spots, group = self.ledger.blind_spots, self.group_of[moves.client]
+        if len(spots) == 0:
+            return moves
+        base = group * self.size
+        is_blind = np.zeros(len(group), bool)
+        rows = np.flatnonzero(self.given.count_between(base + moves.low, base + moves.high) < moves.high - moves.low)
+        rows = rows[moves.shares[rows]]
+        for client, begin, end in zip(spots.client.tolist(), spots.place.tolist(), spots.offset.tolist(), strict=True):
+            after, place, file = moves.after[rows], moves.place[rows], begin >> LINE_BITS
+            overlaps = ((after >> LINE_BITS != file) | (after <= end)) & (
+                (place >> LINE_BITS != file) | (begin <= place)
+            )
+            is_blind[rows[overlaps & (group[rows] == self.group_of[client])]] = True
+        return moves.where(~is_blind)
+
+    @cached_property
+    def _of_possible_members(self) -> Ranges:
+        """What readers without a group were given in time for a group that doesn't name its members, and vice versa."""
+        groups, runs, commits, found = self.ledger.groups, self.runs, self.commits, NO_RANGES
+        group = self.group_of[runs.client]
+        is_loose = ~np.array([each.is_group for each in groups], bool)[group]
+        is_vague = ~np.array([each.names_members for each in groups], bool)[group]
+        for number in np.unique(group[is_vague | (is_loose & runs.shares)]).tolist() if is_loose.any() else ():
+            own, latest = self.group_of[commits.client] == number, np.zeros(len(self.ledger.logs), np.int64)
+            np.maximum.at(latest, commits.log[own], commits.place[own])
+            np.maximum.at(latest, runs.log[group == number], runs.end[group == number])
+            is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
+            rows = is_loose & ~is_late if groups[number].is_group else is_vague
+            found |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
+        return found
+
+    def _passed_by_groups(self, moves: Moves, excuse: Ranges) -> Ranges:
+        alone, shared = moves.where(~moves.shares), moves.where(moves.shares)
+        passed = self.of_groups(shared.client, shared.low, shared.high) - excuse - self._of_possible_members
+        return (passed | self.of_groups(alone.client, alone.low, alone.high)) - self.given
+
+    @cached_property
+    def skipped_by_clients(self) -> Ranges:
+        """What each client that has its partitions for itself went past, and was never given."""
+        steps = self.steps.where(~self.steps.shares)
+        passed = self.of_clients(steps.client, steps.low, steps.high)
+        return passed - self.of_clients(self.runs.client, self.runs.low, self.runs.high) if len(passed) else passed
+
+    @cached_property
+    def skipped_by_groups(self) -> Ranges:
+        """What a member of each group went past, and none was given."""
+        return self._passed_by_groups(self.steps, self._before_files | self._outside_files)
+
+    # ----------------------------------------------------------------------------------------------------------- groups
+
+    @cached_property
+    def starts(self) -> Ints:
+        """Where each group began in each log that it touched, in ascending order."""
+        runs, commits = self.runs, self.commits
+        client, first, place = runs.client, runs.low, runs.begin
+        if not self.settings.partial:
+            client, first = np.append(client, commits.client), np.append(first, self.committed)
+            place = np.append(place, commits.place)
+        group, log = self.group_of[client], self.messages.log[first]
+        order = np.lexsort((place, log, group))
+        order = order[is_group_start(group[order], log[order], place[order] >> LINE_BITS)]
+        order = order[np.argsort(group[order] * self.size + first[order])]
+        order = order[is_group_start(group[order], log[order])]
+        return group[order] * self.size + first[order]
+
+    def below(self, points: Ints) -> Ranges:
+        """For each message of a group, all earlier ones of its log."""
+        message = points % self.size
+        return union(points - message + self.messages.begin[self.messages.log[message]], points)
+
+    @cached_property
+    def below_commits(self) -> Ranges:
+        """What each group has committed beyond."""
+        return self.below(self.group_of[self.commits.client] * self.size + self.committed)
+
+    @cached_property
+    def run_of_commit(self) -> tuple[Ints, Ints]:
+        """For each commit, the run that its client was reading, or NONE; and the line of the assignment."""
+        run, since = run_before(self.ledger, self.runs, self.commits)
+        return np.where(self.is_fetched, NONE, run), since
+
+    @cached_property
+    def own_commits(self) -> Moves:
+        """The moves of clients from their last delivery to the offset that they commit."""
+        rows = np.flatnonzero(self.run_of_commit[0] != NONE)
+        run, runs, place = self.run_of_commit[0][rows], self.runs, self.commits.place[rows]
+        after = np.minimum(runs.end[run], place)
+        return self._unexcused(
+            Moves(runs.client[run], runs.high[run], self.committed[rows], after, place, runs.shares[run])
+        )
+
+    @cached_property
+    def group_commits(self) -> Moves:
+        """The moves of groups from where they began, through their committed offsets in ascending order."""
+        client, place = self.commits.client.astype(np.int64), self.commits.place
+        group = self.group_of[client]
+        order = np.lexsort((place, self.committed, group))
+        client, place, high, base = client[order], place[order], self.committed[order], group[order] * self.size
+        log = self.messages.log[high]
+        start = np.append(self.starts, np.iinfo(np.int64).max)[
+            np.searchsorted(self.starts, base + self.messages.begin[log])
+        ]
+        is_first = is_group_start(base, log)
+        low = np.maximum(np.minimum(start - base, high), np.where(is_first, 0, np.roll(high, 1)))
+        after = np.where(is_first, NONE, np.roll(place, 1))
+        moves = Moves(client, low, high, after, place, np.ones(len(low), bool))
+        if self.settings.partial:
+            members = np.bincount(self.group_of[np.unique(self.runs.client)], minlength=len(self.ledger.groups))
+            moves = moves.where(members[self.group_of[client]] > 1)
+        return self._unexcused(moves)
+
+    @cached_property
+    def _before_files(self) -> Ranges:
+        """What members may have been given before their files begin."""
+        if not self.settings.partial:
+            return NO_RANGES
+        runs, (run, since) = self.runs, self.run_of_commit
+        first, early = ~runs.follows & (runs.since == NONE), (run == NONE) & (since == NONE) & ~self.is_fetched
+        client = np.append(runs.client[first], self.commits.client[early])
+        points = self.group_of[client] * self.size + np.append(runs.low[first], self.committed[early])
+        message = points % self.size
+        log_start = points - message + self.messages.begin[self.messages.log[message]]
+        return union(
+            np.maximum(np.append(0, self.given.high)[np.searchsorted(self.given.low, points)], log_start), points
+        )
+
+    @cached_property
+    def _outside_files(self) -> Ranges:
+        """What members may have been given outside their files, in groups that have several files."""
+        clients, runs, begin, found = self.ledger.clients, self.runs, self.messages.begin, NO_RANGES
+        members = (
+            np.unique(np.append(runs.client, self.ledger.assignments.client)).tolist() if self.settings.partial else []
+        )
+        files = Counter(group for group, _ in {(clients[member].group, clients[member].file) for member in members})
+        for member in (member for member in members if files[clients[member].group] > 1):
+            client, own, base = clients[member], runs.client == member, clients[member].group * self.size
+            lowest, highest = begin[1:] - 1, begin[:-1].copy()
+            np.minimum.at(lowest, runs.log[own], runs.low[own])
+            np.maximum.at(highest, runs.log[own], runs.high[own])
+            found |= NO_RANGES if client.has_start else union(base + begin[:-1], base + lowest)
+            found |= NO_RANGES if client.has_end else union(base + highest, base + begin[1:] - 1)
+        return found
+
+    def _missed_unless(self, excuse: Ranges) -> Ranges:
+        if len(self.commits) == 0:
+            return NO_RANGES
+        passed = self._passed_by_groups(self.steps, excuse) & self.below_commits
+        return (
+            passed
+            | self._passed_by_groups(self.own_commits, excuse)
+            | self._passed_by_groups(self.group_commits, excuse)
+        )
+
+    @cached_property
+    def missed(self) -> Ranges:
+        """What each group has committed beyond, and was never given."""
+        return self._missed_unless(self._before_files | self._outside_files)
+
+    @cached_property
+    def perhaps_missed(self) -> Ranges:
+        """What each group has missed or gone past, unless a member was given it outside its file."""
+        if len(self._outside_files) == 0:
+            return NO_RANGES
+        at_most = self._missed_unless(self._before_files) | self._passed_by_groups(self.steps, self._before_files)
+        return at_most - self.missed - self.skipped_by_groups
+
+    # --------------------------------------------------------------------------------------------------------- messages
+
+    @cached_property
+    def is_due(self) -> Bools:
+        """Whether a message was acknowledged, and compaction can't have removed it."""
+        return self.messages.is_acknowledged & ~self.removal.is_compacted
+
+    @cached_property
+    def first_at_offset(self) -> Ints:
+        """For each message, the first one that has its offset."""
+        return np.maximum.accumulate(np.where(self.messages.is_rival, 0, np.arange(len(self.messages))))
+
+    @cached_property
+    def is_contested(self) -> Bools:
+        """Whether different messages were acknowledged or seen at the offset of a message."""
+        found = self.messages.is_rival & self.messages.is_known
+        if found.any():
+            first = self.first_at_offset
+            found = np.bincount(first[self.messages.is_known], minlength=len(first))[first] > 1
+        return found
+
+    @cached_property
+    def is_passed(self) -> Bools:
+        """Whether a reader went past a message that can't have been removed."""
+        passed = self.skipped_by_groups | self.to_groups(self.skipped_by_clients)
+        return passed.fold(len(self.messages)) & ~self.removal.is_compacted
+
+    @cached_property
+    def is_gone(self) -> Bools:
+        """Whether a message was acknowledged and never seen, and a reader went past it or another has its offset."""
+        messages, is_passed = self.messages, self.is_passed
+        if not self.settings.partial:  # then some reader began at the start of each log
+            seen = np.flatnonzero(messages.is_seen)
+            last = last_in_groups(messages.log[seen], len(self.ledger.logs), seen, 0)
+            last[~self.ledger.logs_with(Offsets.EXACT)] = 0
+            is_passed = is_passed | (union(messages.begin[:-1], last).fold(len(messages)) & ~self.removal.is_removable)
+        return messages.is_acknowledged & ~messages.is_seen & (is_passed | (self.is_contested & messages.is_rival))
+
+    @cached_property
+    def is_committed(self) -> Bools:
+        """Whether a message was acknowledged, or was seen and does not belong to an aborted transaction.
+
+        A reader that is given aborted messages is not given the markers. So a message is taken for committed if no
+        offset is missing behind it.
+        """
+        messages, rows = self.messages, self.ledger.deliveries
+        found = messages.is_acknowledged.copy()
+        found[messages.of_delivery[rows.status == Status.CERTAIN]] = True
+        if (messages.is_seen & ~found).any():
+            seen = np.flatnonzero(messages.is_known)
+            log = messages.log[seen]
+            begins = is_group_start(log) | (np.diff(messages.offset[seen], prepend=0) > 1)
+            found[seen[seen >= last_in_groups(log[begins], len(self.ledger.logs), seen[begins], NONE)[log]]] = True
+        return found & ~messages.is_void

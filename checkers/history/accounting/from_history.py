@@ -1,0 +1,247 @@
+"""Fills a ledger from a history.
+
+A poll belongs to the group that it names. If its process names no group in any poll, it belongs to that of the last
+`assign` or `subscribe`, and if these name none either, to that of the process's commits. Commits without a group form
+one group. A reader that is left without a group counts for the only group whose members the history doesn't name, if it
+subscribes or if this group has no other reader. Otherwise it may be a member of any such group.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.accounting.ledger import (
+    EVERYTHING,
+    UNKNOWN,
+    UNNAMED_GROUP,
+    Client,
+    Group,
+    Ledger,
+    Log,
+    Marks,
+    Records,
+    Source,
+    Status,
+    digest,
+    marks_of,
+    records_of,
+)
+from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, last_before, last_in_groups, number_pairs
+from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
+from logproof.checkers.history.outcomes import Outcomes, outcomes, rows_at_outcomes
+from logproof.checkers.history.subscriptions import (
+    ASSIGNING,
+    choices_of_partitions,
+    events_of,
+    is_subscribed,
+    rebalanced_keys,
+    seeks_to_beginning,
+)
+from logproof.checkers.history.topics import compacted_topics, log_starts, topic_of
+
+REBALANCING = ("assigned", "revoked")
+STATUS = np.array([Status.UNCERTAIN, Status.CERTAIN, Status.FAILED, Status.UNCERTAIN], np.int8)
+"""The status of a send for each type of event."""
+NO_GROUP = "(no group)"
+SINGLE_READERS_MAX = 4
+"""Up to this number of readers without a group have a row of their own in the table."""
+
+
+def ledger_of(history: History, settings: Settings) -> Ledger:
+    """The ledger of a history. Its logs are the keys of the history, and its payloads the codes of the values."""
+    outcome = outcomes(history)
+    given = np.flatnonzero((history.kind == Kind.RECORD) & (outcome[history.event] != EventType.INVOKE))
+    polls = history.event[given]
+    shares = is_subscribed(history, polls, history.key[given], partial=settings.partial)
+    clients = _Clients(history, polls[shares], polls, partial=settings.partial)
+
+    def marks(rows: Ints, events: NDArray[Any]) -> Marks:
+        return Marks(clients.of_event[events], history.key[rows], history.offset[rows], events.astype(np.int64))
+
+    def successful(kind: Kind) -> Marks:
+        rows, events = rows_at_outcomes(history, [kind])
+        kept = (outcome[events] == EventType.OK) & (history.offset[rows] != NIL)
+        return marks(rows, events).where(kept)
+
+    sent, senders = rows_at_outcomes(history, [Kind.SEND])
+    sends = records_of(marks(sent, senders), history.value[sent], STATUS[outcome[senders]])
+    unsure = [event for event, fields in history.fields.items() if fields.get("isolation") == "read_uncommitted"]
+    is_unsure = np.isin(polls, [*unsure, *history.partner[unsure]]) if settings.isolation == "read_committed" else False
+    status = np.where(is_unsure, Status.UNCERTAIN, Status.CERTAIN)
+    deliveries = records_of(marks(given, polls), history.value[given], status, shares=shares)
+    compacted = compacted_topics(history)
+    if compacted or settings.compacted:
+        sends, deliveries = _with_keys(history, sends, sent), _with_keys(history, deliveries, given)
+    removals = [(NONE, key, EVERYTHING, event) for key, event in history.deleted.items()]
+    return Ledger(
+        sources=[Source(history.source, "history", history.index, history.notes)],
+        logs=[Log(name, topic_of(name)) for name in history.keys.names],
+        groups=clients.groups,
+        clients=clients.clients,
+        sends=sends,
+        deliveries=deliveries if settings.partial else _with_beginnings(history, deliveries, clients),
+        commits=successful(Kind.COMMIT),
+        fetches=successful(Kind.FETCH),
+        assignments=marks_of([*_assignments(history, outcome, clients)]),
+        removals=marks_of([*removals, *((NONE, *start) for start in log_starts(history))]),
+        blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
+        compacted=compacted,
+        value_at=lambda _, payload: history.decode_value(payload),
+    )
+
+
+class _Clients:
+    """The clients of a history, which are its processes in each of their groups, and the client of each event."""
+
+    def __init__(self, history: History, shared: NDArray[Any], polls: NDArray[Any], *, partial: bool) -> None:
+        self._history = history
+        names, label = Codes(), np.full(len(history) + 1, NONE)
+        for event, fields in history.fields.items():
+            if isinstance(fields.get("group"), str):
+                label[event] = label[history.partner[event]] = names.code(fields["group"])
+        label, commits = (
+            label[:-1],
+            np.unique(history.event[(history.kind == Kind.COMMIT) | (history.kind == Kind.FETCH)]),
+        )
+        group = self._inherit(label)
+        if len(bare := commits[group[commits] == NONE]):
+            label[bare] = names.code(UNNAMED_GROUP)
+            group = self._inherit(label)
+        naming = set(np.unique(label[polls]).tolist())
+        subscribing = set[int]() if partial else set(label[choices_of_partitions(history)].tolist()) - naming
+        naming |= subscribing
+        self._adopt(group, commits, (naming, subscribing), (shared, polls))
+        self.groups = [Group(str(name), names_members=code in naming) for code, name in enumerate(names.names)]
+        alone = np.unique(history.process[polls[group[polls] == NONE]])
+        if len(alone) <= SINGLE_READERS_MAX and not (group[shared] == NONE).any():
+            for process in alone.tolist():
+                group[(group == NONE) & (history.process == process)] = len(self.groups)
+                self.groups.append(Group(f"process {history.processes.names[process]}", is_group=False))
+        group[group == NONE] = len(self.groups)
+        self.groups.append(Group(NO_GROUP, is_group=False))
+        pairs = number_pairs(history.process, group)
+        self.of_event = pairs.number.astype(np.int32)
+        started, ended = _starts_and_ends(history)
+        self.clients: list[Client] = []
+        self.of_process: dict[int, list[int]] = {}
+        for process, number in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True):
+            self.of_process.setdefault(process, []).append(len(self.clients))
+            shown = {"has_start": process in started, "has_end": process in ended}
+            self.clients.append(Client(history.processes.names[process], 0, number, **shown))
+
+    def _inherit(self, label: Ints) -> Ints:
+        """The group of each event, from its own label or from other events of its process."""
+        history, group = self._history, label.copy()
+        if not (label != NONE).any():
+            return group
+        process, count = history.process, len(history.processes.names)
+        is_poll, is_open = events_of(history, "poll"), label == NONE
+        is_open &= ~(is_poll & np.isin(process, process[is_poll & ~is_open]))
+        for told in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
+            events = np.flatnonzero(is_open & np.isin(process, process[told[label[told] != NONE]]))
+            found = last_before(process[events], events, process[told], told)
+            first = first_in_groups(process[told], count, told, NONE)[process[events]]
+            group[events], is_open[events] = label[np.where(found == NONE, first, np.append(told, NONE)[found])], False
+        return group
+
+    def _adopt(self, group: Ints, commits: Ints, named: tuple[set[int], set[int]], polls: tuple[Ints, Ints]) -> None:
+        """Give readers without a group the group that they must belong to, if there is just one.
+
+        `named` has the groups that name their members, and those that do so only when these subscribe. A process that
+        continues the subscription of another one belongs to such a group. `polls` has those of subscribers, and all.
+        """
+        history, (naming, subscribing), (shared, all_polls) = self._history, named, polls
+        choices = choices_of_partitions(history)
+        committing, reading = set(group[commits].tolist()), set(np.unique(group[all_polls]).tolist())
+        has_chosen = np.isin(history.process[shared], history.process[choices])
+        for events, groups in (
+            (all_polls, committing - reading - naming),
+            (shared, (committing - naming) & set(np.unique(group[shared]).tolist())),
+            (shared[~has_chosen], subscribing & committing),
+        ):
+            orphans = np.unique(history.process[events[group[events] == NONE]])
+            if len(orphans) and len(groups) == 1:
+                group[(group == NONE) & np.isin(history.process, orphans)] = min(groups)
+
+
+def _starts_and_ends(history: History) -> tuple[set[int], set[int]]:
+    """The processes that choose their partitions before they read, and those that stop reading in the end."""
+    events = np.flatnonzero(events_of(history, *ASSIGNING, *REBALANCING, "poll", "txn", "commit"))
+    process, count = history.process[events], len(history.processes.names)
+    first, last = (pick(process, count, events, NONE) for pick in (first_in_groups, last_in_groups))
+    starts = np.append(events_of(history, "assign", "subscribe"), False)[first]
+    ends = np.append(events_of(history, "unsubscribe", "close", "crash"), False)[last]
+    return set(np.flatnonzero(starts).tolist()), set(np.flatnonzero(ends).tolist())
+
+
+def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:
+    """Yield the marks of all events after which a process may have another position."""
+
+    def everywhere(event: int, key: int = NONE, delay: int = 0) -> Iterator[tuple[int, int, int, int]]:
+        return ((client, key, 0, event + delay) for client in clients.of_process[history.process[event]])
+
+    is_over = (outcome != EventType.INVOKE) & (history.type != EventType.INVOKE)
+    moves = events_of(history, *ASSIGNING) & is_over & (outcome != EventType.FAIL)
+    for event in np.flatnonzero(moves | (_is_blind(history, outcome) & is_over)).tolist():
+        yield from everywhere(event)
+    rows = np.flatnonzero((events_of(history, *REBALANCING) & is_over)[history.event] & (history.key != NONE))
+    for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
+        yield from everywhere(event, key)
+    rows = np.flatnonzero(moves[history.event] & ((history.kind == Kind.SUBSCRIBE) | (history.kind == Kind.ASSIGN)))
+    for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
+        client = int(clients.of_event[event])
+        if clients.groups[clients.clients[client].group].is_group:
+            yield client, key, 0, event
+    for event, fields in history.fields.items():
+        for name in rebalanced_keys(fields):
+            for key in history.keys.namesakes(name):
+                yield from (*everywhere(event, key), *everywhere(event, key, 1))
+
+
+def _is_blind(history: History, outcome: Outcomes) -> Bools:
+    """The outcomes that polled and did not succeed, and have no records."""
+    _, polling = rows_at_outcomes(history, [Kind.POLL])
+    found = np.zeros(len(history), bool)
+    found[polling[outcome[polling] != EventType.OK]] = True
+    found[history.event[history.kind == Kind.RECORD]] = False
+    return found
+
+
+def _blind_spots(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:
+    is_unknown = events_of(history, "txn") & (outcome == EventType.INFO)
+    for event in np.flatnonzero(is_unknown & _is_blind(history, outcome)).tolist() if is_unknown.any() else ():
+        partner = int(history.partner[event])
+        yield int(clients.of_event[event]), NONE, event, event if partner == NONE else partner
+
+
+def _with_beginnings(history: History, deliveries: Records, clients: _Clients) -> Records:
+    """The deliveries, and a position at offset 0 for each key that an assignment seeks to the beginning."""
+    seeks = seeks_to_beginning(history)
+    if len(seeks) == 0:
+        return deliveries
+    rows = np.flatnonzero(
+        (history.kind == Kind.ASSIGN) & np.isin(history.event, seeks) & (history.type[history.event] == EventType.OK)
+    )
+    events = history.event[rows].astype(np.int64)
+    marks = Marks(clients.of_event[events], history.key[rows], np.zeros(len(rows), np.int64), events)
+    both = Records.join([deliveries, records_of(marks, np.full(len(rows), UNKNOWN), Status.POSITION)])
+    return both.where(np.argsort(both.place, kind="stable"))
+
+
+def _with_keys(history: History, records: Records, rows: Ints) -> Records:
+    """Records with the keys that their values have, if these are objects with a field "key"."""
+    codes, number = np.unique(
+        (history.value if history.payloads is None else history.payloads)[rows], return_inverse=True
+    )
+    key, is_tombstone = np.full(len(codes), UNKNOWN), np.zeros(len(codes), bool)
+    for at in np.flatnonzero(codes >= INTERNED).tolist():
+        value: Json = history.decode_value(int(codes[at]))
+        if isinstance(value, dict) and value.get("key") is not None:
+            key[at], is_tombstone[at] = digest(value["key"]), value.get("value", True) is None
+    return replace(records, key=key[number], is_tombstone=is_tombstone[number])

@@ -1,0 +1,220 @@
+"""What recordings say about messages, in columns: sends, deliveries, commits, assignments and removals.
+
+Histories and the output of Kafka's tools all fill a ledger. It has no times. A place is a file and a line of it, and
+two places are compared only if they are in the same file, so no result rests on the clocks of different machines.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, fields
+from enum import Enum, IntEnum, auto
+from typing import Any, Self
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.grouping import Bools, Ints
+from logproof.checkers.history.history import NIL, Json
+from logproof.checkers.verdict import UserError
+
+UNNAMED_GROUP = "(unnamed group)"
+UNKNOWN = NIL
+"""Stands for a payload or a key that was not recorded. Such a payload is equal to every other at the same offset."""
+LINE_BITS = 40
+"""A place is the number of its file, shifted by this many bits, plus its line, or its event in a history."""
+LINES = (1 << LINE_BITS) - 1
+EVERYTHING = (1 << 63) - 1
+"""The log start offset of a partition that may have lost every message."""
+
+
+def text_of(value: Json) -> str:
+    """A payload as text, which is all that most tools print. They print a null as "null", or as nothing."""
+    if value is None or value == "":
+        return "null"
+    return value if isinstance(value, str) else msgspec.json.encode(value, order="sorted").decode()
+
+
+def digest(value: Json) -> int:
+    """The number for a payload or a key in a ledger of several files. It is valid within this process.
+
+    Two different texts get the same number with a probability of 2^-64. Of 10 million payloads, some two do so with a
+    probability of 3 in a million.
+    """
+    return hash(text_of(value))
+
+
+class Status(IntEnum):
+    """What a row of `Records` says."""
+
+    CERTAIN = 0  # the send was acknowledged; the delivered message was committed
+    UNCERTAIN = 1  # the send has an unknown outcome; the delivered message may belong to an aborted transaction
+    FAILED = 2  # the send failed, or its transaction was aborted
+    POSITION = 3  # nothing was delivered: the reader stood just before this offset
+
+
+class Offsets(Enum):
+    """What the offsets of a log are worth."""
+
+    EXACT = auto()
+    INVENTED = auto()  # the recording lacks some, so they only tell messages apart
+    RESTARTED = auto()  # the topic was created again, and the log has only messages that are known to belong together
+
+
+@dataclass(frozen=True, slots=True)
+class Log:
+    """A partition. If its topic was created again, there are several logs with its name."""
+
+    name: Json
+    topic: str
+    offsets: Offsets = Offsets.EXACT
+    part_of: int | None = None
+    """The log from which it was split, and whose assignments it has."""
+
+    def is_named(self, name: str) -> bool:
+        """Whether a name that the user gave means this partition or its topic."""
+        return name in (self.topic, str(self.name))
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """A consumer group, or readers that have none. `label` is what the table calls it."""
+
+    label: str
+    is_group: bool = True
+    names_members: bool = field(default=True, compare=False)
+    """False if only its commits name it. Then any reader without a group may be a member."""
+    is_assumed: bool = False
+    """Whether it is only assumed that its members are one group."""
+
+
+@dataclass(frozen=True, slots=True)
+class Client:
+    """A process of a history in one group, or the tool that wrote a file."""
+
+    name: Json
+    file: int
+    group: int
+    never_seeks: bool = False
+    has_start: bool = False
+    has_end: bool = False
+    """Whether its file shows how it starts, and how it stops reading."""
+    summarises: bool = False
+    """Whether a line of its file may give only the first and the last of several offsets."""
+
+
+@dataclass(frozen=True, eq=False)
+class Source:
+    """A file. `index` has the indexes of the events of a history; `notes` say how the file was understood."""
+
+    name: str
+    format: str
+    index: Ints | None = None
+    notes: tuple[str, ...] = ()
+    contents: str = ""
+    """How many messages it has, and at which offsets."""
+
+
+@dataclass(frozen=True, eq=False)
+class Marks:
+    """Rows in which a client says something about an offset of a log. Within a client, the places ascend."""
+
+    client: NDArray[np.int32]
+    log: NDArray[np.int32]
+    offset: Ints
+    place: Ints
+
+    def __len__(self) -> int:
+        return len(self.log)
+
+    def where(self, rows: Bools | Ints) -> Self:
+        """Some of the rows, chosen by a mask or by their numbers."""
+        return type(self)(*(getattr(self, column.name)[rows] for column in fields(self)))
+
+    @classmethod
+    def join(cls, parts: Sequence[Self]) -> Self:
+        """The rows of all parts, of which there must be at least one."""
+        if len(parts) == 1:
+            return parts[0]
+        return cls(*(np.concatenate([getattr(part, column.name) for part in parts]) for column in fields(cls)))
+
+
+def marks_of(rows: Sequence[tuple[int, int, int, int]]) -> Marks:
+    """Marks from tuples of a client, a log, an offset and a place."""
+    client, log, offset, place = np.array(rows, np.int64).reshape(len(rows), 4).T
+    return Marks(client.astype(np.int32), log.astype(np.int32), offset, place)
+
+
+@dataclass(frozen=True, eq=False)
+class Records(Marks):
+    """Messages that were sent, or delivered. The offset is NIL if it is not known."""
+
+    payload: Ints  # equal numbers for equal payloads, or for equal ids
+    status: NDArray[np.int8]
+    shares: Bools  # whether the partition may go to other members and come back, without a recorded assignment
+    key: Ints  # the key by which compaction goes
+    is_tombstone: Bools
+
+
+def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, shares: bool | Bools = False) -> Records:
+    """Records whose keys are not known."""
+    count = len(marks)
+    return Records(
+        *(marks.client, marks.log, marks.offset, marks.place, payload),
+        status=np.full(count, status, np.int8),
+        shares=np.full(count, shares, bool),
+        key=np.broadcast_to(np.int64(UNKNOWN), count),
+        is_tombstone=np.zeros(count, bool),
+    )
+
+
+@dataclass(frozen=True, eq=False)
+class Ledger:
+    """All that some recordings say about messages."""
+
+    sources: Sequence[Source]
+    logs: Sequence[Log]
+    groups: Sequence[Group]
+    clients: Sequence[Client]
+    sends: Records
+    deliveries: Records
+    commits: Marks
+    """The offsets that were certainly committed for the client's group."""
+    fetches: Marks
+    """The offsets that a client was told its group had committed."""
+    assignments: Marks
+    """From this place on, the client may have another position in the log, or in all logs if the log is NONE."""
+    removals: Marks
+    """From this place on, the messages below the offset may be gone. The place is NONE if it is not known."""
+    blind_spots: Marks
+    """Transactions that may have consumed and committed what is not recorded, up to the place that is their offset."""
+    compacted: frozenset[str]
+    """The topics that the recordings themselves say are compacted."""
+    value_at: Callable[[int, int], Json]
+    """The value for a place and a payload. A long one may be shortened."""
+    doubts: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+
+    def logs_named(self, name: str, option: str) -> Bools:
+        """The logs that a name of a topic or a partition means. Raises UserError if there are none."""
+        found = np.array([log.is_named(name) for log in self.logs], bool)
+        if not found.any():
+            topics = sorted(
+                {self.logs[log].topic for rows in (self.sends, self.deliveries) for log in np.unique(rows.log)}
+            )
+            there = ", ".join(topics[:20]) + (", ..." if len(topics) > 20 else "")
+            raise UserError(f"{option}: no topic or partition is called {name}; the topics are {there or 'none'}")
+        return found
+
+    def logs_with(self, offsets: Offsets) -> Bools:
+        """The logs whose offsets are of a kind."""
+        return np.array([log.offsets is offsets for log in self.logs], bool)
+
+    def locate(self, place: int) -> int | str:
+        """A place for evidence: the index of an event if there is just one history, otherwise with its file."""
+        source, line = self.sources[int(place) >> LINE_BITS], int(place) & LINES
+        if source.index is None:
+            return f"{source.name}:{line}"
+        index = int(source.index[line])
+        return index if len(self.sources) == 1 else f"{source.name}, index {index}"

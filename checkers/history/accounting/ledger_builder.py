@@ -1,0 +1,213 @@
+"""Builds one ledger from several files. Partitions and groups with the same name are the same in all of them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, fields, replace
+from typing import Any
+
+import numpy as np
+
+from logproof.checkers.history.accounting.ledger import (
+    LINE_BITS,
+    UNKNOWN,
+    Client,
+    Group,
+    Ledger,
+    Log,
+    Marks,
+    Records,
+    Source,
+    Status,
+    marks_of,
+    records_of,
+)
+from logproof.checkers.history.grouping import Ints, number_tuples
+from logproof.checkers.history.history import NIL, NONE, Json
+from logproof.checkers.quantity import quantity
+
+MARKS = ("commits", "fetches", "assignments", "removals", "blind_spots")
+
+
+@dataclass(frozen=True, slots=True)
+class Summary:
+    """A client was given `count` messages from one offset to another. There are more offsets between them."""
+
+    client: int
+    log: int
+    first: int
+    last: int
+    count: int
+    place: int
+
+
+class RecordColumns:
+    """Records that grow in place, so that no row is in memory twice. Keys take no memory until one is known."""
+
+    def __init__(self) -> None:
+        self._none = records_of(marks_of([]), np.empty(0, np.int64), Status.CERTAIN)
+        self._columns = {column.name: bytearray() for column in fields(Records)}
+        self._count = 0
+
+    def append(self, rows: Records) -> None:
+        """Add rows."""
+        has_keys = bool(self._columns["key"]) or bool((rows.key != UNKNOWN).any())
+        if has_keys and not self._columns["key"]:
+            self._columns["key"] += np.full(self._count, UNKNOWN).data
+        for name, column in self._columns.items():
+            if has_keys or name != "key":
+                column.extend(np.ascontiguousarray(getattr(rows, name), getattr(self._none, name).dtype).data)
+        self._count += len(rows)
+
+    def build(self) -> Records:
+        """All rows. No more can be added afterwards."""
+        columns: dict[str, Any] = {
+            name: np.frombuffer(data, getattr(self._none, name).dtype) for name, data in self._columns.items()
+        }
+        if not self._columns["key"]:
+            columns["key"] = np.broadcast_to(np.int64(UNKNOWN), self._count)
+        return Records(**columns)
+
+
+class LedgerBuilder:
+    """Collects the rows of all files. Within a client, they must be added in the order of its file."""
+
+    def __init__(self, names: list[str]) -> None:
+        self.sources = [Source(name, "") for name in names]
+        self.logs: list[Log] = []
+        self.groups: list[Group] = []
+        self.clients: list[Client] = []
+        self.sends, self.deliveries = RecordColumns(), RecordColumns()
+        self.marks = {name: [marks_of([])] for name in MARKS}
+        self.summaries: list[Summary] = []
+        self.values: dict[int, Callable[[int, int], Json]] = {}
+        """For each file, the function that finds a value; see `Ledger.value_at`."""
+        self.doubts: list[str] = []
+        self.notes: list[str] = []
+        self._compacted: set[str] = set()
+        self._logs: dict[str, int] = {}
+        self._groups: dict[Group, int] = {}
+
+    def log(self, log: Log) -> int:
+        """The number of a partition."""
+        if str(log.name) not in self._logs:
+            self._logs[str(log.name)] = len(self.logs)
+            self.logs.append(log)
+        return self._logs[str(log.name)]
+
+    def group(self, group: Group) -> int:
+        """The number of a group."""
+        if group not in self._groups:
+            self._groups[group] = len(self.groups)
+            self.groups.append(group)
+        return self._groups[group]
+
+    def client(self, client: Client) -> int:
+        """The number of a new client."""
+        self.clients.append(client)
+        return len(self.clients) - 1
+
+    def add_ledger(self, file: int, own: Ledger, digest_of: Callable[[Json], int]) -> None:
+        """Add the ledger of one history. `digest_of` gives the payload for each of its values."""
+        self.sources[file], base, name = own.sources[0], file << LINE_BITS, own.sources[0].name
+        logs = np.array([*map(self.log, own.logs), NONE], np.int32)
+        groups = [self.group(g if g.is_group else replace(g, label=f"{g.label} of {name}")) for g in own.groups]
+        clients = [self.client(replace(each, file=file, group=groups[each.group])) for each in own.clients]
+        client, values = np.array([*clients, NONE], np.int32), dict[int, Json]()
+
+        def digests(codes: Ints) -> Iterator[int]:
+            for code in codes.tolist():
+                value = None if code == UNKNOWN else own.value_at(0, code)
+                payload = UNKNOWN if code == UNKNOWN else digest_of(value)
+                values[payload] = value
+                yield payload
+
+        for parts, rows in ((self.sends, own.sends), (self.deliveries, own.deliveries)):
+            codes, number = np.unique(rows.payload, return_inverse=True)
+            payload = np.fromiter(digests(codes), np.int64, len(codes))[number]
+            parts.append(
+                replace(rows, client=client[rows.client], log=logs[rows.log], place=rows.place + base, payload=payload)
+            )
+        for kind in MARKS:
+            marks: Marks = getattr(own, kind)
+            offset = marks.offset + base if kind == "blind_spots" else marks.offset
+            self.marks[kind].append(Marks(client[marks.client], logs[marks.log], offset, marks.place + base))
+        self.values[file] = lambda _, payload: values.get(payload)
+        self._compacted |= own.compacted
+        self.notes += own.notes
+
+    def build(self, removable: Callable[[Log], bool]) -> Ledger:
+        """The ledger. `removable` says which logs may be compacted. The builder can't be used afterwards."""
+        sends, deliveries, values = self.sends.build(), self.deliveries.build(), self.values
+        if self.summaries:
+            deliveries = self._with_summaries(sends, deliveries, removable)
+        sources = [
+            replace(source, contents=self._contents(n, sends, deliveries)) for n, source in enumerate(self.sources)
+        ]
+        assumed = {
+            client.file
+            for client in map(self.clients.__getitem__, np.flatnonzero(np.bincount(deliveries.client)))
+            if self.groups[client.group].is_assumed
+        }
+        if len(assumed) > 1:
+            self.notes.append(
+                f"The {len(assumed)} consumers are taken for one group. If they are not, use --group FILE=NAME."
+            )
+        commits, fetches, assignments, removals, blind_spots = (Marks.join(self.marks[name]) for name in MARKS)
+        return Ledger(
+            *(sources, self.logs, self.groups, self.clients, sends, deliveries),
+            *(commits, fetches, assignments, removals, blind_spots),
+            compacted=frozenset(self._compacted),
+            value_at=lambda place, payload: values[place >> LINE_BITS](place, payload),
+            doubts=tuple(self.doubts),
+            notes=tuple(dict.fromkeys(self.notes)),
+        )
+
+    def _contents(self, file: int, sends: Records, deliveries: Records) -> str:
+        is_own, told = np.array([client.file == file for client in self.clients], bool), []
+        for rows, statuses, verb in (
+            (sends, (Status.CERTAIN,), "acknowledged"),
+            (deliveries, (Status.CERTAIN, Status.UNCERTAIN), "read"),
+        ):
+            own = is_own[rows.client] & (rows.status <= max(statuses))
+            if own.any():
+                log, offset = rows.log[own], rows.offset[own]
+                logs, low = np.flatnonzero(np.bincount(log)), int(offset.min())
+                where = quantity(len(logs), "partition") if len(logs) > 1 else str(self.logs[logs[0]].name)
+                offsets = f", offsets {low} to {offset.max()}" if offset.max() > low else f", offset {low}"
+                offsets = offsets if len(logs) == 1 and low != NIL else ""
+                told.append(f"{quantity(len(log), 'message')} {verb} in {where}{offsets}")
+        return " and ".join(told) or "no messages"
+
+    def _with_summaries(self, sends: Records, deliveries: Records, removable: Callable[[Log], bool]) -> Records:
+        """The deliveries, and for each summary all messages that are known between its first and its last."""
+        acknowledged = sends.where((sends.status == Status.CERTAIN) & (sends.offset != NIL))
+        known = Records.join([acknowledged, deliveries.where(deliveries.status != Status.POSITION)])
+        rows = np.unique(number_tuples(known.log, known.offset), return_index=True)[1]
+        offset, bounds = known.offset[rows], np.searchsorted(known.log[rows], np.arange(len(self.logs) + 1))
+        marks, unknown, short = [], 0, []
+        for each in self.summaries:
+            begin, end = bounds[each.log : each.log + 2]
+            low, high = begin + np.searchsorted(offset[begin:end], (each.first + 1, each.last))
+            marks += [(each.client, each.log, at, each.place) for at in offset[low:high].tolist()]
+            unknown += max(each.count - 2 - int(high - low), 0)
+            if np.count_nonzero(rows[low:high] < len(acknowledged)) > each.count - 2 and not removable(
+                self.logs[each.log]
+            ):
+                short.append(each)
+        if short:
+            first, name = short[0], self.sources[short[0].place >> LINE_BITS].name
+            self.doubts.append(
+                f"{name} has {quantity(first.count, 'message')} from offset {first.first} to {first.last} of "
+                f"{self.logs[first.log].name}, but more were acknowledged. To see which are missing, run the tool with "
+                "--verbose or --deep-iteration. If the topic is compacted, use --compacted."
+            )
+        if unknown:
+            self.notes.append(
+                f"Not counted: {quantity(unknown, 'delivered message')} of which only ranges were printed."
+            )
+        both = Records.join([deliveries, records_of(marks_of(marks), np.full(len(marks), UNKNOWN), Status.UNCERTAIN)])
+        is_summarised = np.isin(both.client, [each.client for each in self.summaries])
+        return both.where(
+            np.lexsort((both.offset, np.where(is_summarised, both.place, np.arange(len(both))), both.client))
+        )

@@ -1,0 +1,156 @@
+"""Numbers the messages of a ledger in the order of their logs.
+
+A message is identified by its offset. Two different payloads at one offset are two messages, and so are two
+acknowledgements of it. Each log is followed by one number that stands for no message, so that no range of messages
+reaches from one log into the next.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.accounting.ledger import UNKNOWN, Ledger, Status
+from logproof.checkers.history.accounting.ranges import Ranges
+from logproof.checkers.history.grouping import Bools, Ints, count_in, first_in_groups, last_in_groups, number_pairs
+from logproof.checkers.history.history import NIL, NONE
+
+CELLS_MAX = 2.0**62
+
+
+@dataclass(frozen=True, eq=False)
+class Messages:
+    """The messages, by their numbers. Of several at one offset, the first is the one that was seen last."""
+
+    begin: Ints  # by log, and one more: the number of its first message
+    log: NDArray[np.int32]
+    offset: Ints  # NIL for the number after a log
+    payload: Ints
+    is_rival: Bools  # whether the message before it has the same offset
+    of_send: Ints  # by row: its message; NONE without an offset
+    of_delivery: Ints  # by row: its message; NONE for a position
+    acknowledgement: Ints  # the row of the send that was acknowledged, or NONE
+    sighting: Ints  # the first row of a delivery, or NONE
+    is_void: Bools  # whether it is known to be aborted, or to be the marker of a transaction
+
+    def __len__(self) -> int:
+        return len(self.log)
+
+    @cached_property
+    def is_acknowledged(self) -> Bools:
+        """Whether a producer was told that the message is in its log."""
+        return np.greater(self.acknowledgement, NONE)
+
+    @cached_property
+    def is_seen(self) -> Bools:
+        """Whether anybody was given the message."""
+        return np.greater(self.sighting, NONE)
+
+    @cached_property
+    def is_known(self) -> Bools:
+        """Whether the message was acknowledged or seen."""
+        return self.is_acknowledged | self.is_seen
+
+    def end_of(self, log: NDArray[Any]) -> Ints:
+        """The number after the last message of each of some logs."""
+        ends: Ints = self.begin[log + 1] - 1
+        return ends
+
+    def find(self, log: NDArray[Any], offset: Ints) -> Ints:
+        """The first message of each log at or after an offset, or else the end of the log."""
+        low: Ints = self.begin[log]
+        high = self.end_of(log)
+        while (undecided := low < high).any():
+            middle = (low + high) >> 1
+            is_before = undecided & (self.offset[middle] < offset)
+            low, high = np.where(is_before, middle + 1, low), np.where(is_before, high, middle)
+        return low
+
+    def count(self, chosen: Bools, ranges: Ranges) -> Ints:
+        """How many chosen messages each range has. Its numbers count modulo the number of messages."""
+        return count_in(chosen, ranges.low % len(self), ranges.high % len(self))
+
+
+def number_messages(ledger: Ledger) -> Messages:
+    """Number the messages that were sent with an offset, or delivered. Every delivery must have an offset."""
+    sends, deliveries = ledger.sends, ledger.deliveries
+    has_offset, is_given = sends.offset != NIL, deliveries.status != Status.POSITION
+    sent = int(np.count_nonzero(has_offset))
+
+    def both(name: str) -> Ints:
+        return np.concatenate((getattr(sends, name)[has_offset], getattr(deliveries, name)[is_given]))
+
+    slot, slot_log, slot_offset = _number_slots(both("log"), both("offset"), len(ledger.logs))
+    payload, acknowledged = both("payload"), np.flatnonzero(sends.status[has_offset] == Status.CERTAIN)
+    rivals, rival = _find_rivals(slot, payload, acknowledged, sent, len(slot_log))
+    rival_slot = np.zeros(rival.max(initial=NONE) + 1, np.int64)
+    rival_slot[rival] = slot[rivals]
+    first = np.arange(len(slot_log)) + slot_log
+    if len(rivals):
+        first += np.searchsorted(rival_slot, np.arange(len(slot_log)))
+    rival_number = rival_slot + slot_log[rival_slot] + np.arange(1, len(rival_slot) + 1)
+    number = first[slot]
+    number[rivals] = rival_number[rival]
+    del slot
+    logs = np.arange(len(ledger.logs) + 1)
+    begin = np.searchsorted(slot_log, logs) + np.searchsorted(slot_log[rival_slot], logs) + logs
+    size = int(begin[-1])
+    offset, is_rival, is_failed = np.full(size, NIL), np.zeros(size, bool), np.zeros(size, bool)
+    offset[first], offset[rival_number], is_rival[rival_number] = slot_offset, slot_offset[rival_slot], True
+    of_send, of_delivery = np.full(len(sends), NONE), np.full(len(deliveries), NONE)
+    of_send[has_offset], of_delivery[is_given] = number[:sent], number[sent:]
+    is_failed[of_send[has_offset & (sends.status == Status.FAILED)]] = True
+    acknowledgement = last_in_groups(number[acknowledged], size, np.flatnonzero(has_offset)[acknowledged], NONE)
+    known = payload != UNKNOWN
+    return Messages(
+        begin=begin,
+        log=np.repeat(logs[:-1].astype(np.int32), np.diff(begin)),
+        offset=offset,
+        payload=last_in_groups(number[known], size, payload[known], UNKNOWN),
+        is_rival=is_rival,
+        of_send=of_send,
+        of_delivery=of_delivery,
+        acknowledgement=acknowledgement,
+        sighting=first_in_groups(number[sent:], size, np.flatnonzero(is_given), NONE),
+        is_void=is_failed & (acknowledgement == NONE),
+    )
+
+
+def _number_slots(log: Ints, offset: Ints, logs: int) -> tuple[Ints, Ints, Ints]:
+    """The number of each row's pair of a log and an offset, and the log and the offset of each number."""
+    low, high = np.full(logs, np.iinfo(np.int64).max), np.full(logs, -1)
+    np.minimum.at(low, log, offset)
+    np.maximum.at(high, log, offset)
+    low = np.minimum(low, np.maximum(high, 0))
+    if (high - low).sum(dtype=float) >= CELLS_MAX:
+        pairs = number_pairs(log, offset)
+        return pairs.number, pairs.major, pairs.minor
+    sizes = high - low + 1
+    base = np.cumsum(sizes) - sizes
+    offset -= (low - base)[log]  # so the logs follow each other without gaps, wherever their offsets begin
+    cells = number_pairs(np.zeros(len(log), np.int8), offset)
+    slot_log = np.repeat(np.arange(logs), np.diff(np.searchsorted(cells.minor, base), append=len(cells)))
+    return cells.number, slot_log, cells.minor + (low - base)[slot_log]
+
+
+def _find_rivals(slot: Ints, payload: Ints, acknowledged: Ints, sent: int, slots: int) -> tuple[Ints, Ints]:
+    """The rows that are not about the first message of their slot, and numbers for their messages, ordered by slot.
+
+    The first `sent` rows are sends, and the others deliveries.
+    """
+    first = np.full(slots, UNKNOWN)
+    for rows in (slice(sent), acknowledged, slice(sent, None)):
+        known = payload[rows] != UNKNOWN
+        first[slot[rows][known]] = payload[rows][known]
+    is_rival = (payload != first[slot]) & (payload != UNKNOWN)
+    again = acknowledged[np.bincount(slot[acknowledged], minlength=slots)[slot[acknowledged]] > 1]
+    same = number_pairs(slot[again], np.where(is_rival[again], payload[again], UNKNOWN))
+    again = again[last_in_groups(same.number, len(same), again, NONE)[same.number] != again]
+    is_rival[again] = True
+    rivals = np.flatnonzero(is_rival)
+    kinds = number_pairs(slot[rivals], payload[rivals]).number
+    return rivals, number_pairs(kinds, np.where(np.isin(rivals, again), rivals, NONE)).number

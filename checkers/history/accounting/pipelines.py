@@ -1,0 +1,196 @@
+"""Compares the inputs of a pipeline with its outputs, or a topic with its mirror. Both have the same payload, or id.
+
+An input must have its output if the pipeline's group has committed beyond it; in a mirror, which has no group, always.
+If the recording is partial, or ends early, an output may lie outside it. Then an input must have its output only if:
+- a recorded process that sends outputs was given the input, and committed it under the same assignment; or
+- a reader of the output went from the output of an earlier input to that of a later one. Unless inputs and outputs have
+  the same partitions, readers must have done so in every partition of the output.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import UNKNOWN, Status
+from logproof.checkers.history.accounting.ranges import union
+from logproof.checkers.history.anomalies.settings import parse_pipeline
+from logproof.checkers.history.grouping import Bools, Evidence, Ints, group_starts, is_group_start, rank_in_groups
+from logproof.checkers.history.history import NONE
+from logproof.checkers.verdict import UserError
+
+EXACTLY_ONCE = "exactly-once"
+PROMISES = ("at-least-once", EXACTLY_ONCE)
+
+
+@dataclass(frozen=True, slots=True)
+class Throughput:
+    """What a pipeline made of its inputs. `group` is None for a mirror. inputs = with_output + missing + pending."""
+
+    input: str
+    output: str
+    group: str | None
+    promise: str
+    inputs: int
+    with_output: int
+    more_than_once: int
+    """The payloads or ids that have more outputs than inputs."""
+    missing: int
+    pending: int
+    """The inputs without an output that need not have one yet, or whose output may lie outside the recording."""
+
+
+class Pipeline:
+    """One pipeline of a ledger. Raises UserError if its topics or its group are not there."""
+
+    def __init__(self, fates: Fates, text: str) -> None:
+        self._fates, self._option = fates, f"--pipeline {text}"
+        ledger, messages, sends = fates.ledger, fates.messages, fates.ledger.sends
+        self._input, self._output, named = parse_pipeline(text)
+        self._in_logs, self._out_logs = (ledger.logs_named(name, self._option) for name in (self._input, self._output))
+        senders = {
+            (ledger.clients[c].file, ledger.clients[c].name)
+            for c in np.unique(sends.client[self._out_logs[sends.log] & (sends.status != Status.FAILED)])
+        }
+        self._sends_outputs = np.array([(client.file, client.name) in senders for client in ledger.clients], bool)
+        self._group = self._find_group(named)
+        is_known = messages.is_known & ~messages.is_void & (messages.payload != UNKNOWN)
+        self._inputs = np.flatnonzero(self._in_logs[messages.log] & is_known & fates.is_committed)
+        self._outputs = np.flatnonzero(self._out_logs[messages.log] & is_known)
+        self._payloads, self._number = np.unique(messages.payload[self._inputs], return_inverse=True)
+        is_open = self._out_logs[sends.log] & ~np.append(messages.is_known, False)[messages.of_send]
+        acknowledged, uncertain = (
+            self._count(sends.payload[is_open & (sends.status == s)]) for s in (Status.CERTAIN, Status.UNCERTAIN)
+        )
+        certain = self._count(messages.payload[self._outputs[fates.is_committed[self._outputs]]]) + acknowledged
+        present = self._count(messages.payload[self._outputs]) + acknowledged
+        self._times = np.bincount(self._number, minlength=len(self._payloads))
+        self._is_ambiguous = fates.settings.partial and fates.settings.id is None and bool((self._times > 1).any())
+        is_due = self._find_due()[self._inputs]
+        order = np.argsort(~is_due, kind="stable")  # the inputs that must have an output take the outputs first
+        rank = np.empty(len(order), np.int64)
+        rank[order] = rank_in_groups(self._number[order])
+        self._has_output, self._due = rank < present[self._number], int(np.count_nonzero(is_due))
+        self.missing: Ints = self._inputs[is_due & (rank >= (present + uncertain)[self._number])]
+        """The inputs that lack their output."""
+        self.repeated: Ints = np.flatnonzero((certain > self._times) & (not self._is_ambiguous))
+        """The numbers of the payloads that have more outputs than inputs."""
+
+    def _find_group(self, named: str | None) -> int:
+        """The group that commits the inputs, or NONE."""
+        fates, labels = self._fates, [group.label for group in self._fates.ledger.groups]
+        committers = np.unique(fates.group_of[fates.commits.client[self._in_logs[fates.commits.log]]]).tolist()
+        readers = np.unique(fates.runs.client[self._in_logs[fates.runs.log]])
+        senders = np.unique(fates.group_of[readers[self._sends_outputs[readers]]]).tolist()
+        there = ", ".join(labels[group] for group in committers)
+        if named == "":
+            return NONE
+        if named is not None:
+            reading = sorted({*committers, *fates.group_of[readers].tolist()})
+            found = [group for group in reading if labels[group] == named]
+            if not found:
+                others = ", ".join(labels[group] for group in reading) or "none"
+                raise UserError(f"{self._option}: no group {named} reads {self._input}; these do: {others}")
+        else:
+            found = [group for group in senders if fates.ledger.groups[group].is_group] or committers
+        if len(found) > 1:
+            right = f"name the one that writes {self._output}, as in {self._option}:{labels[found[0]]}"
+            raise UserError(f"{self._option}: several groups have committed {self._input}: {there}; {right}")
+        return int(found[0]) if found else NONE
+
+    def _find(self, payload: Ints) -> Ints:
+        """The number of each payload among those of the inputs, or NONE."""
+        at = np.searchsorted(self._payloads, payload)
+        return np.where((np.append(self._payloads, UNKNOWN)[at] == payload) & (payload != UNKNOWN), at, NONE)
+
+    def _count(self, payload: Ints) -> Ints:
+        return np.bincount(self._find(payload) + 1, minlength=len(self._payloads) + 1)[1:]
+
+    def _find_due(self) -> Bools:
+        """The messages that must have their output."""
+        fates, size = self._fates, len(self._fates.messages)
+        settings, is_due = fates.settings, ~fates.removal.is_removable
+        if self._group != NONE:
+            own = union(np.array([self._group * size]), np.array([self._group * size + size - 1]))
+            committed = (fates.below_commits & own) - fates.below(fates.starts)
+            is_due = committed.fold(size) & (is_due | (fates.given & own).fold(size))
+        has_senders = bool(self._sends_outputs.any())
+        has_all_outputs = has_senders or (settings.drained and not fates.removal.is_removable[self._outputs].any())
+        if not settings.partial and has_all_outputs and (settings.drained or self._group != NONE):
+            return is_due
+        return is_due & (self._processed() | self._enclosed())
+
+    def _processed(self) -> Bools:
+        """The inputs that a recorded process which sends outputs was given, and committed in the same turn."""
+        fates, runs, run = self._fates, self._fates.runs, self._fates.run_of_commit[0]
+        highest = np.zeros(len(runs), np.int64)
+        np.maximum.at(highest, runs.turn[run[run != NONE]], fates.committed[run != NONE])
+        own = self._sends_outputs[runs.client] & (fates.group_of[runs.client] == self._group)
+        return union(runs.low[own], np.minimum(runs.high, highest[runs.turn])[own]).fold(len(fates.messages))
+
+    def _enclosed(self) -> Bools:
+        """The inputs between two others from whose outputs a reader went to the other."""
+        fates, messages, runs = self._fates, self._fates.messages, self._fates.runs
+        source = np.full(len(self._payloads) + 1, NONE)
+        source[self._number] = np.where(self._times[self._number] == 1, self._inputs, NONE)
+        origin = source[self._find(messages.payload[self._outputs])]
+        kept = (origin != NONE) & fates.is_committed[self._outputs]
+        output, origin = self._outputs[kept], origin[kept]
+        if self._is_ambiguous or len(output) == 0 or fates.removal.is_removable[self._outputs].any():
+            return np.zeros(len(messages), bool)
+        first = group_starts(runs.turn)
+        low, high = np.searchsorted(
+            output, (runs.low[first], runs.high[np.append(first[1:], len(runs))[: len(first)] - 1])
+        )
+        by_log: dict[int, list[Ints]] = {}
+        for begin, end in np.unique(np.column_stack((low, high))[low < high], axis=0).tolist():
+            inputs = origin[begin:end][np.argsort(messages.log[origin[begin:end]], kind="stable")]
+            is_first = is_group_start(messages.log[inputs])
+            by_log.setdefault(int(messages.log[output[begin]]), []).append(
+                np.stack((inputs[is_first], inputs[np.roll(is_first, -1)] + 1))
+            )
+        enclosed = [union(*np.concatenate(ranges, axis=1)) for ranges in by_log.values()]
+        numbers = np.array([str(log.name).rpartition("-")[2] for log in fates.ledger.logs])
+        logs = np.flatnonzero(self._out_logs & (np.diff(messages.begin) > 1))
+        pairs = np.unique(np.column_stack((messages.log[origin], messages.log[output])), axis=0)
+        times = 1 if np.array_equal(numbers[pairs[:, 0]], numbers[pairs[:, 1]]) else len(logs)
+        lows, highs = [output[:0], *(each.low for each in enclosed)], [output[:0], *(each.high for each in enclosed)]
+        return union(np.concatenate(lows), np.concatenate(highs), times).fold(len(messages))
+
+    def throughput(self) -> Throughput:
+        """The counts."""
+        group = None if self._group == NONE else self._fates.ledger.groups[self._group].label
+        inputs, done, missing = len(self._inputs), int(np.count_nonzero(self._has_output)), len(self.missing)
+        counts = (inputs, done, len(self.repeated), missing, inputs - done - missing)
+        return Throughput(self._input, self._output, group, self._fates.settings.promise, *counts)
+
+    def doubt(self) -> str | None:
+        """Why the recording does not show that the promise is kept, although nothing is found."""
+        counts = self.throughput()
+        if self._is_ambiguous and (counts.pending or counts.promise == EXACTLY_ONCE):
+            return f"{self._option}: inputs have equal payloads, and the recording is partial. Name their id with --id."
+        if self._due == 0 and (counts.pending or not counts.inputs):
+            return (
+                f"{self._option}: the recording shows of no input that it must have its output. If outputs have other "
+                "payloads than their inputs, use --id."
+                + (
+                    " If nothing is missing from the recording, use --no-partial."
+                    if self._fates.settings.partial
+                    else ""
+                )
+            )
+        return None
+
+    def show_missing(self, message: int) -> Evidence:
+        """An input without its output."""
+        return {"pipeline": f"{self._input}:{self._output}", **describe(self._fates, message)}
+
+    def show_repeated(self, number: int) -> Evidence:
+        """An input with too many outputs."""
+        fates = self._fates
+        copies = self._outputs[fates.messages.payload[self._outputs] == self._payloads[number]][:VALUES_MAX].tolist()
+        outputs = [[each["key"], each["offset"]] for each in (describe(fates, copy) for copy in copies)]
+        return self.show_missing(int(self._inputs[np.argmax(self._number == number)])) | {"outputs": outputs}

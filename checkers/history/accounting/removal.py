@@ -1,0 +1,102 @@
+"""Which messages a broker may have removed on purpose: by retention, with their topic, or by compaction.
+
+Source: Apache Kafka's documentation, "Log Compaction": the newest value of each key stays, unless it is a tombstone.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.accounting.ledger import (
+    EVERYTHING,
+    LINE_BITS,
+    LINES,
+    UNKNOWN,
+    Ledger,
+    Marks,
+    Offsets,
+    Status,
+    marks_of,
+)
+from logproof.checkers.history.accounting.messages import Messages
+from logproof.checkers.history.accounting.ranges import union
+from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.grouping import Bools, Ints, last_before, last_in_groups, number_tuples
+from logproof.checkers.history.history import NONE
+from logproof.checkers.verdict import UserError
+
+
+@dataclass(frozen=True, eq=False)
+class Removal:
+    """What may have been removed. The masks are by message."""
+
+    marks: Marks
+    start: Ints  # for each mark, the first message that it leaves
+    is_compacted: Bools  # whether compaction may have removed it
+    is_deleted: Bools  # whether it is known to be below a log start offset in the end
+    is_removable: Bools  # whether it may be gone in the end, for any of these reasons
+
+    def log_start_at(self, log: NDArray[Any], place: Ints) -> Ints:
+        """The highest message at which each log may have begun, for a reader at a place; 0 if nothing was removed."""
+        found, files = np.zeros(len(log), np.int64), self.marks.place >> LINE_BITS
+        for file in np.unique(files).tolist():
+            rows = np.flatnonzero(files == file)
+            rows = rows[np.lexsort((self.marks.place[rows], self.marks.log[rows]))]
+            line = np.where((place >> LINE_BITS == file), place & LINES, LINES)
+            row = last_before(log, line, self.marks.log[rows], self.marks.place[rows] & LINES)
+            found = np.maximum(found, np.append(np.maximum.accumulate(self.start[rows]), 0)[row])
+        return found
+
+
+def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Removal:
+    """What the recordings and the settings allow to be removed. Raises UserError if a setting names no topic."""
+    marks = Marks.join([ledger.removals, *(_parse_retention(ledger, text) for text in settings.retention)])
+    is_exact = ledger.logs_with(Offsets.EXACT)[marks.log] & (marks.offset != EVERYTHING)
+    start = np.where(is_exact, messages.find(marks.log, marks.offset), messages.end_of(marks.log))
+    first, is_told = messages.begin[marks.log], is_exact | (marks.place != NONE)
+    compacted = np.array([any(map(log.is_named, ledger.compacted)) for log in ledger.logs], bool)
+    for topic in settings.compacted:
+        compacted |= ledger.logs_named(topic, f"--compacted {topic}")
+    is_compacted = compacted[messages.log]
+    if compacted.any() and not settings.partial:  # otherwise a newer value may be missing from the recording
+        is_compacted &= ~_is_newest(ledger, messages)
+    if len(marks) == 0:
+        return Removal(marks, start, is_compacted, np.zeros(len(messages), bool), is_compacted)
+    is_deleted = union(first[is_told], start[is_told]).fold(len(messages))
+    return Removal(marks, start, is_compacted, is_deleted, is_compacted | union(first, start).fold(len(messages)))
+
+
+def _parse_retention(ledger: Ledger, text: str) -> Marks:
+    name, has_offset, digits = text.partition("=")
+    if has_offset and not (digits.isascii() and digits.isdigit() and len(digits) < 19):
+        raise UserError(
+            f"--retention {text}: must be TOPIC, or PARTITION=OFFSET with its log start offset: orders-0=500"
+        )
+    logs = np.flatnonzero(ledger.logs_named(name, f"--retention {text}")).tolist()
+    return marks_of([(NONE, log, int(digits) if has_offset else EVERYTHING, NONE) for log in logs])
+
+
+def _is_newest(ledger: Ledger, messages: Messages) -> Bools:
+    """Whether each message is certainly the newest one with its key, and no tombstone."""
+    size, sends = len(messages), ledger.sends
+    key, is_tombstone = np.full(size, UNKNOWN), np.zeros(size, bool)
+    for rows, number in ((sends, messages.of_send), (ledger.deliveries, messages.of_delivery)):
+        known = (number != NONE) & (rows.key != UNKNOWN)
+        key[number[known]], is_tombstone[number[known]] = rows.key[known], rows.is_tombstone[known]
+    loose = sends.where((messages.of_send == NONE) & (sends.status != Status.FAILED))
+    there = np.flatnonzero(~messages.is_void & (messages.offset >= 0))
+    log, logs = messages.log[there], len(ledger.logs)
+    same = number_tuples(log, key[there])
+    is_newest = last_in_groups(same, len(there), there, NONE)[same] == there
+    keyless = key[there] == UNKNOWN
+    is_newest &= there > last_in_groups(log[keyless], logs, there[keyless], NONE)[log]
+    is_newest |= there == last_in_groups(log, logs, there, NONE)[log]
+    unsure = {ledger.logs[number].topic for number in np.unique(loose.log[loose.key == UNKNOWN])}
+    is_sure = np.array([each.topic not in unsure and each.offsets is Offsets.EXACT for each in ledger.logs], bool)
+    found = np.zeros(size, bool)
+    found[there] = is_newest & is_sure[log] & ~np.isin(key[there], loose.key[loose.key != UNKNOWN])
+    return found & ~is_tombstone

@@ -1,0 +1,115 @@
+"""How the readers moved: their deliveries as runs of consecutive offsets, and the steps from one run to the next.
+
+A turn is what a reader does with one partition between two assignments, as long as it goes forward.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.accounting.ledger import LINES, Ledger, Marks, Offsets, Status
+from logproof.checkers.history.accounting.messages import Messages
+from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_before, sort_order
+from logproof.checkers.history.history import NONE
+
+
+@dataclass(frozen=True, eq=False)
+class Runs:
+    """Runs by client and log, and then in the order of their file. A position is a run without messages."""
+
+    client: Ints
+    log: Ints
+    low: Ints  # the first message
+    high: Ints  # the message after the last
+    first_offset: Ints
+    last_offset: Ints
+    begin: Ints  # the places of the first and the last delivery
+    end: Ints
+    since: Ints  # the line of the assignment under which it was read; NONE if that was before the recording
+    shares: Bools
+    is_ordered: Bools  # whether the offsets say anything about the order
+
+    def __len__(self) -> int:
+        return len(self.log)
+
+    @cached_property
+    def follows(self) -> Bools:
+        """Whether the run before is of the same client and log."""
+        return ~is_group_start(self.client, self.log) & self.is_ordered
+
+    @cached_property
+    def goes_forward(self) -> Bools:
+        """Whether a run begins behind the run that it follows."""
+        return self.follows & (self.first_offset > np.roll(self.last_offset, 1))
+
+    @cached_property
+    def keeps_assignment(self) -> Bools:
+        """Whether no assignment is recorded between a run and the one that it follows."""
+        return self.follows & np.equal(self.since, np.roll(self.since, 1))
+
+    @cached_property
+    def turn(self) -> Ints:
+        """The number of each run's turn."""
+        return np.cumsum(~(self.goes_forward & self.keeps_assignment)) - 1
+
+
+def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line: Ints) -> Ints:
+    """The line of the last assignment of each client that concerns a log, at or before a line, or NONE."""
+    found, logs = np.full(len(line), NONE), len(ledger.logs)
+    if ledger.logs_with(Offsets.RESTARTED).any():
+        log = np.array([number if each.part_of is None else each.part_of for number, each in enumerate(ledger.logs)])[
+            log
+        ]
+    for is_general in (True, False):
+        marks = ledger.assignments.where((ledger.assignments.log == NONE) == is_general)
+        if len(marks):
+            wanted = client if is_general else client.astype(np.int64) * logs + log
+            told = marks.client if is_general else marks.client.astype(np.int64) * logs + marks.log
+            lines = marks.place & LINES
+            np.maximum(found, np.append(lines, NONE)[last_before(wanted, line, told, lines)], out=found)
+    return found
+
+
+def find_runs(ledger: Ledger, messages: Messages) -> Runs:
+    """The runs of all deliveries."""
+    rows = ledger.deliveries
+    pair = rows.client.astype(np.int64) * len(ledger.logs) + rows.log
+    order = sort_order(pair)
+    order = np.arange(len(rows)) if order is None else order
+    since = assigned_since(ledger, rows.client, rows.log, rows.place & LINES)[order]
+    message, offset = messages.of_delivery[order], rows.offset[order]
+    is_first = is_group_start(pair[order], since, rows.shares[order]) | (message == NONE)
+    is_first[1:] |= (np.diff(message) != 1) | (np.diff(offset) != 1) | (message[:-1] == NONE)
+    first = np.flatnonzero(is_first)
+    last = np.append(first[1:], len(rows))[: len(first)] - 1
+    heads = rows.where(order[first])
+    is_position = heads.status == Status.POSITION
+    low, high = message[first], message[last] + 1
+    low[is_position] = high[is_position] = messages.find(heads.log[is_position], heads.offset[is_position])
+    return Runs(
+        client=heads.client.astype(np.int64),
+        log=heads.log.astype(np.int64),
+        low=low,
+        high=high,
+        first_offset=heads.offset,
+        last_offset=offset[last] - is_position,
+        begin=heads.place,
+        end=rows.place[order[last]],
+        since=since[first],
+        shares=heads.shares,
+        is_ordered=~ledger.logs_with(Offsets.INVENTED)[heads.log],
+    )
+
+
+def run_before(ledger: Ledger, runs: Runs, marks: Marks) -> tuple[Ints, Ints]:
+    """For each mark, the last run of its client and log under the same assignment or NONE, and the line of this."""
+    logs, line = len(ledger.logs), marks.place & LINES
+    since = assigned_since(ledger, marks.client, marks.log, line)
+    pair = marks.client.astype(np.int64) * logs + marks.log
+    run = last_before(pair, line, runs.client * logs + runs.log, runs.begin & LINES)
+    return np.where(np.append(runs.since, NONE)[run] == since, run, NONE), since

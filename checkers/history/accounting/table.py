@@ -1,0 +1,112 @@
+"""The table of an account: for each topic and group, what became of the acknowledged messages."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+
+import numpy as np
+
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import Status
+from logproof.checkers.history.accounting.ranges import Ranges, union
+from logproof.checkers.history.grouping import Bools, Ints, number_pairs
+from logproof.checkers.history.history import NONE
+
+Cells = Counter[tuple[int, str]]
+"""A count for each group and topic."""
+
+
+@dataclass(frozen=True, slots=True)
+class Balance:
+    """What a group got of a topic. `group` is None if nobody read the topic. Each message counts once.
+
+    acknowledged = delivered - unacknowledged + missed + not_read_yet + before_start + removed
+    """
+
+    topic: str
+    group: str | None
+    acknowledged: int
+    delivered: int
+    delivered_more_than_once: int
+    missed: int
+    not_read_yet: int
+    before_start: int
+    """The acknowledged messages before the place where the group began."""
+    removed: int
+    """The acknowledged messages that it did not get, and that compaction, retention or a deletion may have removed."""
+    unacknowledged: int
+    """The delivered messages whose acknowledgement is not recorded."""
+
+
+def balances_of(fates: Fates) -> tuple[Balance, ...]:
+    """The rows of the table, by topic and then by group."""
+    ledger, messages, removal, given = fates.ledger, fates.messages, fates.removal, fates.given
+    readers = _readers(fates)
+    everything = _whole_topics(fates, readers)
+    begun = everything - fates.below(fates.starts) if fates.settings.partial else everything
+    passed, open_ranges = fates.missed | fates.skipped_by_groups, everything - given
+    rest = open_ranges - passed
+    reached = fates.below(given.high) | fates.below_commits
+    is_left = messages.is_acknowledged & ~fates.is_gone
+    acknowledged = Counter[str]()
+    counts = np.bincount(ledger.sends.log[ledger.sends.status == Status.CERTAIN], minlength=len(ledger.logs))
+    for log in np.flatnonzero(counts).tolist():
+        acknowledged[ledger.logs[log].topic] += int(counts[log])
+    delivered, again = _count(fates, given, None), _count(fates, _given_again(fates), None)
+    confirmed = _count(fates, given, messages.is_acknowledged)
+    missed = _count(fates, passed, fates.is_due | fates.is_gone) + _count(fates, rest & begun, fates.is_gone)
+    removed = _count(fates, passed, is_left & removal.is_compacted) + _count(
+        fates, rest & reached, is_left & removal.is_removable
+    )
+    removed += _count(fates, rest - reached, is_left & removal.is_deleted)
+    early = _count(fates, rest & fates.below(fates.starts), is_left & ~removal.is_removable)
+    early += _count(fates, rest - begun, fates.is_gone)
+    rows = []
+    for group, topic in readers:
+        at, total = (group, topic), acknowledged[topic]
+        waiting = total - confirmed[at] - missed[at] - removed[at] - early[at]
+        numbers = (delivered[at], again[at], missed[at], waiting, early[at], removed[at], delivered[at] - confirmed[at])
+        rows.append(Balance(topic, ledger.groups[group].label, total, *numbers))
+    read = {topic for _, topic in readers}
+    rows += [Balance(topic, None, n, 0, 0, 0, n, 0, 0, 0) for topic, n in acknowledged.items() if topic not in read]
+    return tuple(sorted(rows, key=lambda row: (row.topic, row.group or "")))
+
+
+def _readers(fates: Fates) -> list[tuple[int, str]]:
+    """The groups with each topic that they read, committed or were assigned."""
+    ledger, assigned = fates.ledger, fates.ledger.assignments
+    is_used = np.append(np.diff(fates.messages.begin) > 1, False)
+    assigned = assigned.where(is_used[assigned.log] & (assigned.client != NONE))
+    client = np.concatenate((fates.runs.client, fates.commits.client, assigned.client), dtype=np.int64)
+    pairs = number_pairs(fates.group_of[client], np.concatenate((fates.runs.log, fates.commits.log, assigned.log)))
+    named = zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
+    return list(dict.fromkeys((group, ledger.logs[log].topic) for group, log in named))
+
+
+def _whole_topics(fates: Fates, readers: list[tuple[int, str]]) -> Ranges:
+    logs: dict[str, list[int]] = {}
+    for number, each in enumerate(fates.ledger.logs):
+        logs.setdefault(each.topic, []).append(number)
+    group, log = np.array([(g, n) for g, topic in readers for n in logs[topic]], np.int64).reshape(-1, 2).T
+    return union(group * fates.size + fates.messages.begin[log], group * fates.size + fates.messages.end_of(log))
+
+
+def _given_again(fates: Fates) -> Ranges:
+    """What a group was given more than once. Readers without a group count each for itself."""
+    runs = fates.runs
+    together = np.array([group.is_group for group in fates.ledger.groups], bool)[fates.group_of[runs.client]]
+    alone = fates.of_clients(runs.client[~together], runs.low[~together], runs.high[~together], 2)
+    return fates.of_groups(runs.client[together], runs.low[together], runs.high[together], 2) | fates.to_groups(alone)
+
+
+def _count(fates: Fates, ranges: Ranges, chosen: Bools | None) -> Cells:
+    """How many messages of some ranges of groups are chosen by a mask, or how many there are."""
+    cells = Cells()
+    if len(ranges) and (chosen is None or chosen.any()):
+        counts: Ints = ranges.high - ranges.low if chosen is None else fates.messages.count(chosen, ranges)
+        pairs = number_pairs(ranges.low // fates.size, fates.messages.log[ranges.low % fates.size])
+        sums = np.bincount(pairs.number, counts).astype(np.int64)
+        for group, log, count in zip(pairs.major.tolist(), pairs.minor.tolist(), sums.tolist(), strict=True):
+            cells[group, fates.ledger.logs[log].topic] += count
+    return cells

@@ -1,0 +1,42 @@
+"""The outcome of each operation, and the rows that say what it did."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.history import NONE, EventType, History, Kind
+
+Outcomes = NDArray[np.int8]
+
+
+def outcomes(history: History) -> Outcomes:
+    """The outcome of each operation, stored at its completion, or at its invocation while it is open (INFO).
+
+    All other events have INVOKE.
+    """
+    known = np.array(history.type)
+    known[(known == EventType.INVOKE) & (history.partner == NONE)] = EventType.INFO
+    return known
+
+
+def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDArray[np.int32]]:
+    """The rows of some kinds, and the outcome that each belongs to, ordered by outcome.
+
+    If a completion has no rows of these kinds, those of its invocation are used.
+    """
+    rows = np.flatnonzero(np.isin(history.kind, np.array(kinds)))
+    owner = history.event[rows]
+    partner = history.partner[owner]
+    invoked = (history.type[owner] == EventType.INVOKE) & (partner != NONE)
+    has_rows = np.zeros(len(history) + 1, bool)
+    has_rows[owner[~invoked]] = True
+    kept = ~invoked | ~has_rows[partner]
+    rows, owner = rows[kept], np.where(invoked, partner, owner)[kept]
+    if np.any(owner[1:] < owner[:-1]):
+        order = np.argsort(owner, kind="stable")
+        rows, owner = rows[order], owner[order]
+    return rows, owner

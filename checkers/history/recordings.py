@@ -1,0 +1,109 @@
+"""Opens the files that the user names, and reads them: one history as it is, and anything else into one ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
+from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
+from logproof.checkers.history.formats.detect import AUTO, READERS, OpenFile, Progress, open_file
+from logproof.checkers.history.formats.json_objects import first_objects
+from logproof.checkers.history.history import History
+from logproof.checkers.history.tool_output.console_consumer import read_console_consumer
+from logproof.checkers.history.tool_output.dump_log import read_dump_log
+from logproof.checkers.history.tool_output.export_columns import find_columns
+from logproof.checkers.history.tool_output.exports import read_csv, read_json_export, read_kcat, records_in
+from logproof.checkers.history.tool_output.tool_file import FileOptions, ToolFile
+from logproof.checkers.history.tool_output.verifiable import read_verifiable
+from logproof.checkers.verdict import UserError
+
+TOOL_READERS: Mapping[str, Callable[[ToolFile, bytes, Iterable[bytes]], None]] = {
+    "verifiable": read_verifiable,
+    "kcat": read_kcat,
+    "dump-log": read_dump_log,
+    "json-export": read_json_export,
+    "csv": read_csv,
+    "console-consumer": read_console_consumer,
+}
+"""The readers of the formats that are no histories. Files are read in this order: those without a topic come last."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadOptions:
+    """What the files themselves don't say. Each mapping goes from the name of a file, or "" for all, to a value."""
+
+    format: str = AUTO
+    bytes_max: int = UNPACKED_BYTES_MAX
+    topics: Mapping[str, str] = field(default_factory=dict)
+    partitions: Mapping[str, int] = field(default_factory=dict)
+    groups: Mapping[str, str] = field(default_factory=dict)
+    sent: Sequence[Path] = ()
+    """Further files: exports whose records are acknowledgements."""
+    progress: Progress | None = None
+
+
+class Recordings:
+    """Files whose formats are known. Raises UserError if one can't be opened, or an option names none of them."""
+
+    def __init__(self, paths: Sequence[Path], options: ReadOptions) -> None:
+        self._options, self.bytes_max = options, options.bytes_max
+        sent = {path.resolve() for path in options.sent}
+        paths = [*(path for path in paths if path.resolve() not in sent), *options.sent]
+        if not paths:
+            raise UserError("name at least one file")
+        self._paths = [path.resolve() for path in paths]
+        for number, path in enumerate(self._paths):
+            if path in self._paths[:number]:
+                raise UserError(f"{paths[number]}: is named twice; every message in it would count twice")
+        self.files = [open_file(path, options.format, options.bytes_max, options.progress) for path in paths]
+        self._is_sent = [path in sent for path in self._paths]
+        for file, is_sent in zip(self.files, self._is_sent, strict=True):
+            if is_sent and file.format not in ("csv", "json-export", "kcat"):
+                raise UserError(
+                    f"--sent {file.name}: must be an export as CSV or JSON, but its format is {file.format}"
+                )
+        for option, values in (("topic", options.topics), ("partition", options.partitions), ("group", options.groups)):
+            for name, value in values.items():
+                if not any(name in ("", *self._names(number)) for number, _ in self.tool_files()):
+                    where = f"{name} is none of the files that a tool wrote" if name else "all files are histories"
+                    raise UserError(f"--{option} {f'{name}=' if name else ''}{value}: {where}")
+
+    def _names(self, number: int) -> tuple[str, ...]:
+        """The names by which an option may mean a file."""
+        name = self.files[number].name
+        return name, f"./{name}", str(self._paths[number]), Path(name).name
+
+    def tool_files(self) -> list[tuple[int, OpenFile]]:
+        """The files that are no histories, each after its number."""
+        return [(number, file) for number, file in enumerate(self.files) if file.format not in READERS]
+
+    def histories(self) -> Iterator[tuple[int, History]]:
+        """Read and yield the histories, each after its number."""
+        return ((number, file.read_history()) for number, file in enumerate(self.files) if file.format in READERS)
+
+    def has_structured_values(self) -> bool:
+        """Whether an export begins with values that are JSON objects or arrays, and not texts."""
+        starts = (first_objects(file.start) for _, file in self.tool_files() if file.format in ("json-export", "kcat"))
+        records = (record for objects in starts for found, _ in objects for record in records_in(found))
+        return any(isinstance(record.get(find_columns(record).get("value", "")), dict | list) for record in records)
+
+    def read_tools(self, builder: LedgerBuilder, common: FileOptions) -> None:
+        """Add the files that are no histories to a ledger. Raises UserError."""
+        options, order = self._options, list(TOOL_READERS)
+        for number, file in sorted(self.tool_files(), key=lambda each: order.index(each[1].format)):
+            topic, partition, group = (
+                next((name for name in (*self._names(number), "") if name in values), "")
+                for values in (options.topics, options.partitions, options.groups)
+            )
+            own = replace(
+                common,
+                topic=options.topics.get(topic),
+                partition=options.partitions.get(partition),
+                group=options.groups.get(group),
+                is_sent=self._is_sent[number],
+            )
+            tool_file = ToolFile(builder, number, file.format, own)
+            TOOL_READERS[file.format](tool_file, file.start, file.chunks)
+            tool_file.finish()

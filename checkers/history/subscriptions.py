@@ -1,0 +1,70 @@
+"""How each process of a history gets its partitions: by an assignment of its own, or by a subscription."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.history.grouping import Bools, Ints, last_before
+from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.topics import topic_of
+
+ASSIGNING = ("assign", "subscribe", "unsubscribe", "close", "crash")
+"""The functions that replace what a process reads from. Those that name no keys end its reading."""
+SEEKS = ("seek_to_beginning", "seek_to_beginning?")
+
+
+def events_of(history: History, *functions: str) -> Bools:
+    """Whether each event has one of some functions."""
+    is_wanted = np.array([name in functions for name in history.functions.names], bool)
+    found: Bools = is_wanted[history.function]
+    return found
+
+
+def choices_of_partitions(history: History) -> Ints:
+    """The first event of each `assign` and `subscribe` that did not fail."""
+    events = np.flatnonzero(events_of(history, "assign", "subscribe"))
+    partner, is_invoke = history.partner[events], history.type[events] == EventType.INVOKE
+    outcome = history.type[np.where(is_invoke & (partner != NONE), partner, events)]
+    found: Ints = events[(is_invoke | (partner == NONE)) & (outcome != EventType.FAIL)]
+    return found
+
+
+def is_subscribed(history: History, event: NDArray[Any], key: NDArray[Any], *, partial: bool) -> Bools:
+    """Whether the process of each event had a key from a subscription at that time.
+
+    A subscription names partitions or topics. Jepsen's keys are integers, of which several are one topic, so one such
+    key stands for all. A process that has chosen no partitions may continue the subscription of an earlier process. In
+    a partial history it may have subscribed before.
+    """
+    choices = choices_of_partitions(history)
+    choice = np.append(choices, NONE)[last_before(history.process[event], event, history.process[choices], choices)]
+    rows = np.flatnonzero(history.kind == Kind.SUBSCRIBE)
+    if len(rows) == 0 or len(event) == 0:
+        return np.where(choice == NONE, partial, np.False_)
+    names, size = history.keys.names, len(history.keys.names) + 1
+    same = np.array([size - 1 if isinstance(name, int) else history.keys.find(name) for name in names], np.int64)
+    topic = np.array([history.keys.find(topic_of(name)) for name in names], np.int64)
+    topic = np.where(topic == NONE, same, topic)
+    named = same[history.key[rows]]
+    pairs = history.event[rows].astype(np.int64) * size + named
+    is_named = np.isin(choice * size + same[key], pairs) | np.isin(choice * size + topic[key], pairs)
+    return np.where(choice == NONE, (np.isin(same, named) | np.isin(topic, named))[key] | partial, is_named)
+
+
+def rebalanced_keys(fields: Mapping[str, Json]) -> list[Json]:
+    """All keys in the rebalance log of an event."""
+    log: Any = fields.get("rebalance_log")
+    if not isinstance(log, list):
+        return []
+    entries = [entry.get("keys") for entry in log if isinstance(entry, dict)]
+    return [key for keys in entries if isinstance(keys, list) for key in keys]
+
+
+def seeks_to_beginning(history: History) -> Ints:
+    """Both events of each assignment that seeks to the beginning."""
+    events = np.array([event for event, fields in history.fields.items() if any(map(fields.get, SEEKS))], np.int64)
+    return np.append(events, history.partner[events])

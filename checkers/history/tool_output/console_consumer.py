@@ -1,0 +1,105 @@
+"""Reads the output of kafka-console-consumer with print.partition and print.offset, and any other print options.
+
+    CreateTime:1700000000101 <TAB> Partition:0 <TAB> Offset:0 <TAB> trace:7,app:shop <TAB> k1 <TAB> first order
+
+The tool labels neither headers, keys nor values, and escapes nothing. Every record of a run has the same columns, so
+the record with the fewest separators tells how many there are, and the last is the value. A line that is no record may
+continue a value or come from a logger. So the payload before it counts as unknown, unless the lines are JSON together.
+
+Source: Apache Kafka, org.apache.kafka.tools.consumer.DefaultMessageFormatter.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from logproof.checkers.files.decompress import numbered_lines
+from logproof.checkers.files.json_input import shorten_value
+from logproof.checkers.history.history import NONE
+from logproof.checkers.history.tool_output.export_columns import parse_headers
+from logproof.checkers.history.tool_output.json_records import exact
+from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile, canonical
+
+TIME = r"(?:(?:CreateTime|LogAppendTime):-?[0-9]+|NO_TIMESTAMP)"
+BEGINNING = re.compile(rf"^(?:{TIME}|(?:Partition|Offset):[0-9]+)", re.MULTILINE)
+SEPARATOR = re.compile(rf"^(?:{TIME}|Partition:[0-9]+)([^0-9\r\n]+?)(?:Partition|Offset):[0-9]", re.MULTILINE)
+LOGGED = re.compile(r"\[.*\] (?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) |SLF4J|log4j|The consumer rebalance protocol")
+END_OF_RUN = re.compile(r"Processed a total of [0-9]+ messages")
+HEADERS = re.compile(r"NO_HEADERS|[\w.-]+:.*")
+
+
+def _pattern(separator: str) -> re.Pattern[str]:
+    """The partition, the offset and the rest of a record."""
+    between = re.escape(separator)
+    return re.compile(
+        rf"(?:{TIME}{between})?(?:Partition:([0-9]{{1,10}}){between})?Offset:([0-9]{{1,19}})(?:\.0)?"
+        rf"(?:{between}Delivery:\w+)?(?:{between}Epoch:\w+)?(?:{between}(.*)| *)",
+        re.DOTALL,
+    )
+
+
+def _count_columns(rests: list[str | None], separator: str) -> int:
+    """How many of headers, key and value the records have."""
+    columns = min(3, *(0 if rest is None else rest.count(separator) + 1 for rest in rests or [""]))
+    if columns == 3 and not all(HEADERS.fullmatch(str(rest).partition(separator)[0]) for rest in rests):
+        return 2
+    return columns
+
+
+def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
+    """Read the records. Raises UserError if they lack their offsets or partitions."""
+    text = start.decode("utf-8", "replace")
+    separator = found[1] if (found := SEPARATOR.search(text)) else "\t"
+    pattern, client, batch = _pattern(separator), file.client(), Batch()
+    first = [
+        match[3]
+        for line in text.split("\n")[: -1 if "\n" in text else None]
+        if (match := pattern.fullmatch(line.rstrip("\r")))
+    ]
+    columns = _count_columns([rest for rest in first if rest is not None] or first, separator)
+    for line, match, more in _records(file, client, chunks, pattern):
+        partition = file.options.partition if match[1] is None else int(match[1])
+        if partition is None:
+            right = "run the tool with the property print.partition=true, or name the partition with --partition"
+            file.refuse(line, f"does not say which partition its offset is of; {right}")
+        cells = [*(match[3] or "").split(separator, columns - 1), *[""] * columns][:columns]
+        headers = parse_headers(cells[0]) if columns > 1 and file.options.id else None
+        key = cells[-2] if columns > 1 and cells[-2] not in ("null", "NO_HEADERS") else None
+        batch.append(
+            line, ("", partition, int(match[2])), _value(cells[-1], more) if cells else NOT_PRINTED, key, headers
+        )
+        if len(batch.lines) == BATCH_ROWS:
+            file.builder.deliveries.append(file.records(client, batch, file.status(), shares=bool(file.options.group)))
+            batch = Batch()
+    file.builder.deliveries.append(file.records(client, batch, file.status(), shares=bool(file.options.group)))
+
+
+def _value(first: str, more: list[str]) -> Any:
+    whole = "\n".join([first, *more]).rstrip("\n")
+    return exact(whole) if not "".join(more) or canonical(whole) is not whole else NOT_PRINTED
+
+
+def _records(
+    file: ToolFile, client: int, chunks: Iterable[bytes], pattern: re.Pattern[str]
+) -> Iterator[tuple[int, re.Match[str], list[str]]]:
+    """Yield each record with its line, and the lines after it that may continue its value."""
+    last: tuple[int, re.Match[str], list[str]] | None = None
+    for line, data in numbered_lines(chunks, file.name):
+        text = data.decode("utf-8", "replace").removesuffix("\r")
+        if match := pattern.fullmatch(text):
+            yield from [last] if last else []
+            last = (line, match, [])
+        elif BEGINNING.match(text):
+            right = "run the tool with the properties print.partition=true and print.offset=true"
+            file.refuse(line, f"{shorten_value(text)}: has no offset; {right}")
+        elif END_OF_RUN.match(text):
+            file.mark("assignments", client, NONE, 0, line)
+            yield from [last] if last else []
+            last = None
+        elif last and not LOGGED.match(text):
+            last[2].append(text)
+        elif text.strip():
+            file.skip(line)
+    yield from [last] if last else []

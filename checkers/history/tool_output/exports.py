@@ -1,0 +1,246 @@
+"""Reads records that have a partition and an offset: from `kcat -J`, and from exports as JSON or CSV.
+
+    {"topic":"orders","partition":0,"offset":0,"tstype":"create","ts":1,"broker":0,"key":null,"payload":"first"}
+    Topic;Partition;Offset;Key;Value
+
+kcat prints records as it is given them, and asks for committed ones unless it is told otherwise. An export may be
+sorted in any way. It counts as a reader that went through each partition from the lowest offset to the highest.
+
+Source: kcat, json.c; librdkafka, CONFIGURATION.md (isolation.level); RFC 4180.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain, islice
+from typing import Annotated, Any
+
+import msgspec
+import numpy as np
+
+from logproof.checkers.files.decompress import whole_lines
+from logproof.checkers.files.json_input import shorten_value
+from logproof.checkers.history.accounting.ledger import Group, Status
+from logproof.checkers.history.accounting.ledger_builder import RecordColumns
+from logproof.checkers.history.formats.json_objects import first_objects
+from logproof.checkers.history.formats.limits import EVENT_BYTES_MAX
+from logproof.checkers.history.tool_output.export_columns import Integers, find_columns, parse_headers, plain_name
+from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects, exact
+from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
+
+TOTAL = re.compile(r"(?:grand )?totals?|sum|summe|gesamt", re.IGNORECASE)
+DELIMITERS = ",;\t|"
+TITLE_LINES_MAX = 100
+"""The header of a CSV file is searched in this many lines."""
+Natural = Annotated[int, msgspec.Meta(ge=0)]
+
+
+class Row(msgspec.Struct, gc=False):
+    """A record of an export. `id` is the cell of the column that `--id` names."""
+
+    partition: Natural
+    offset: Natural
+    topic: str = ""
+    value: Any = NOT_PRINTED
+    key: Any = None
+    headers: Any = None
+    group: str | None = None
+    id: Any = None
+
+
+class Export:
+    """Collects the rows of one file. `names` are those of its columns."""
+
+    def __init__(self, file: ToolFile, names: Iterable[str], *, is_kcat: bool = False) -> None:
+        names = list(names)
+        self.file, self.columns, self._is_kcat = file, find_columns(names), is_kcat
+        self._partitions, self._offsets = Integers(file, "partition"), Integers(file, "offset")
+        self._clients: dict[str | None, int] = {}
+        self._deliveries = file.builder.deliveries if is_kcat else RecordColumns()
+        own = [name for name in names if plain_name(name) == plain_name(file.options.id or "") and name.strip()]
+        if own and own[0] not in self.columns.values():
+            self.columns["id"] = own[0]
+
+    def convert(self, found: Mapping[str, Any], line: int, columns: Mapping[str, str] | None = None) -> Row | None:
+        """The row for an object; None if it has neither a partition nor an offset. Raises UserError."""
+        cells = {
+            column: found[name]
+            for column, name in (columns or self.columns | find_columns(found)).items()
+            if name in found
+        }
+        if cells.get("partition") in (None, "") and cells.get("offset") in (None, ""):
+            return None
+        cells["partition"] = self._partitions.parse(cells.get("partition"), line)
+        cells["offset"] = self._offsets.parse(cells.get("offset"), line)
+        for column in ("topic", "group"):
+            cells[column] = "" if cells.get(column) is None else str(cells[column]).strip()
+        return Row(**cells)
+
+    def add(self, rows: list[Row], lines: Any) -> None:
+        """Add rows with their lines."""
+        file, options = self.file, self.file.options
+        groups = list(dict.fromkeys(row.group or None for row in rows)) if "group" in self.columns else [None]
+        for group in groups if rows else ():
+            own = rows if len(groups) == 1 else [row for row in rows if (row.group or None) == group]
+            if group not in self._clients:
+                self._clients[group] = file.client(Group(group) if group else None)
+            batch = Batch(
+                lines
+                if own is rows
+                else [line for line, row in zip(lines, rows, strict=True) if (row.group or None) == group],
+                topics=[row.topic for row in own],
+                partitions=[row.partition for row in own],
+                offsets=[row.offset for row in own],
+                values=[row.value for row in own],
+                keys=[row.key for row in own] if options.with_keys or options.id else [],
+                headers=[self._headers(row) for row in own] if options.id else [],
+            )
+            if options.is_sent:
+                file.builder.sends.append(file.records(self._clients[group], batch, Status.CERTAIN))
+            else:
+                status, shares = file.status(is_committed=self._is_kcat), bool(group or options.group)
+                self._deliveries.append(file.records(self._clients[group], batch, status, shares=shares))
+
+    def _headers(self, row: Row) -> dict[str, Any]:
+        return parse_headers(row.headers) | ({} if row.id in (None, "") else {str(self.file.options.id): row.id})
+
+    def add_all(self, rows: Iterator[tuple[int, Row]]) -> None:
+        """Add rows that come one by one, each after its line."""
+        while batch := list(islice(rows, BATCH_ROWS)):
+            self.add([row for _, row in batch], [line for line, _ in batch])
+
+    def finish(self) -> None:
+        """Put the deliveries into the order of their offsets, unless they are kcat's."""
+        if not self._is_kcat:
+            rows = self._deliveries.build()
+            self.file.builder.deliveries.append(rows.where(np.argsort(rows.offset, kind="stable")))
+
+
+# ----------------------------------------------------------------------------------------------------------------- JSON
+
+
+def is_record(found: Mapping[str, Any]) -> bool:
+    """Whether an object has a partition and an offset."""
+    return {"partition", "offset"} <= find_columns(found).keys()
+
+
+def records_in(found: Any) -> list[dict[str, Any]]:
+    """An object itself, or the objects in its list if it only wraps records, as {"messages": [...]} does."""
+    if not isinstance(found, dict):
+        return []
+    lists = (
+        each
+        for each in found.values()
+        if isinstance(each, list) and each and all(isinstance(one, dict) for one in each)
+    )
+    return [found] if is_record(found) else next((each for each in lists if is_record(each[0])), [found])
+
+
+def read_kcat(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
+    """Read the output of `kcat -J`."""
+    read_json_export(file, start, chunks, is_kcat=True)
+
+
+def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, is_kcat: bool = False) -> None:
+    """Read objects that take a line each, or several, or that are in an array."""
+    first = [(found, is_line) for found, is_line in first_objects(start) if is_record(found)]
+    names = [*dict.fromkeys(name for found, _ in first for name in found), *(["headers"] if is_kcat else [])]
+    export = Export(file, names, is_kcat=is_kcat)
+    if first and first[0][1]:
+        names_of = {column: column for column in Row.__struct_fields__} | {"id": "(none)"} | export.columns
+        fields = [
+            (each.name, each.type, *([] if each.required else [each.default])) for each in msgspec.structs.fields(Row)
+        ]
+        plain = names_of if all(name.isprintable() and not set(name) & set('"\\') for name in names_of.values()) else {}
+        decoder: Any = msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=plain, gc=False))  # type: ignore[arg-type]
+        for rows, lines in decode_blocks(file, chunks, decoder, export.convert):
+            export.add(rows, lines)
+    else:
+        export.add_all(_rows_of_objects(export, chunks))
+    export.finish()
+
+
+def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[int, Row]]:
+    for line, found in decode_objects(export.file, chunks):
+        for each in records_in(found):
+            row = export.convert({name: exact(value) for name, value in each.items()}, line)
+            if row is None:
+                export.file.skip(line)
+            else:
+                yield line, row
+
+
+# ------------------------------------------------------------------------------------------------------------------ CSV
+
+
+def find_header(start: bytes) -> tuple[int, str, list[str]] | None:
+    """The line, the delimiter and the cells of the first row that names a partition and an offset."""
+    for line, text in enumerate(_decode(start).split("\n", TITLE_LINES_MAX)[:TITLE_LINES_MAX], 1):
+        for delimiter in DELIMITERS if "offset" in text.lower() and not text.lstrip().startswith(("{", "[")) else ():
+            cells = next(csv.reader([text.replace("\r", "")], delimiter=delimiter, skipinitialspace=True), [])
+            if is_record(dict.fromkeys(cells)):
+                return line, delimiter, cells
+    return None
+
+
+def _decode(data: bytes) -> str:
+    """UTF-8, or else the encoding in which Excel saves CSV in western locales."""
+    try:
+        return data.decode()
+    except UnicodeDecodeError:
+        return data.decode("cp1252", "replace")
+
+
+def read_csv(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
+    """Read a table with a header, above which there may be a title."""
+    header = find_header(start)
+    if header is None:
+        file.refuse(1, f"none of the first {TITLE_LINES_MAX} lines is a header with the columns partition and offset")
+    line, delimiter, names = header
+    export = Export(file, names)
+    for name in export.columns.values():
+        if [*map(plain_name, names)].count(plain_name(name)) > 1:
+            file.refuse(
+                line, f"two columns are called {shorten_value(name)}; rename or remove the one that is not meant"
+            )
+    texts = chain.from_iterable(map(_decode, io.BytesIO(block)) for block in whole_lines(chunks, file.name))
+    is_padded = f"{delimiter} " in next(islice(texts, line - 1, None))
+    limit = csv.field_size_limit(EVENT_BYTES_MAX)
+    try:
+        export.add_all(
+            _rows_of_table(
+                export, header, csv.reader(texts, delimiter=delimiter, skipinitialspace=is_padded, strict=True)
+            )
+        )
+    finally:
+        csv.field_size_limit(limit)
+    export.finish()
+
+
+def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: Any) -> Iterator[tuple[int, Row]]:
+    (above, delimiter, names), file, line = header, export.file, header[0] + 1
+    before: str | None = None
+    last = max(number for number, name in enumerate(names) if name.strip())
+    try:
+        for cells in reader:
+            if "".join(cells[len(names) :]).strip():
+                if names[last] != export.columns.get("value"):
+                    right = f"put cells with {shorten_value(delimiter)} in quotes"
+                    file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {right}")
+                cells[last:] = [delimiter.join(cells[last:])]
+            if "".join(cells).strip() and [cell.strip() for cell in cells] != [name.strip() for name in names]:
+                found = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
+                is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
+                is_remark |= bool(TOTAL.fullmatch(cells[0].strip(" :"))) and before not in (None, cells[0])
+                before = cells[0]
+                row = None if is_remark else export.convert(found, line, export.columns)
+                if row is None:
+                    file.skip(line)
+                else:
+                    yield line, row
+            line = above + reader.line_num + 1
+    except csv.Error as error:
+        file.refuse(line, f"is not CSV: {error}; a quote within a quoted cell must be doubled")

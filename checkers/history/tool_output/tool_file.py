@@ -1,0 +1,278 @@
+"""One file of a tool while it is read: the options that concern it, and the way of its records into the ledger."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from typing import Any, NoReturn
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+
+from logproof.checkers.files.json_input import MAX_INTEGER
+from logproof.checkers.history.accounting.ledger import (
+    LINE_BITS,
+    LINES,
+    UNKNOWN,
+    Client,
+    Group,
+    Log,
+    Marks,
+    Records,
+    Source,
+    Status,
+    digest,
+    marks_of,
+    records_of,
+    text_of,
+)
+from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder, Summary
+from logproof.checkers.history.columns import int_column
+from logproof.checkers.history.formats.json_objects import skipped_lines
+from logproof.checkers.history.grouping import Ints, number_pairs
+from logproof.checkers.history.history import NIL, NONE, Json
+from logproof.checkers.history.message_ids import OFFSET, find_id, lacks_id
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import UserError
+
+NOT_PRINTED = ...
+"""Stands for a value that a file does not have, or not exactly."""
+PARTITION_MAX = (1 << 31) - 1
+BATCH_ROWS = 4096
+KEPT_CHARACTERS = 60
+"""How much of a long value is kept for evidence."""
+BYTES_PER_RECORD = 128
+"""Messages that a file only counts weigh this much against the limit on its size."""
+UNNAMED_TOPIC = "(unnamed)"
+ENCODER = msgspec.msgpack.Encoder(enc_hook=lambda _: None)
+
+
+@dataclass(frozen=True, slots=True)
+class FileOptions:
+    """What the user says about a file, and what the check needs of it."""
+
+    bytes_max: int
+    topic: str | None = None
+    partition: int | None = None
+    group: str | None = None
+    is_sent: bool = False
+    """Whether the records of an export are acknowledgements."""
+    id: str | None = None
+    with_keys: bool = False
+    has_same_isolation: bool = False
+    """Whether all readers are known to have the same isolation level."""
+    is_canonical: bool = False
+    """Whether payloads are compared as JSON where they are, because some file has them as JSON and not as text."""
+
+
+@dataclass(slots=True)
+class Batch:
+    """Records of a file, column by column. A negative partition or offset is not known, and so is an empty topic."""
+
+    lines: Sequence[int] | Ints = field(default_factory=list)
+    topics: list[str] = field(default_factory=list)
+    partitions: list[int] = field(default_factory=list)
+    offsets: list[int] = field(default_factory=list)
+    values: list[Any] = field(default_factory=list)
+    keys: list[Any] = field(default_factory=list)
+    """Needed only with `FileOptions.with_keys` or an id."""
+    headers: list[Mapping[str, Json] | None] = field(default_factory=list)
+    """Needed only with an id. Empty if the format has none."""
+    has_only_texts: bool = False
+    """Whether it is known already that every value is a text, None or NOT_PRINTED."""
+
+    def append(
+        self, line: int, place: tuple[str, int, int], value: Any, key: Json, headers: Mapping[str, Json] | None = None
+    ) -> None:
+        """Add a record with its topic, partition and offset."""
+        assert isinstance(self.lines, list)
+        self.lines.append(line)
+        self.topics.append(place[0])
+        self.partitions.append(place[1])
+        self.offsets.append(place[2])
+        self.values.append(value)
+        self.keys.append(key)
+        self.headers.append(headers)
+
+
+def canonical(value: Json) -> Json:
+    """A text that is a JSON object or array without spaces, and with sorted fields. Any other value as it is."""
+    if isinstance(value, str) and value.lstrip().startswith(("{", "[")):
+        with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
+            return text_of(msgspec.json.decode(value))
+    return value
+
+
+class ToolFile:
+    """A file that is being read into a ledger."""
+
+    def __init__(self, builder: LedgerBuilder, number: int, format: str, options: FileOptions) -> None:  # noqa: A002
+        self.name, self.options, self.builder = builder.sources[number].name, options, builder
+        self._number, self._format = number, format
+        self._topics = sorted({log.topic for log in builder.logs})
+        self._marks: dict[str, list[tuple[int, int, int, int]]] = {"commits": [], "assignments": []}
+        self._first_lines: dict[int, list[int]] = {}
+        self._kept: dict[int, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
+        self._skipped: list[int] = [0, 0]
+        self._counted = self._with_id = self._without_id = 0
+
+    def refuse(self, line: int, problem: str) -> NoReturn:
+        """Raise UserError about a line."""
+        raise UserError(f"{self.name}, line {line}: {problem}")
+
+    def skip(self, line: int) -> None:
+        """Count a line that is no record."""
+        self._skipped = [self._skipped[0] + 1, self._skipped[1] or line]
+
+    def client(self, group: Group | None = None, *, never_seeks: bool = False) -> int:
+        """A new client. It is in the group that the user has named, or in this one, or on its own."""
+        group = Group(self.options.group) if self.options.group else group or Group(self.name, is_group=False)
+        return self.builder.client(Client(self.name, self._number, self.builder.group(group), never_seeks))
+
+    def log(self, topic: str, partition: int, line: int) -> int:
+        """The number of a partition. Raises UserError if the topic is not known and could be one of several."""
+        topic = self.options.topic or topic
+        if not topic and len(self._topics) > 1:
+            right = f"name it, as in --topic {self.name}={self._topics[0]}"
+            self.refuse(line, f"does not say which topic it is of, and the other files have several; {right}")
+        topic = topic or next(iter(self._topics), UNNAMED_TOPIC)
+        return self.builder.log(Log(topic if partition < 0 else f"{topic}-{partition}", topic))
+
+    def mark(self, kind: str, client: int, log: int, offset: int, line: int) -> None:
+        """Add one of the commits or assignments."""
+        self._marks[kind].append((client, log, offset, self._number << LINE_BITS | line))
+
+    def records(self, client: int, batch: Batch, status: Status | NDArray[Any], *, shares: bool = False) -> Records:
+        """The rows for a batch. Raises UserError if a number is too large."""
+        lines, count = np.asarray(batch.lines, np.int64), len(batch.lines)
+        partition, offset = self._numbers(batch)
+        is_plain = batch.has_only_texts and self.options.id is None
+        offset[offset < 0] = NIL
+        marks = Marks(
+            np.full(count, client, np.int32), self._logs(batch, partition), offset, lines + (self._number << LINE_BITS)
+        )
+        values = batch.values if self.options.id is None else self._ids(batch)
+        rows = records_of(marks, self._digests(values, is_plain=is_plain), status, shares=shares)
+        if count:
+            self._keep(client, lines, rows.payload, values)
+        if not self.options.with_keys or not batch.keys:
+            return rows
+        key = self._digests([NOT_PRINTED if key in (None, "", "null") else key for key in batch.keys])
+        return replace(rows, key=key, is_tombstone=self._digests(batch.values) == digest(None))
+
+    def status(self, *, is_committed: bool = False) -> Status:
+        """That of deliveries. `is_committed` says that the tool is not given the messages of aborted transactions."""
+        return Status.CERTAIN if is_committed or self.options.has_same_isolation else Status.UNCERTAIN
+
+    def summarise(self, client: int, log: int, span: tuple[int, int, int], line: int) -> Marks:
+        """The marks for a number of messages from a first to a last offset. Raises UserError if they can't be."""
+        (count, first, last), place = span, self._number << LINE_BITS | line
+        if not (0 <= first <= last < MAX_INTEGER and 0 < count <= last - first + 1):
+            self.refuse(line, f"{count} messages from offset {first} to {last}: there can't be")
+        self._counted += count
+        if self._counted * BYTES_PER_RECORD > self.options.bytes_max:
+            limit = self.options.bytes_max // BYTES_PER_RECORD
+            self.refuse(line, f"counts more than the limit of {limit:,} messages; raise the limit with --max-size")
+        offset = np.arange(first, last + 1) if count == last - first + 1 else np.array([first, last][:count])
+        if len(offset) < last - first + 1:
+            self.builder.summaries.append(Summary(client, log, first, last, max(count, 2), place))
+            self.builder.clients[client] = replace(self.builder.clients[client], summarises=True)
+        size = len(offset)
+        return Marks(np.full(size, client, np.int32), np.full(size, log, np.int32), offset, np.full(size, place))
+
+    def _numbers(self, batch: Batch) -> tuple[Ints, Ints]:
+        with suppress(OverflowError):
+            partition = int_column(batch.partitions)
+            if not np.any(partition > PARTITION_MAX):
+                return partition, int_column(batch.offsets)
+        rows = zip(batch.lines, batch.partitions, batch.offsets, strict=True)
+        line, number, offset = next(row for row in rows if abs(row[1]) > PARTITION_MAX or abs(row[2]) > MAX_INTEGER)
+        return self.refuse(int(line), f"partition {number}, offset {offset}: must be below 2^31 and 2^63")
+
+    def _logs(self, batch: Batch, partition: Ints) -> NDArray[np.int32]:
+        is_one = not batch.topics or batch.topics.count(batch.topics[0]) == len(batch.topics)
+        topics = batch.topics[:1] if is_one else list(dict.fromkeys(batch.topics))
+        topic = np.zeros(len(batch.topics), np.int64)
+        if len(topics) > 1:
+            topic = np.fromiter(
+                map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64
+            )
+        pairs = number_pairs(topic, np.maximum(partition, NONE))
+        named = zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
+        return np.array([self.log(topics[code], each, int(batch.lines[0])) for code, each in named], np.int32)[
+            pairs.number
+        ]
+
+    def _ids(self, batch: Batch) -> list[Any]:
+        assert self.options.id is not None
+        nothing = [None] * len(batch.values)
+        parts = zip(batch.values, batch.keys or nothing, batch.headers or nothing, strict=True)
+        ids = [find_id(self.options.id, *each) for each in parts]
+        self._with_id += len(ids) - ids.count(None)
+        self._without_id += sum(
+            found is None and value not in (NOT_PRINTED, None) for found, value in zip(ids, batch.values, strict=True)
+        )
+        return [NOT_PRINTED if found is None else found for found in ids]
+
+    def _digests(self, values: list[Any], *, is_plain: bool = False) -> Ints:
+        if self.options.is_canonical or not (
+            is_plain or set(map(type, values)) <= {str, type(None), type(NOT_PRINTED)}
+        ):
+            values = [value if value is NOT_PRINTED else text_of(canonical(value)) for value in values]
+        found = int_column([*map(hash, values)])
+        found[(found == hash(None)) | (found == hash(""))] = digest(None)
+        found[found == hash(NOT_PRINTED)] = UNKNOWN
+        return found
+
+    def _keep(self, client: int, lines: Ints, payload: Ints, values: list[Any]) -> None:
+        """Keep the values for evidence, packed. Records that share a line are told apart by their payloads."""
+        data = b""
+        with suppress(OverflowError):
+            data = ENCODER.encode(values)
+        if not 0 < len(data) <= KEPT_CHARACTERS * len(values):
+            texts = (None if value is NOT_PRINTED else text_of(value) for value in values)
+            data = ENCODER.encode(
+                [text if len(text or "") <= KEPT_CHARACTERS else f"{str(text)[:KEPT_CHARACTERS]}..." for text in texts]
+            )
+        self._first_lines.setdefault(client, []).append(int(lines[0]))
+        shared = payload if np.any(lines[1:] == lines[:-1]) else None
+        self._kept.setdefault(client, []).append(
+            ((lines - lines[0]).astype(np.min_scalar_type(lines[-1] - lines[0])), shared, data)
+        )
+
+    def _value_at(self, place: int, payload: int) -> Json:
+        line = place & LINES
+        for client, blocks in self._kept.items():
+            firsts = self._first_lines[client]
+            for number in reversed(range(max(bisect_left(firsts, line) - 1, 0), bisect_right(firsts, line))):
+                lines, payloads, data = blocks[number]
+                found = np.flatnonzero(
+                    (lines.astype(np.int64) + firsts[number] == line)
+                    & (True if payloads is None else payloads == payload)
+                )
+                if len(found):
+                    return _unpack(data)[int(found[0])]
+        return None
+
+    def finish(self) -> None:
+        """Hand over what is left. Raises UserError if no message has the id that was asked for."""
+        field, notes = self.options.id, []
+        if field not in (None, OFFSET) and self._without_id:
+            if not self._with_id:
+                raise lacks_id(str(field), self.name)
+            notes.append(f"{quantity(self._without_id, 'message')} without the id {field}, known only by offset")
+        notes += skipped_lines(*self._skipped)
+        for kind, marks in self._marks.items():
+            self.builder.marks[kind].append(marks_of(marks))
+        self.builder.sources[self._number] = Source(self.name, self._format, notes=tuple(notes))
+        self.builder.values[self._number] = self._value_at
+
+
+@lru_cache(maxsize=4)
+def _unpack(data: bytes) -> list[Json]:
+    values: list[Json] = msgspec.msgpack.decode(data)
+    return values

@@ -1,0 +1,188 @@
+"""Reads the output of kafka-verifiable-producer and kafka-verifiable-consumer: one event per line, as JSON.
+
+    {"timestamp":1,"name":"producer_send_success","key":null,"value":"0","offset":0,"topic":"orders","partition":0}
+    {"timestamp":2,"name":"record_data","key":null,"value":"0","topic":"orders","partition":0,"offset":0}
+
+A send that ends with an error may have been written. With acks=0 the offset is -1. The consumer prints its records only
+with --verbose; otherwise `records_consumed` tells their offsets. It never seeks, and does not print its group.
+
+Source: Apache Kafka, org.apache.kafka.tools.VerifiableProducer and VerifiableConsumer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from itertools import islice
+from typing import TYPE_CHECKING, Annotated, Any, Literal, cast
+
+import msgspec
+import numpy as np
+
+from logproof.checkers.files.json_input import MAX_INTEGER
+from logproof.checkers.history.accounting.ledger import UNKNOWN, UNNAMED_GROUP, Group, Records, Status, records_of
+from logproof.checkers.history.columns import int_column
+from logproof.checkers.history.formats.json_objects import first_objects
+from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.history import NIL, NONE
+from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects
+from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, PARTITION_MAX, Batch, ToolFile
+
+SUCCESS, RECORD, ERROR, CONSUMED = "producer_send_success", "record_data", "producer_send_error", "records_consumed"
+COMMITTED, REBALANCES = "offsets_committed", ("partitions_assigned", "partitions_revoked")
+RESTARTS = ("startup_complete", "shutdown_complete")
+OTHER = "tool_data"
+"""An event that says nothing about messages. It also stands for those whose names are not known."""
+NAMES = frozenset((SUCCESS, RECORD, ERROR, CONSUMED, COMMITTED, *REBALANCES, *RESTARTS, OTHER))
+OF_CONSUMERS = NAMES - {SUCCESS, ERROR, OTHER}
+MISSING = -2
+ASSUMED_GROUP = Group(UNNAMED_GROUP, is_assumed=True)
+if TYPE_CHECKING:
+    Name = str
+else:
+    Name = Literal[tuple(sorted(NAMES))]  # then msgspec makes no new string for each event
+Offset = Annotated[int, msgspec.Meta(ge=0, le=MAX_INTEGER)]
+
+
+class Partition(msgspec.Struct, gc=False, rename="camel"):
+    """A partition in an assignment, a commit or a summary of records."""
+
+    topic: str
+    partition: Annotated[int, msgspec.Meta(ge=0, le=PARTITION_MAX)]
+    offset: Offset | None = None
+    count: int = 0
+    min_offset: int = NONE
+    max_offset: int = NONE
+
+
+class Event(msgspec.Struct, gc=False):
+    """Any event."""
+
+    name: Name
+    topic: str = ""
+    partition: int = MISSING
+    offset: int = MISSING
+    key: str | None = None
+    value: str | None = cast("str", NOT_PRINTED)
+    partitions: tuple[Partition, ...] = ()
+    offsets: tuple[Partition, ...] = ()
+    success: bool = False
+
+
+DECODER = msgspec.json.Decoder(Event, strict=False)
+
+
+class VerifiableReader:
+    """Reads one file."""
+
+    def __init__(self, file: ToolFile) -> None:
+        self._file = file
+        self._producer, self._consumer = file.client(), file.client(ASSUMED_GROUP, never_seeks=True)
+        self._first_name = self._last_name = ""
+        self._has_only_texts = True
+        self._has_records = False
+        """Whether records were printed since the last summary."""
+
+    def convert(self, found: dict[str, Any], line: int) -> Event | None:
+        """The event in an object, if it is one."""
+        if not isinstance(found.get("name"), str) or found["name"] not in NAMES:
+            return Event(OTHER) if "name" in found and isinstance(found.get("timestamp"), int) else None
+        try:
+            kept = {name: value for name, value in found.items() if value is not None and name not in ("key", "value")}
+            event = msgspec.convert(kept, Event, strict=False)
+        except msgspec.ValidationError as error:
+            self._file.refuse(line, f"{found['name']}: {error}")
+        event.key, event.value, self._has_only_texts = found.get("key"), found.get("value", NOT_PRINTED), False
+        return event
+
+    def add(self, events: list[Event], lines: Ints) -> None:
+        """Add a block of events."""
+        file, names = self._file, [event.name for event in events]
+        self._first_name = self._first_name or next(filter(OF_CONSUMERS.__contains__, names), "")
+        self._last_name = next(filter(OF_CONSUMERS.__contains__, reversed(names[-8:])), self._last_name)
+        main = SUCCESS if SUCCESS in names[:8] else RECORD
+        others = [] if names.count(main) == len(names) else [n for n, name in enumerate(names) if name != main]
+        rest = [(number, events[number], int(lines[number])) for number in others]
+        for number in reversed(others):
+            del events[number]
+        parts = {main: self._records(main, events, np.delete(lines, others))} if events else {}
+        for name in (SUCCESS, RECORD, ERROR):
+            own = [(event, line) for _, event, line in rest if event.name == name]
+            if own:
+                parts[name] = self._records(name, [event for event, _ in own], int_column([line for _, line in own]))
+        for name in (SUCCESS, ERROR):
+            if name in parts:
+                file.builder.sends.append(parts[name])
+        deliveries, before = [parts[RECORD]] if RECORD in parts else [], 0
+        for number, event, line in rest:
+            self._has_records |= (main == RECORD and number > before) or event.name == RECORD
+            before = number + 1
+            if event.name == CONSUMED:
+                deliveries += [] if self._has_records else [self._summary(each, line) for each in event.partitions]
+                self._has_records = False
+            else:
+                self._add_marks(event, line)
+        self._has_records |= main == RECORD and len(names) > before
+        if deliveries:
+            rows = Records.join(deliveries)
+            file.builder.deliveries.append(
+                rows.where(np.argsort(rows.place, kind="stable")) if len(deliveries) > 1 else rows
+            )
+
+    def finish(self) -> None:
+        """Note whether the file has the whole life of its consumer."""
+        clients, (start, end) = self._file.builder.clients, RESTARTS
+        clients[self._consumer] = replace(
+            clients[self._consumer], has_start=self._first_name == start, has_end=self._last_name == end
+        )
+
+    def _records(self, name: str, events: list[Event], lines: Ints) -> Records:
+        """The rows for events of one name."""
+        file = self._file
+        batch = Batch(
+            lines,
+            topics=[event.topic for event in events],
+            partitions=[event.partition for event in events],
+            offsets=[event.offset for event in events],
+            values=[event.value for event in events],
+            keys=[event.key for event in events] if file.options.with_keys or file.options.id else [],
+            has_only_texts=self._has_only_texts,
+        )
+        status = file.status() if name == RECORD else Status.CERTAIN if name == SUCCESS else Status.UNCERTAIN
+        rows = file.records(self._consumer if name == RECORD else self._producer, batch, status)
+        if name != ERROR and (MISSING in batch.partitions or (rows.offset == NIL).any()):
+            for event, line in zip(events, lines.tolist(), strict=True):
+                if event.partition < 0 or event.offset < (0 if name == RECORD else NONE):
+                    file.refuse(line, f'{name} must have a "partition" and an "offset", which are integers from 0')
+        return rows
+
+    def _summary(self, each: Partition, line: int) -> Records:
+        log, span = self._file.log(each.topic, each.partition, line), (each.count, each.min_offset, each.max_offset)
+        marks = self._file.summarise(self._consumer, log, span, line)
+        return records_of(marks, np.full(len(marks), UNKNOWN), self._file.status())
+
+    def _add_marks(self, event: Event, line: int) -> None:
+        file = self._file
+        if event.name == COMMITTED and event.success:
+            for each in event.offsets:
+                if each.offset is None:
+                    file.refuse(line, f'each of the offsets of {COMMITTED} must have an "offset"')
+                file.mark("commits", self._consumer, file.log(each.topic, each.partition, line), each.offset, line)
+        elif event.name in REBALANCES:
+            for each in event.partitions:
+                file.mark("assignments", self._consumer, file.log(each.topic, each.partition, line), 0, line)
+        elif event.name in RESTARTS:
+            file.mark("assignments", self._consumer, NONE, 0, line)
+
+
+def read_verifiable(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
+    """Read the events of a producer or a consumer, also after jq has spread each over several lines."""
+    reader = VerifiableReader(file)
+    if next((is_line for _, is_line in first_objects(start)), True):
+        for events, lines in decode_blocks(file, chunks, DECODER, reader.convert):
+            reader.add(events, lines)
+    else:
+        found = ((line, event) for line, each in decode_objects(file, chunks) if (event := reader.convert(each, line)))
+        while batch := list(islice(found, BATCH_ROWS)):
+            reader.add([event for _, event in batch], int_column([line for line, _ in batch]))
+    reader.finish()

@@ -1,0 +1,111 @@
+"""Topics in a history: the topic of a key, and the events that remove messages on purpose.
+
+The key "orders-3" is partition 3 of the topic "orders". Any other key is a topic of its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+import numpy as np
+
+from logproof.checkers.history.history import NONE, EventType, History, Json
+
+CREATE, DELETE, COMPACT = "create_topic", "delete_topic", "compact"
+LOG_START, DELETE_RECORDS = "log_start_offset", "delete_records"
+TOPIC_FUNCTIONS = (CREATE, DELETE, COMPACT, LOG_START, DELETE_RECORDS)
+
+
+def topic_of(key: Json) -> str:
+    """The topic of a partition."""
+    topic, _, number = str(key).rpartition("-")
+    return topic if topic and number.isascii() and number.isdigit() else str(key)
+
+
+def span_of(history: History, event: int) -> tuple[int, int]:
+    """The first and the last event of an operation. One that is still open ends with the history."""
+    partner = int(history.partner[event])
+    if history.type[event] == EventType.INVOKE:
+        return event, len(history) if partner == NONE else partner
+    return event if partner == NONE else partner, event
+
+
+@dataclass(frozen=True, slots=True)
+class TopicOperation:
+    """An operation on topics that did not fail. It names topics, or gives an offset for each of some keys."""
+
+    function: str
+    begin: int
+    end: int
+    is_certain: bool
+    topics: tuple[str, ...]
+    offsets: Mapping[int, int]
+
+
+def topic_operations(history: History) -> list[TopicOperation]:
+    """The operations on topics in the order in which they began, without those whose value has no known form."""
+    codes = [code for name in TOPIC_FUNCTIONS if (code := history.functions.find(name)) != NONE]
+    found = []
+    for event in np.flatnonzero(np.isin(history.function, codes)).tolist() if codes else ():
+        begin, end = span_of(history, event)
+        outcome = history.type[end] if end < len(history) else EventType.INFO
+        if event != begin or outcome == EventType.FAIL:
+            continue
+        function, events = (
+            history.function_name(event),
+            sorted({begin, min(end, len(history) - 1) if end < len(history) else begin}),
+        )
+        rows = [row for each in events for row in history.rows_of(each)]
+        if function in (LOG_START, DELETE_RECORDS):
+            topics, offsets = (
+                [],
+                {int(history.key[row]): int(history.offset[row]) for row in rows if history.offset[row] >= 0},
+            )
+        else:
+            values = [history.decode_value(int(history.value[row])) for row in rows]
+            topics, offsets = (
+                [t for value in values for t in (value if isinstance(value, list) else [value]) if isinstance(t, str)],
+                {},
+            )
+        if topics or offsets:
+            is_certain = outcome == EventType.OK or begin == end
+            found.append(TopicOperation(function, begin, end, bool(is_certain), tuple(dict.fromkeys(topics)), offsets))
+    return found
+
+
+def understood_events(history: History) -> list[int]:
+    """The first events of the operations on topics whose effect is known, or is known well enough."""
+    operations = topic_operations(history)
+    created = {
+        topic: each.begin for each in operations if each.function == CREATE and each.is_certain for topic in each.topics
+    }
+    return [
+        each.begin
+        for each in operations
+        if each.function != DELETE
+        or each.is_certain
+        or all(created.get(topic, NONE) > each.begin for topic in each.topics)
+    ]
+
+
+def compacted_topics(history: History) -> frozenset[str]:
+    """The topics that the history says are compacted."""
+
+    def says_so(each: TopicOperation) -> bool:
+        policies = (history.fields.get(event, {}).get("cleanup_policy") for event in (each.begin, each.end))
+        return each.function == COMPACT or (
+            each.function == CREATE and any("compact" in str(text) for text in policies)
+        )
+
+    return frozenset(topic for each in topic_operations(history) if says_so(each) for topic in each.topics)
+
+
+def log_starts(history: History) -> Iterator[tuple[int, int, int]]:
+    """Yield a key, an offset, and the event from which on the messages below this offset may be gone."""
+    observed: dict[int, int] = {}
+    for each in topic_operations(history):
+        for key, offset in each.offsets.items():
+            yield key, offset, each.begin if each.function == DELETE_RECORDS else observed.get(key, 0)
+            if each.function == LOG_START:
+                observed[key] = each.begin

@@ -1,0 +1,41 @@
+"""A history as the check of linearizability must see it, if some of what it shows was done by others or before it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from logproof.checkers.history.anomalies.event_fields import string_field
+from logproof.checkers.history.grouping import Bools, number_pairs
+from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
+
+
+def without_the_past(history: History, is_foreign_key: Bools, *, partial: bool) -> History:
+    """The history in which results that unrecorded operations may explain are mere observations.
+
+    These are the records of foreign keys at offsets that no acknowledgement has. In a partial history, they are also
+    the fetches of offsets that the group had not committed in it.
+    """
+    if not is_foreign_key.any():
+        return history
+    kind, is_ok = history.kind.copy(), history.type[history.event] == EventType.OK
+    records = np.flatnonzero((kind == Kind.RECORD) & np.append(is_foreign_key, False)[history.key])
+    sends = np.flatnonzero((kind == Kind.SEND) & is_ok & (history.offset != NIL))
+    both = np.append(records, sends)
+    slot = number_pairs(history.key[both], np.maximum(history.offset[both], NONE)).number
+    kind[records[~np.isin(slot[: len(records)], slot[len(records) :])]] = Kind.OBSERVE
+    first_commit: dict[tuple[str | None, int], int] = {}
+    committed: set[tuple[str | None, int, int]] = set()
+    for row in np.flatnonzero(((kind == Kind.COMMIT) | (kind == Kind.FETCH)) & partial).tolist():
+        event = int(history.event[row])
+        register = (string_field(history, event, "group"), int(history.key[row]))
+        if kind[row] == Kind.COMMIT:
+            committed.add((*register, int(history.offset[row])))
+            first_commit |= {register: event} if is_ok[row] and register not in first_commit else {}
+        elif (
+            history.partner[event] < first_commit.get(register, len(history))
+            or (*register, int(history.offset[row])) not in committed
+        ):
+            kind[row] = Kind.OBSERVE
+    return replace(history, kind=kind)

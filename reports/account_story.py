@@ -1,0 +1,120 @@
+"""Tells an account in words: its table, the pipelines, the jumps, and the options that would excuse what is wrong."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from logproof.checkers.history.accounting.account import Account
+from logproof.checkers.history.accounting.pipelines import Throughput
+from logproof.checkers.history.accounting.table import Balance
+from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.grouping import Evidence
+from logproof.checkers.history.labels import format_name
+from logproof.checkers.quantity import quantity
+
+ROWS_MAX, JUMPS_MAX = 12, 3
+"""The numbers of rows and of jumps that are shown without --all."""
+COLUMNS = {
+    "acknowledged": "acknowledged",
+    "delivered": "delivered",
+    "delivered_more_than_once": "more than once",
+    "missed": "missed",
+    "not_read_yet": "not read yet",
+}
+RARE_COLUMNS = {"before_start": "before its start", "removed": "removed"}
+"""These are shown only if they are not all 0."""
+MEANINGS = {
+    ("--partial",): "the recording is a window onto a running system",
+    ("--compacted",): "messages were removed by compaction",
+    ("--partial", "--compacted"): "the recording is a window onto a running system with compaction",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class AccountTable:
+    """The table as texts, and the number of rows that are left out."""
+
+    headings: tuple[str, ...]
+    rows: tuple[tuple[str, ...], ...]
+    more: int
+
+
+def table_of(account: Account, *, everything: bool) -> AccountTable:
+    """The table of an account. If it is long, the rows with the most missed and unread messages are kept."""
+    worst = sorted(account.balances, key=lambda row: (-row.missed, -row.not_read_yet))[
+        : None if everything else ROWS_MAX
+    ]
+    shown = sorted(worst, key=lambda row: (row.topic, row.group or ""))
+    columns = COLUMNS | {name: text for name, text in RARE_COLUMNS.items() if any(getattr(row, name) for row in shown)}
+    rows = ((row.topic, row.group or "(nobody)", *(f"{getattr(row, name):,}" for name in columns)) for row in shown)
+    return AccountTable(("topic", "group", *columns.values()), tuple(rows), len(account.balances) - len(shown))
+
+
+def worst_group(account: Account) -> str:
+    """Which group has missed the most, in a sentence without its full stop."""
+    row, *others = sorted((row for row in account.balances if row.missed), key=lambda row: -row.missed)
+    name = str(row.group).strip("()") if str(row.group).startswith("(") else f"group {row.group}"
+    more = f" ({quantity(len(others), 'other row')} of the table too)" if others else ""
+    return f"{name} missed {row.missed:,} of {quantity(row.acknowledged, 'acknowledged message')} of {row.topic}{more}"
+
+
+def suggestions(found: CheckResult) -> Iterator[str]:
+    """Yield under which options nothing would be wrong."""
+    for words in found.suggested_options:
+        meaning = MEANINGS[tuple(dict.fromkeys(word for word in words if word in ("--partial", "--compacted")))]
+        options = shlex.join(words[:12]) + (" ..." if len(words) > 12 else "")
+        yield f"Nothing is violated if {meaning}: use {options}."
+
+
+def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
+    """Yield the sentences below the table."""
+    yield from map(_tell_throughput, account.pipelines)
+    yield from map(tell_jump, account.jumps[: None if everything else JUMPS_MAX])
+    if not everything and len(account.jumps) > JUMPS_MAX:
+        yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--all shows them)."
+    if account.unknown_sends:
+        yield f"There {_are(account.unknown_sends, 'send')} with an unknown outcome."
+    yield from _tell_unacknowledged(account.balances)
+    yield from account.notes
+
+
+def _are(count: int, noun: str) -> str:
+    return f"{'is' if count == 1 else 'are'} {quantity(count, noun)}"
+
+
+def _tell_unacknowledged(balances: Sequence[Balance]) -> Iterator[str]:
+    count = max((row.unacknowledged for row in balances if row.acknowledged), default=0)
+    if count:
+        yield f"A group was given {quantity(count, 'message')} of which no acknowledgement is recorded."
+
+
+def _tell_throughput(each: Throughput) -> str:
+    name = "Mirror" if each.group is None else f"Pipeline of {each.group}"
+    return (
+        f"{name} from {each.input} to {each.output}, {each.promise}: {quantity(each.inputs, 'input')}, "
+        f"{each.with_output:,} with output, {each.more_than_once:,} more than once, {each.missing:,} without output, "
+        f"{each.pending:,} not known yet."
+    )
+
+
+def tell_jump(jump: Evidence) -> str:
+    """A jump in a reader's offsets, and what could explain it."""
+    assert isinstance(jump["offsets"], list)
+    (first, last), place = jump["offsets"], jump["reader"]
+    offsets = f"offset {first}" if first == last else f"offsets {first} to {last}"
+    who = (
+        f"Process {format_name(jump['process'])}, at index {place},"
+        if isinstance(place, int)
+        else f"The reader at {place}"
+    )
+    known = f", of which {jump['acknowledged']:,} acknowledged" if jump["acknowledged"] else ""
+    size = "" if first == last else f" ({jump['count']:,} offsets{known})"
+    return f"{who} jumps over {offsets} of {format_name(jump['key'])}{size}. That could be {jump['could_be']}."
+
+
+def tell_sources(account: Account) -> Iterator[str]:
+    """Yield how each file was read."""
+    for source in account.sources:
+        yield "; ".join((f"{source.name}: {', '.join(filter(None, (source.format, source.contents)))}", *source.notes))

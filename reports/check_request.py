@@ -1,0 +1,61 @@
+"""The options for logs that `logproof check`, `check_history` and the fixture `history` have in common."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import TypedDict
+
+from logproof.checkers.history.anomalies.settings import Isolation, Settings
+from logproof.checkers.history.check_history import CheckOptions
+from logproof.checkers.history.check_recordings import Request
+from logproof.checkers.verdict import UserError
+
+
+class LogOptions(TypedDict, total=False):
+    """What a recording of logs does not say itself. Each is the option of `logproof check` with this name."""
+
+    partial: bool | None
+    compacted: str | Sequence[str]
+    retention: str | Sequence[str]
+    recreated: str | Sequence[str]
+    id: str | None
+    pipeline: str | Sequence[str]
+    promise: str
+    isolation: Isolation | None
+    ends_early: bool
+
+
+def _listed(names: str | Sequence[str]) -> tuple[str, ...]:
+    return (names,) if isinstance(names, str) else tuple(names)
+
+
+def request_of(options: CheckOptions, log: LogOptions) -> Request:
+    """The request with the options for logs. Raises TypeError for an unknown one, and UserError for a wrong value."""
+    for name in log:
+        if name not in LogOptions.__annotations__:
+            raise TypeError(f"unknown option {name!r}; those for logs are {', '.join(LogOptions.__annotations__)}")
+    if log.get("isolation") not in (None, "read_committed", "read_uncommitted"):
+        raise UserError(f"unknown isolation {log['isolation']!r}; choose from read_committed, read_uncommitted")
+    settings = replace(
+        options.settings,
+        drained=not log.get("ends_early"),
+        compacted=_listed(log.get("compacted", ())),
+        retention=_listed(log.get("retention", ())),
+        recreated=_listed(log.get("recreated", ())),
+        id=log.get("id"),
+        pipelines=_listed(log.get("pipeline", ())),
+        promise=log.get("promise", Settings().promise),
+    )
+    return Request(replace(options, settings=settings), log.get("partial"), log.get("isolation"))
+
+
+def command_words(log: LogOptions) -> Iterator[str]:
+    """Yield the same options for a command line, quoted for a shell."""
+    for name, value in log.items():
+        option = f"--{name.replace('_', '-')}"
+        if value is True:
+            yield option
+        elif isinstance(value, str | list | tuple):
+            yield from (f"{option} {shlex.quote(each)}" for each in _listed(value))

@@ -1,0 +1,42 @@
+"""Shows on standard error how far a long read is: a line that changes on a terminal, and lines with times elsewhere."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from logproof.checkers.clock import now
+from logproof.checkers.history.formats.detect import Progress
+from logproof.checkers.printable import printable
+
+SECONDS_ON_TERMINAL, SECONDS_ELSEWHERE = 0.5, 5.0
+"""The time before the first line, and between two."""
+CLEAR_LINE = "\r\x1b[K"
+NAME_MAX = 50
+
+
+@contextmanager
+def read_progress() -> Iterator[Progress]:
+    """A function that is told how far a file is read. A short read prints nothing."""
+    is_terminal = sys.stderr.isatty()
+    started = shown = now()
+
+    def show(name: str, share: float | None) -> None:
+        nonlocal shown
+        is_done = share == 1 and is_terminal and shown > started
+        if is_done or now() - shown >= (SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE):
+            shown = now()
+            text = f"reading {printable(name[-NAME_MAX:])}{'' if share is None else f': {share:.0%}'}"
+            line = (
+                f"{CLEAR_LINE}{'checking' if is_done else text}"
+                if is_terminal
+                else f"{shown - started:6.0f} s  {text}\n"
+            )
+            print(line, end="", file=sys.stderr, flush=True)
+
+    try:
+        yield show
+    finally:
+        if is_terminal and shown > started:
+            print(CLEAR_LINE, end="", file=sys.stderr, flush=True)
