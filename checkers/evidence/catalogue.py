@@ -19,6 +19,7 @@ from logproof.checkers.evidence import (
     partitioning,
     proofs,
     schedules,
+    stated_rules,
     storage,
 )
 from logproof.checkers.evidence.check import Check
@@ -33,6 +34,7 @@ COSTLY: Final = {
     "proof-committed_offsets",
     "proof-controller_quorum",
     "proof-cooperative_rebalance",
+    "proof-idempotent_producer",
     "proof-partition_owners",
     "proof-range_any_subscriptions",
     "proof-replication",
@@ -67,6 +69,7 @@ def engine_checks() -> Iterator[Check]:
     """The checks as the engines give them. An engine adds its own here."""
     yield from model_checking.checks()
     yield from histories.checks()
+    yield from stated_rules.checks()
     yield from proofs.checks()
     yield from assignors.checks()
     yield from partitioning.checks()

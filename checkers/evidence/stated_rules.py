@@ -1,0 +1,56 @@
+"""The rules of `checkers.history.stated_rules` as evidence: Apache Kafka 4.4.0 keeps each, and its control breaks it.
+
+The histories are in `recorded/rules/`. `systems.rule_recordings` has recorded them, and says how each control differs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Final
+
+from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.histories import FOLDER
+from logproof.checkers.history import stated_rules as rules
+from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.history import History
+from logproof.checkers.quantity import quantity
+from logproof.specs.catalogue import doc_of
+
+Rule = Callable[[History], rules.Judgement]
+RECORDINGS: Final[tuple[tuple[Rule, str, str], ...]] = (
+    (rules.keys_are_partitioned_by_murmur2, "keys", "keys_by_crc32"),
+    (rules.compaction_keeps_the_last_values, "compaction", "compaction_with_deletion"),
+    (rules.old_leader_epochs_are_refused, "leader_epochs", "leader_epochs_not_sent"),
+    (rules.nothing_commits_below_min_isr, "min_isr", "min_isr_of_1"),
+    (rules.unclean_elections_lose_only_what_was_missed, "unclean", "unclean_wiped"),
+    (rules.consumers_keep_their_delivery_promise, "commit_after", "commit_before_as_at_least_once"),
+    (rules.consumers_keep_their_delivery_promise, "commit_before", "commit_after_as_at_most_once"),
+)
+"""Each rule with a history that keeps it, and the control."""
+
+
+def checks() -> Iterator[Check]:
+    """Two checks for each pair of histories."""
+    for rule, kept, control in RECORDINGS:
+        guarantee = doc_of(rule).partition(":")[0]
+        for name in (kept, control):
+            yield Check(
+                name=f"history-rules_{name}",
+                group="histories",
+                command=f"logproof verify {guarantee}",
+                evidence=(Evidence(guarantee, "H", f"apache_kafka_{kept}", rule.__name__, (control,)),),
+                run=partial(judge, rule, name, is_control=name == control),
+            )
+
+
+def judge(rule: Rule, name: str, *, is_control: bool) -> Outcome:
+    """Apply a rule to a history."""
+    found = rule(read_history(FOLDER / "rules" / f"{name}.jsonl.zst"))
+    caught = name if is_control else None
+    if found.cases == 0:
+        return Outcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught)
+    if found.problems:
+        return Outcome("violated", f"caught: {found.problems[0]}", None if is_control else found.problems[0], caught)
+    complaint = f"{name} must break {rule.__name__}, but it holds" if is_control else None
+    return Outcome("holds", f"holds in {quantity(found.cases, 'case')}", complaint, caught, {"cases": found.cases})

@@ -1,0 +1,229 @@
+"""Rules for histories that state more than sends and polls: keys of records, outages, epochs, and what was processed.
+
+Each rule takes a history of any system, and needs these events beside `send` and `commit`:
+
+- `keys_are_partitioned_by_murmur2`: sends with the fields `record_key` (text) and `partitions` (the topic's count). The
+  key of a send is `TOPIC-PARTITION`.
+- `compaction_keeps_the_last_values`: sends with `record_key` and, for a deletion, `tombstone`. The observation `scan`,
+  `[[key, offset, value], ...]` with the field `key`, is all that a consumer finds in a partition.
+- `old_leader_epochs_are_refused`: operations `request` with the fields `key`, `broker` and `leader_epoch`.
+- `nothing_commits_below_min_isr`: the observation `replicas`, a list of brokers with the fields `key` and
+  `min_insync_replicas`; `down` with a broker once it is gone, and `up` before it starts; sends with `acks`; scans.
+- `unclean_elections_lose_only_what_was_missed`: `down`, scans, and `unclean_election` with the broker and `key`. The
+  elected replica must have been in sync when it went down.
+- `consumers_keep_their_delivery_promise`: the observation `processed`, like a scan, with the fields `group` and
+  `delivery` ("at-least-once" or "at-most-once"); commits with `group`.
+
+Source: BuiltInPartitioner; the Apache Kafka documentation, Log Compaction and Message Delivery Semantics; KIP-320,
+KIP-106, KIP-966.
+Left out: broker epochs and partition epochs, which no client sees; in a compacted log, sends whose outcome is
+unknown, which may have replaced the last acknowledged value.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+from logproof.checkers.history.history import NIL, NONE, EventType, History, Json
+from logproof.model.client.partitioner import partition_of
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """A record or a position that an event names."""
+
+    key: Json
+    offset: int
+    value: Json
+
+
+@dataclass(frozen=True, slots=True)
+class Completed:
+    """An observation, or an operation that is `ok`. `begin` and `end` are the numbers of its events."""
+
+    function: str
+    begin: int
+    end: int
+    index: int
+    fields: Mapping[str, Json]
+    rows: tuple[Row, ...]
+
+    @property
+    def key(self) -> Json:
+        """The partition that it is about."""
+        return self.fields.get("key", self.rows[0].key if self.rows else None)
+
+    @property
+    def records(self) -> dict[int, Json]:
+        """The values by offset."""
+        return {row.offset: row.value for row in self.rows if row.offset != NIL}
+
+
+@dataclass(slots=True)
+class Judgement:
+    """How often a rule applied, and where it is broken. A rule that never applied says nothing."""
+
+    cases: int = 0
+    problems: list[str] = field(default_factory=list)
+
+    def require(self, event: Completed, problem: str, *, holds: bool) -> None:
+        """Count a case."""
+        self.cases += 1
+        if not holds:
+            self.problems.append(f"index {event.index}: {problem}")
+
+
+def completed(history: History, *functions: str) -> Iterator[Completed]:
+    """The events of some functions that have happened, in the order of their completion."""
+    for event in range(len(history)):
+        if history.type[event] == EventType.OK and history.function_name(event) in functions:
+            begin = event if history.partner[event] == NONE else int(history.partner[event])
+            rows = tuple(
+                Row(
+                    history.decode_key(history.key[at]),
+                    int(history.offset[at]),
+                    history.decode_value(history.value[at]),
+                )
+                for at in history.rows_of(event)
+            )
+            fields = {**history.fields.get(begin, {}), **history.fields.get(event, {})}
+            yield Completed(history.function_name(event), begin, event, int(history.index[event]), fields, rows)
+
+
+def sends_by_key(history: History) -> dict[Json, list[tuple[Completed, Row]]]:
+    """The acknowledged records of each partition, in the order of their acknowledgements."""
+    sends = defaultdict(list)
+    for send in completed(history, "send"):
+        for row in send.rows:
+            if row.offset != NIL:
+                sends[row.key].append((send, row))
+    return sends
+
+
+def keys_are_partitioned_by_murmur2(history: History) -> Judgement:
+    """PART-1: a record with a key is in the partition that murmur2 of the key gives."""
+    found = Judgement()
+    for send in completed(history, "send"):
+        key, partitions = send.fields.get("record_key"), send.fields.get("partitions")
+        if isinstance(key, str) and isinstance(partitions, int) and partitions > 0:
+            right = partition_of(key.encode(), partitions)
+            for row in send.rows:
+                problem = f"the key {key!r} went to {row.key}, and belongs to partition {right}"
+                found.require(send, problem, holds=str(row.key).rpartition("-")[2] == str(right))
+    return found
+
+
+def compaction_keeps_the_last_values(history: History) -> Judgement:
+    """LOG-6: a scan has records at their offsets and in order, the last of each key, and no key that was deleted."""
+    found, sends = Judgement(), sends_by_key(history)
+    for scan in completed(history, "scan"):
+        records, last = scan.records, dict[str, tuple[Completed, Row]]()
+        offsets = [row.offset for row in scan.rows if row.offset != NIL]
+        kept = set[str]()
+        for send, row in sorted(sends[scan.key], key=lambda pair: pair[1].offset):
+            if send.begin < scan.end and "record_key" in send.fields:
+                name = str(send.fields["record_key"])
+                last[name] = send, row
+                if row.offset in records and not send.fields.get("tombstone"):
+                    kept.add(name)
+                    found.require(scan, f"offset {row.offset} has changed", holds=records[row.offset] == row.value)
+        if last:
+            found.require(scan, "the offsets do not ascend", holds=offsets == sorted(set(offsets)))
+        for name, (send, row) in last.items():
+            if send.end < scan.end:
+                is_deleted = bool(send.fields.get("tombstone"))
+                problem = f"the deleted key {name!r} is back" if is_deleted else f"the last value of {name!r} is gone"
+                found.require(scan, problem, holds=row.offset in records or (is_deleted and name not in kept))
+    return found
+
+
+def old_leader_epochs_are_refused(history: History) -> Judgement:
+    """REP-5: once a broker has served a request of a leader epoch, it serves none of an earlier one."""
+    found, served = Judgement(), defaultdict[str, list[tuple[int, int]]](list)
+    for request in completed(history, "request"):
+        epoch, broker = request.fields.get("leader_epoch"), request.fields.get("broker")
+        if isinstance(epoch, int):
+            rises = served[f"{request.key} {broker}"]
+            known = max((later for end, later in rises if end < request.begin), default=epoch)
+            found.require(request, f"broker {broker} serves leader epoch {epoch} after {known}", holds=epoch >= known)
+            if not rises or epoch > rises[-1][1]:
+                rises.append((request.end, epoch))
+    return found
+
+
+def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
+    """From which event to which a partition has fewer running replicas than min.insync.replicas."""
+    brokers, minimum = replicas.rows[0].value, replicas.fields.get("min_insync_replicas")
+    if not isinstance(brokers, list) or not isinstance(minimum, int):
+        return
+    down, since = list[Json](), None
+    for event in completed(history, "down", "up"):
+        broker = event.rows[0].value
+        down = [other for other in down if other != broker] + ([broker] if event.function == "down" else [])
+        is_short = sum(one not in down for one in brokers) < minimum
+        if is_short and since is None:
+            since = event.end
+        elif not is_short and since is not None:
+            yield since, event.end
+            since = None
+    if since is not None:
+        yield since, len(history)
+
+
+def nothing_commits_below_min_isr(history: History) -> Judgement:
+    """REP-6: while too few replicas run, no new record is acknowledged for acks=all, and none becomes readable."""
+    found, sends = Judgement(), sends_by_key(history)
+    scans = list(completed(history, "scan"))
+    for replicas in completed(history, "replicas"):
+        for since, until in outages(history, replicas):
+            during = [(send, row) for send, row in sends[replicas.key] if since < send.begin and send.end < until]
+            for send, row in during:
+                problem = f"offset {row.offset} is acknowledged for acks=all by too few replicas"
+                found.require(send, problem, holds=send.fields.get("acks") != "all")
+                for scan in scans:
+                    if scan.key == replicas.key and send.end < scan.end < until:
+                        problem = f"offset {row.offset} is readable although too few replicas have it"
+                        found.require(scan, problem, holds=row.offset not in scan.records)
+    return found
+
+
+def unclean_elections_lose_only_what_was_missed(history: History) -> Judgement:
+    """REP-9: an unclean election may lose what was written while the elected replica was down, and nothing else."""
+    found, sends = Judgement(), sends_by_key(history)
+    went_down, excused = dict[str, int](), defaultdict[Json, list[tuple[int, int]]](list)
+    for event in completed(history, "down", "unclean_election", "scan"):
+        if event.function == "down":
+            went_down[str(event.rows[0].value)] = event.end
+        elif event.function == "unclean_election":
+            excused[event.key].append((went_down.get(str(event.rows[0].value), 0), event.end))
+        elif excused[event.key]:
+            records = event.records
+            for send, row in sends[event.key]:
+                is_excused = any(since < send.end and send.begin < until for since, until in excused[event.key])
+                if send.end < event.end and send.fields.get("acks") == "all" and not is_excused:
+                    problem = f"{row.value!r} is gone from offset {row.offset}, and no election excuses that"
+                    found.require(event, problem, holds=records.get(row.offset) == row.value)
+    return found
+
+
+def consumers_keep_their_delivery_promise(history: History) -> Judgement:
+    """OFF-2: at least once, no commit passes a record that was not processed. At most once, none is processed twice."""
+    found, sends = Judgement(), sends_by_key(history)
+    promises = {str(one.fields.get("group")): one.fields.get("delivery") for one in completed(history, "processed")}
+    processed = defaultdict[tuple[str, Json], set[int]](set)
+    for event in completed(history, "processed", "commit"):
+        group = str(event.fields.get("group"))
+        for row in event.rows:
+            done = processed[group, row.key]
+            if event.function == "processed":
+                if promises[group] == "at-most-once":
+                    found.require(event, f"offset {row.offset} is processed twice", holds=row.offset not in done)
+                done.add(row.offset)
+            elif promises.get(group) == "at-least-once":
+                skipped = [
+                    sent.offset for _, sent in sends[row.key] if sent.offset < row.offset and sent.offset not in done
+                ]
+                found.require(event, f"the commit passes offsets that nobody processed: {skipped}", holds=not skipped)
+    return found

@@ -1,0 +1,271 @@
+"""Records Apache Kafka for each rule of `checkers.history.stated_rules`: once as it should be, and once as a control.
+
+    python -m logproof.systems.rule_recordings FOLDER
+
+A control is a real run, too, whose settings differ from what its history states. It needs `logproof systems install
+kafka`, and takes about two minutes.
+
+Source: the protocol guide of Apache Kafka for Fetch (version 9), ListOffsets (4) and OffsetForLeaderEpoch (2).
+"""
+
+from __future__ import annotations
+
+import shutil
+import struct
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
+from logproof.checkers.history.history import Json
+from logproof.systems.brokers.kafka_cluster import STOP_SECONDS, Broker, KafkaCluster
+from logproof.systems.findings.stage import NoVerdict, wait_until
+from logproof.systems.kafka_client import requests
+from logproof.systems.kafka_client.library import library
+from logproof.systems.system import format_key
+
+VERSION: Final = "4.4.0"
+SETTINGS: Final = {
+    "log.cleaner.backoff.ms": "200",
+    "log.initial.task.delay.ms": "0",
+    "log.retention.check.interval.ms": "500",
+    "offsets.topic.num.partitions": "1",
+    "unclean.leader.election.interval.ms": "500",
+}
+SECONDS: Final = 60.0
+FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH = 1, 2, 23
+NO_EPOCH: Final = -1
+
+
+class Topic:
+    """A topic, with the history of what is done to it."""
+
+    def __init__(self, cluster: KafkaCluster, name: str, recorder: Recorder) -> None:
+        self.cluster, self.name, self.recorder = cluster, name, recorder
+        self.key = format_key(name, 0)
+        self._sent = 0
+
+    def create(self, replicas: Sequence[int], settings: Mapping[str, str], partitions: int = 1) -> None:
+        """Create it, and wait until its first replica leads."""
+        through = self.cluster.brokers[replicas[0]]
+        requests.create_topic(through.port, self.name, [replicas] * partitions, settings)
+        self.cluster.wait_for_isr((self.name, partitions - 1), len(replicas), through)
+
+    def note(self, process: str, function: str, value: Json = None, **fields: Json) -> None:
+        """Record an observation."""
+        self.recorder.record(Event("ok", process, function, value, fields=fields))
+
+    def send(self, records: Sequence[Mapping[str, Json]], settings: Mapping[str, Any] | None = None) -> None:
+        """Send a record for each of these fields, one by one. The history has the partition that the client chose."""
+        producer = library().Producer(self.cluster.endpoint.config() | {"linger.ms": 0, **(settings or {})})
+        for fields in records:
+            value, self._sent = self._sent, self._sent + 1
+            reports: list[Any] = []
+            payload = None if fields.get("tombstone") else str(value)
+            producer.produce(
+                self.name, payload, fields.get("record_key"), on_delivery=lambda *r, to=reports: to.extend(r)
+            )
+            if "partitions" not in fields:
+                self.recorder.record(Event("invoke", "producer", "send", [["send", self.key, value]], fields=fields))
+            producer.flush(SECONDS)
+            error, message = reports
+            key = format_key(self.name, max(0, message.partition()))
+            if "partitions" in fields:
+                self.recorder.record(Event("invoke", "producer", "send", [["send", key, value]], fields=fields))
+            done = [["send", key, value if error else [message.offset(), value]]]
+            self.recorder.record(
+                Event("info" if error else "ok", "producer", "send", done, error and error.name(), fields)
+            )
+
+    def consumer(self) -> Any:
+        """A consumer of the first partition, at the committed offset of the topic's group."""
+        settings = {"enable.auto.commit": False, "enable.partition.eof": True, "auto.offset.reset": "earliest"}
+        consumer = library().Consumer(self.cluster.endpoint.config() | {"group.id": self.name, **settings})
+        consumer.assign([library().TopicPartition(self.name, 0)])
+        return consumer
+
+    def records(self, consumer: Any) -> Iterator[list[Json]]:
+        """The key, offset and value of each record up to the end of the partition."""
+        while (message := consumer.poll(SECONDS)) is not None and not message.error():
+            yield [self.key, message.offset(), None if message.value() is None else int(message.value())]
+        if message is None or message.error().code() != library().KafkaError._PARTITION_EOF:
+            raise NoVerdict(f"{self.key} could not be read to its end")
+
+    def scan(self) -> list[list[Json]]:
+        """Read the whole partition, and record that."""
+        consumer = self.consumer()
+        found = list(self.records(consumer))
+        consumer.close()
+        self.note("reader", "scan", found, key=self.key)
+        return found
+
+
+Open = Callable[[str], Topic]
+
+
+def record_partitioning(open_topic: Open) -> None:
+    """Keys go through librdkafka's copy of Kafka's partitioner; in the control through its own default, CRC-32."""
+    for name, partitioner in (("keys", "murmur2_random"), ("keys_by_crc32", "consistent_random")):
+        topic = open_topic(name)
+        topic.create((0, 1, 2), {}, partitions=7)
+        keys = [f"{'käufer' * (number % 4)}{number % 40}" for number in range(80)]
+        topic.send([{"record_key": key, "partitions": 7} for key in keys], {"partitioner": partitioner})
+
+
+def record_compaction(open_topic: Open) -> None:
+    """Keys are overwritten and deleted until the cleaner has run. The control also deletes by retention.bytes."""
+    common = {"segment.ms": "100", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "100"}
+    policies = {
+        "compaction": {},
+        "compaction_with_deletion": {"cleanup.policy": "compact,delete", "retention.bytes": "1"},
+    }
+    for name, policy in policies.items():
+        topic = open_topic(name)
+        topic.create((0, 1, 2), {"cleanup.policy": "compact", **common, **policy})
+        topic.send([{"record_key": f"k{number % 9}", "tombstone": number % 7 == 3} for number in range(40)])
+
+        def is_cleaned(topic: Topic = topic) -> bool:
+            topic.send([{"record_key": "filler"}])
+            found = topic.scan()
+            return all(value is not None for _, _, value in found) and len(found) < 15
+
+        if not wait_until(is_cleaned, SECONDS):
+            raise NoVerdict(f"{name} was not cleaned")
+
+
+def record_delivery(open_topic: Open) -> None:
+    """Consumers take three records and die between processing and committing. A control states the other order."""
+    for name, commits_first, stated in (
+        ("commit_after", False, "at-least-once"),
+        ("commit_before", True, "at-most-once"),
+        ("commit_before_as_at_least_once", True, "at-least-once"),
+        ("commit_after_as_at_most_once", False, "at-most-once"),
+    ):
+        topic = open_topic(name)
+        topic.create((0, 1, 2), {})
+        topic.send([{}] * 12)
+        for life in range(3):
+            consumer, process = topic.consumer(), f"consumer-{life}"
+            for count, record in enumerate(topic.records(consumer), 1):
+                steps = [
+                    partial(topic.note, process, "processed", [record], group=name, delivery=stated),
+                    partial(commit, topic, consumer, process, record),
+                ]
+                steps.pop(commits_first)()
+                if count == 3 and life < 2:
+                    topic.note(process, "crash")
+                    break
+                steps.pop()()
+            consumer.close()
+
+
+def commit(topic: Topic, consumer: Any, process: str, record: Sequence[Any]) -> None:
+    """Commit the position behind a record."""
+    position, fields = record[1] + 1, {"group": topic.name}
+    topic.recorder.record(Event("invoke", process, "commit", {topic.key: position}, fields=fields))
+    consumer.commit(offsets=[library().TopicPartition(topic.name, 0, position)], asynchronous=False)
+    topic.recorder.record(Event("ok", process, "commit", {topic.key: position}, fields=fields))
+
+
+def ask_in_epoch(broker: Broker, topic: str, request: int, epoch: int) -> int:
+    """Send a request for partition 0 with a current leader epoch. Returns the error number."""
+    where = struct.pack(">ih", 1, len(topic)) + topic.encode() + struct.pack(">iii", 1, 0, epoch)
+    version, body = {
+        FETCH: (9, struct.pack(">iiiibii", -1, 0, 0, 1000, 0, 0, -1) + where + struct.pack(">qqii", 0, -1, 1000, 0)),
+        LIST_OFFSETS: (4, struct.pack(">ib", -1, 0) + where + struct.pack(">q", -1)),
+        OFFSET_FOR_LEADER_EPOCH: (2, where + struct.pack(">i", 0)),
+    }[request]
+    answer = requests.ask(broker.port, request, version, body)
+    for form in "ihi" if request == FETCH else "i":
+        answer.number(form)
+    answer.length()
+    answer.text()
+    answer.length()
+    if request != OFFSET_FOR_LEADER_EPOCH:
+        answer.number("i")
+    return answer.number("h")
+
+
+def leads(broker: Broker, topic: str, epoch: int) -> bool:
+    """Whether a broker serves a fetch in an epoch."""
+    return ask_in_epoch(broker, topic, FETCH, epoch) == 0
+
+
+def record_fencing(open_topic: Open) -> None:
+    """The leader changes twice, and every broker is asked in every epoch so far. The control's requests name none."""
+    for name, names_epoch in (("leader_epochs", True), ("leader_epochs_not_sent", False)):
+        topic = open_topic(name)
+        topic.create((0, 1, 2), {})
+        for last, replicas in enumerate(((0, 1, 2), (1, 0, 2), (0, 1, 2))):
+            leader = topic.cluster.brokers[replicas[0]]
+            topic.cluster.move_leadership((name, 0), replicas, leader)
+            if not wait_until(partial(leads, leader, name, last), SECONDS):
+                raise NoVerdict(f"broker {leader.number} does not lead {name} in epoch {last}")
+            topic.send([{}])
+            for epoch in reversed(range(last + 1)):
+                for broker in topic.cluster.brokers:
+                    for request in (FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH):
+                        fields: dict[str, Json] = {"key": topic.key, "broker": broker.number, "leader_epoch": epoch}
+                        topic.recorder.record(Event("invoke", "asker", "request", request, fields=fields))
+                        error = ask_in_epoch(broker, name, request, epoch if names_epoch else NO_EPOCH)
+                        topic.recorder.record(
+                            Event("fail" if error else "ok", "asker", "request", request, error or None, fields)
+                        )
+
+
+def record_outages(open_topic: Open) -> None:
+    """The follower stops, then the leader, and the follower returns alone.
+
+    One control has min.insync.replicas=1 and states 2. In the other, the follower's log is deleted while it is down.
+    """
+    strict, lax, unclean, wiped = topics = [
+        open_topic(n) for n in ("min_isr", "min_isr_of_1", "unclean", "unclean_wiped")
+    ]
+    leader, follower, _ = strict.cluster.brokers
+    for topic in topics:
+        is_unclean = topic in (unclean, wiped)
+        minimum = "2" if topic is strict else "1"
+        topic.create(
+            (0, 1), {"min.insync.replicas": minimum, "unclean.leader.election.enable": str(is_unclean).lower()}
+        )
+        topic.note("operator", "replicas", [0, 1], key=topic.key, min_insync_replicas=1 if is_unclean else 2)
+        topic.send([{"acks": "all"}] * 4)
+    stop(follower, topics)
+    for topic in topics:
+        topic.send([{"acks": "all"}] * 3, {"retries": 0, "message.timeout.ms": 10_000})
+    for topic in (strict, lax):
+        topic.send([{"acks": "1"}] * 2, {"acks": 1})
+        topic.scan()
+    stop(leader, topics)
+    shutil.rmtree(strict.cluster.folder / "data-1" / wiped.key)
+    for topic in topics:
+        topic.note("operator", "up", follower.number)
+    follower.start()
+    for topic in (unclean, wiped):
+        topic.cluster.wait_for_metadata(
+            topic.name, lambda found: 0 in found and found[0].leader == 1, follower, "a leader"
+        )
+        topic.note("operator", "unclean_election", follower.number, key=topic.key)
+        topic.send([{"acks": "all"}] * 2)
+        topic.scan()
+
+
+def stop(broker: Broker, topics: Sequence[Topic]) -> None:
+    """Shut a broker down, and note when it is gone."""
+    broker.stop(STOP_SECONDS)
+    for topic in topics:
+        topic.note("operator", "down", broker.number)
+
+
+def record_all(folder: Path) -> None:
+    """Write all histories into a folder."""
+    with KafkaCluster(VERSION, SETTINGS) as cluster, ExitStack() as stack:
+        for record in (record_partitioning, record_compaction, record_delivery, record_fencing, record_outages):
+            record(lambda name: Topic(cluster, name, stack.enter_context(Recorder(folder / f"{name}.jsonl"))))
+
+
+if __name__ == "__main__":
+    record_all(Path(sys.argv[1]))
