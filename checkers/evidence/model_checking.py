@@ -172,7 +172,7 @@ def explore_variant(expected: ExpectedViolation) -> Outcome:
 
 def outcome_of(instance: Instance, result: Exploration, complaint: str | None, caught: str | None = None) -> Outcome:
     """The outcome of a search, with its counts."""
-    bounds = "/".join(str(n) for n in instance.bounds.values())
+    bounds = " ".join(f"{name}={value}" for name, value in instance.bounds.items())
     if isinstance(result.verdict, Violated):
         depth = result.verdict.trace.depth
         summary = f"caught after {quantity(depth, 'step')} at {bounds}"

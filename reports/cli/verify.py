@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 from argparse import ArgumentParser, Namespace
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -43,6 +43,7 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--fresh", action="store_true", help="repeat all checks, not only those for which something has changed"
     )
+    parser.add_argument("--full", action="store_true", help="show all evidence, as for a guarantee that is named")
     parser.add_argument("--max-seconds", type=float, metavar="N", help="what is not done by then is unknown")
     parser.add_argument("--workers", type=int, metavar="N", help="the number of processes (default: all processors)")
     parser.add_argument("--executor", metavar="dask://HOST:PORT", help="run the checks on a Dask cluster instead")
@@ -76,7 +77,9 @@ def run(arguments: Namespace) -> int:
         from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
 
         write_atomically(arguments.html, guarantees_page(covered, results).encode())
-    print_results(arguments.format, covered, results)
+    print_results(
+        arguments.format, covered, results, ids if arguments.full else {name.upper() for name in arguments.ids}
+    )
     codes = {result.outcome.exit_code for result in results}
     return next((code for code in (1, 2) if code in codes), 0)
 
@@ -141,12 +144,12 @@ def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:
     return "\n".join([*failures(results), f"interrupted (Ctrl-C): {counts}"])
 
 
-def print_results(form: str, covered: Sequence[Coverage], results: Sequence[Result]) -> None:
+def print_results(form: str, covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str]) -> None:
     """Print the results as JSON or text, and for GitHub also the annotations and the summary of the job."""
     if form == "json":
         print(json.dumps({"guarantees": [as_json(one, results) for one in covered]}))
         return
-    print("\n".join(report(covered, results)))
+    print("\n".join(report(covered, results, detailed)))
     if form == "github":
         for line in annotate(results):
             print_command(line)

@@ -1,4 +1,4 @@
-"""The results of the checks for GitHub Actions: an annotation for each failed check, and a summary of the job.
+"""The results of the checks for GitHub Actions: an annotation for each cause of failure, and a summary of the job.
 
 Source: GitHub Docs, "Workflow commands for GitHub Actions" (`::error`, `GITHUB_STEP_SUMMARY`), as of 2025. GitHub shows
 ten errors and ten warnings of each step, and up to 1 MiB of its summary.
@@ -6,11 +6,14 @@ ten errors and ten warnings of each step, and up to 1 MiB of its summary.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.printable import printable_lines
+from logproof.reports.evidence.causes import cause_of, place_of
 from logproof.reports.evidence.text import summary
 from logproof.specs.guarantees import KINDS
 
@@ -21,13 +24,26 @@ ESCAPED_IN_TITLES = {**ESCAPED_IN_MESSAGES, ":": "%3A", ",": "%2C"}
 
 
 def annotate(results: Sequence[Result]) -> Iterator[str]:
-    """An error for each check that has failed, then a warning for each that has no verdict."""
+    """An error for each cause of failed checks, then a warning for each cause of checks without a verdict."""
     for code, level in ((1, "error"), (2, "warning")):
+        causes: dict[str, list[Result]] = {}
         for result in results:
             if result.outcome.exit_code == code:
-                title = escape(result.check.name, ESCAPED_IN_TITLES)
-                text = escape(f"{result.outcome.complaint}\nto reproduce: {result.check.command}", ESCAPED_IN_MESSAGES)
-                yield f"::{level} title={title}::{text}"
+                causes.setdefault(cause_of(result), []).append(result)
+        for first, *others in causes.values():
+            file, line = place_of(first)
+            lines = [str(first.outcome.complaint), f"to reproduce: {first.check.command}"]
+            lines += [f"likewise: {', '.join(other.check.name for other in others)}"] if others else []
+            named = {"file": in_workspace(file), "line": str(line), "title": first.check.name}
+            properties = ",".join(f"{name}={escape(text, ESCAPED_IN_TITLES)}" for name, text in named.items())
+            yield f"::{level} {properties}::" + escape("\n".join(lines), ESCAPED_IN_MESSAGES)
+
+
+def in_workspace(file: Path) -> str:
+    """The path of a file from the root of the checkout, if it is below that."""
+    root = Path(os.environ.get("GITHUB_WORKSPACE", ".")).resolve()
+    whole = file.resolve()
+    return (whole.relative_to(root) if whole.is_relative_to(root) else whole).as_posix()
 
 
 def escape(text: str, replacements: dict[str, str]) -> str:

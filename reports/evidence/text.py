@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from textwrap import shorten
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.results.coverage import Coverage
@@ -12,11 +13,17 @@ from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.guarantees import AREAS, KINDS
 
 
-def report(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
-    """The lines of the report: a paragraph for each guarantee, then the failed checks, and then a summary."""
+def report(covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str] = ()) -> Iterator[str]:
+    """The lines of the report: one for each guarantee, then the failed checks, and then a summary.
+
+    The guarantees in `detailed` have a paragraph with all their evidence instead.
+    """
     width = text_width()
     area = ""
     for one in covered:
+        if one.guarantee.id not in detailed:
+            yield line_of(one, results, width)
+            continue
         if one.guarantee.area != area:
             area = one.guarantee.area
             yield from ("", f"{area}: {AREAS[area]}")
@@ -29,6 +36,21 @@ def report(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[s
             yield f"    to reproduce: {result.check.command}"  # on one line, so that it can be copied
     yield ""
     yield from indented(summary(covered, results), 0, width)
+
+
+def line_of(one: Coverage, results: Sequence[Result], width: int) -> str:
+    """A guarantee with its verdict, the kinds of evidence that it has, and as much of its statement as fits."""
+    codes = {r.outcome.exit_code for r in results if any(e.guarantee == one.guarantee.id for e in r.check.evidence)}
+    lacking = [kind for kind in one.missing if kind not in one.left_out]
+    if codes - {0}:
+        verdict = "FAILED" if 1 in codes else "unknown"
+    elif lacking:
+        verdict = f"lacks {''.join(lacking)}"
+    else:
+        verdict = "holds" if one.evidence else "left out"
+    kinds = "".join(kind for kind in KINDS if any(evidence.kind == kind for evidence in one.evidence))
+    begin = f"{one.guarantee.id:<9}{verdict:<11}{kinds:<6}"
+    return begin + shorten(one.guarantee.statement, max(width - len(begin), 20), placeholder=" ...")
 
 
 def paragraphs(one: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, int]]:

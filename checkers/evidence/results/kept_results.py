@@ -29,6 +29,7 @@ class Kept(msgspec.Struct, frozen=True):
 
     question: Question
     outcome: Outcome
+    seconds: float = 0.0
 
 
 class KeptResults:
@@ -41,20 +42,31 @@ class KeptResults:
 
     def find(self, name: str, run: Callable[..., Any]) -> Outcome | None:
         """The kept result of the check `name`, which calls `run`, if nothing that it depends on has changed."""
-        if not self.reuse:
-            return None
-        try:
-            kept = msgspec.json.decode(self._path(name).read_bytes(), type=Kept)
-        except (OSError, msgspec.MsgspecError):
-            return None
-        return kept.outcome if self._is_valid(kept, run) else None
+        kept = self._read(name) if self.reuse else None
+        return kept.outcome if kept and self._is_valid(kept, run) else None
 
-    def keep(self, name: str, run: Callable[..., Any], outcome: Outcome, code: Question) -> None:
+    def has_changed(self, name: str, run: Callable[..., Any]) -> bool:
+        """Whether a check has passed before, and something that it depends on has changed since."""
+        kept = self._read(name)
+        return kept is not None and not self._is_valid(kept, run)
+
+    def seconds(self, name: str) -> float:
+        """How long a check took when it last passed; 0 if it never has."""
+        kept = self._read(name)
+        return kept.seconds if kept else 0.0
+
+    def keep(self, name: str, run: Callable[..., Any], outcome: Outcome, code: Question, seconds: float = 0.0) -> None:
         """Keep a result that is as expected, unless the code that has found it is not, or no longer, the code here."""
-        kept = Kept(code | {CALL: describe_call(run)}, outcome)
+        kept = Kept(code | {CALL: describe_call(run)}, outcome, seconds)
         if self._is_valid(kept, run) and not self._code.changed(code.parts):
             self.folder.mkdir(parents=True, exist_ok=True)
             write_atomically(self._path(name), msgspec.json.encode(kept))
+
+    def _read(self, name: str) -> Kept | None:
+        try:
+            return msgspec.json.decode(self._path(name).read_bytes(), type=Kept)
+        except (OSError, msgspec.MsgspecError):
+            return None
 
     def _path(self, name: str) -> Path:
         return self.folder / f"{digest_of([name])}.json"

@@ -12,7 +12,7 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 
 from logproof.checkers.clock import now
-from logproof.checkers.evidence.check import Check, Outcome
+from logproof.checkers.evidence.check import EFFORTS, Check, Outcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.question import Question
 from logproof.checkers.question.code import code_in_use
@@ -64,7 +64,8 @@ def run_checks(
     if not waiting:
         return
     with open_executor(resources.executor, resources.workers or processors()) as executor:
-        running = {executor.submit(run_group, [check.run for check in group]): group for group in groups_of(waiting)}
+        groups = groups_of(waiting, kept)
+        running = {executor.submit(run_group, [check.run for check in group]): group for group in groups}
         while running:
             left = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
             done = wait(running, left, FIRST_COMPLETED).done
@@ -76,12 +77,18 @@ def run_checks(
         yield from without_verdict(group, f"not done within {resources.seconds_max:g} s")
 
 
-def groups_of(checks: Sequence[Check]) -> list[Group]:
-    """The checks that share a process, the largest groups first."""
+def groups_of(checks: Sequence[Check], kept: KeptResults | None) -> list[Group]:
+    """The checks that share a process. What has changed comes first, then what is cheap, to show failures early."""
     groups: dict[str, Group] = {}
     for check in checks:
         groups.setdefault(check.group, []).append(check)
-    return sorted(groups.values(), key=len, reverse=True)
+
+    def rank(group: Group) -> tuple[bool, int, float]:
+        has_changed = kept is not None and any(kept.has_changed(check.name, check.run) for check in group)
+        seconds = sum(kept.seconds(check.name) for check in group) if kept else 0.0
+        return not has_changed, min(EFFORTS.index(check.effort) for check in group), seconds
+
+    return sorted(groups.values(), key=rank)
 
 
 def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | None) -> Iterator[Result]:
@@ -95,7 +102,7 @@ def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | N
     outcomes, code = future.result()
     for check, (outcome, seconds) in zip(group, outcomes, strict=True):
         if kept:
-            kept.keep(check.name, check.run, outcome, code)
+            kept.keep(check.name, check.run, outcome, code, seconds)
         yield Result(check, outcome, seconds)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -17,9 +18,12 @@ from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_one
 from logproof.reports.cli import verify
 from logproof.specs.alter_partition import SPEC as ALTER_PARTITION
+from logproof.specs.catalogue import find_spec
+from logproof.specs.guarantees import GUARANTEES
 from logproof.specs.log_order import SPEC as LOG_ORDER
 from tests.command_line import logproof, logproof_json
 
+ROOT = Path(__file__).parents[3]
 STRONG_ISR = Evidence("REP-3", "E", "replication", "strong_isr", ("some_bug",))
 HOLDS = Outcome("holds", "holds at 3/2")
 CAUGHT = Outcome("violated", "caught after 5 steps", caught="some_bug")
@@ -73,7 +77,7 @@ def test_it_shows_the_evidence_for_a_guarantee() -> None:
     } in checks
     code, lines = logproof("verify", "log-2")  # in any case
     assert code == 0
-    assert any("holds at 3/4: 65 states, depth 7" in line for line in lines)
+    assert any("holds at log_size=3 max_records=4: 65 states, depth 7" in line for line in lines)
     assert "1 check, 0 failed; 1 guarantee: " in lines[-1]
 
 
@@ -188,7 +192,7 @@ def test_github_gets_annotations_and_a_job_summary(monkeypatch: pytest.MonkeyPat
     give(monkeypatch, HOLDS, UNKNOWN, LOST)
     code, lines = logproof("verify", "REP-3", "--format", "github")
     assert code == 1
-    assert lines[-2:] == [
+    assert [re.sub(r"file=[^,]+\.py,line=\d+,", "", line) for line in lines[-2:]] == [
         "::error title=check 2::strong_isr is violated%0Aafter 5 steps%0Ato reproduce: logproof explore 2",
         "::warning title=check 1::memory ran out%0Ato reproduce: logproof explore 1",
     ]
@@ -197,6 +201,36 @@ def test_github_gets_annotations_and_a_job_summary(monkeypatch: pytest.MonkeyPat
     assert "| check 2 | failed | strong_isr is violated<br>after 5 steps | `logproof explore 2` |\n" in written
     monkeypatch.delenv("GITHUB_STEP_SUMMARY")
     assert logproof("verify", "REP-3", "--format", "github") == (1, lines)
+
+
+def test_one_cause_has_one_annotation_at_the_property_that_is_broken(monkeypatch):
+    monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
+    give(monkeypatch, LOST, MISSED, UNKNOWN, UNKNOWN)
+    error, warning = [line for line in logproof("verify", "--format", "github")[1] if line.startswith("::")]
+    file, line = re.match(r"::error file=(.+?),line=(\d+),title=check 0::", error).groups()
+    assert file == "specs/replication/properties.py"
+    assert (ROOT / file).read_text().splitlines()[int(line) - 1].startswith("def strong_isr(")
+    assert (error[-20:], warning[-20:]) == ("%0Alikewise: check 1", "%0Alikewise: check 3")
+
+
+def test_an_internal_error_is_annotated_where_it_was_raised(monkeypatch):
+    monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
+    broken = Check("broken", "", "", (STRONG_ISR,), partial(find_spec, "none"))
+    monkeypatch.setattr(catalogue, "all_checks", lambda: (broken,))
+    assert logproof("verify", "--format", "github")[1][-1].startswith("::warning file=specs/catalogue.py,line=")
+
+
+@pytest.mark.parametrize(
+    ("outcome", "begins"),
+    [(HOLDS, "REP-3    lacks PS   E     Every"), (LOST, "REP-3    FAILED  "), (UNKNOWN, "REP-3    unknown  ")],
+)
+def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeypatch, outcome, begins):
+    give(monkeypatch, outcome)
+    lines = logproof("verify")[1]
+    assert [line.split()[0] for line in lines[: len(GUARANTEES)]] == list(GUARANTEES)
+    assert lines[list(GUARANTEES).index("REP-3")].startswith(begins)
+    asked = (["REP"], ["REP-3"], ["--full"])
+    assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in asked] == [0, 1, 1]
 
 
 @pytest.mark.parametrize(

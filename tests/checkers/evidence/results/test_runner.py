@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 from logproof.checkers.evidence.check import Outcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.runner import Resources, run_checks
+from logproof.checkers.evidence.results.runner import Resources, groups_of, run_checks
+from logproof.checkers.question.code import code_in_use
 from tests.checkers.evidence.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
 
@@ -48,3 +50,12 @@ def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
         assert results["counted"].outcome == hold("once more")
         assert results["fails"].outcome == fail("wrong")
         assert not results["fails"].is_kept
+
+
+def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
+    slow, fast, changed, new = (check(name, name, hold, "x") for name in ("slow", "fast", "changed", "new"))
+    kept, code = KeptResults(tmp_path, reuse=False), code_in_use()
+    for one, seconds in ((slow, 9.0), (fast, 1.0), (check("changed", "changed", hold, "before"), 20.0)):
+        kept.keep(one.name, one.run, hold("x"), code, seconds)
+    groups = groups_of([replace(new, effort="default"), slow, fast, changed], kept)
+    assert [first.name for first, *_ in groups] == ["changed", "fast", "slow", "new"]

@@ -1,0 +1,55 @@
+"""Which failed checks have one cause, and the file and line to look at."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from functools import partial
+from pathlib import Path
+
+from logproof.checkers.evidence.results.runner import Result
+from logproof.specs.catalogue import NAMES, find_spec, properties
+from logproof.specs.language import Eventually, Refinement
+
+Place = tuple[Path, int]
+RAISED_AT = re.compile(r"\(([^()]+), line (\d+)\)$")
+"""How the complaint about an internal error ends."""
+
+
+def cause_of(result: Result) -> str:
+    """The same text for checks that have no verdict for one reason, or that fail on one spec or system."""
+    if result.outcome.exit_code == 2 or not result.check.evidence:
+        return str(result.outcome.complaint)
+    first = result.check.evidence[0]
+    return first.property if first.kind == "P" else first.subject
+
+
+def place_of(result: Result) -> Place:
+    """Where an error was raised, or else the property that is concerned, or else the function of the check."""
+    raised = RAISED_AT.search(result.outcome.complaint or "")
+    if raised:
+        return Path(raised[1]), int(raised[2])
+    for candidate in (property_of(result), *functions_of(result.check.run)):
+        if inspect.isfunction(candidate):
+            return Path(candidate.__code__.co_filename), candidate.__code__.co_firstlineno
+    return Path(inspect.getfile(Result)), 1
+
+
+def property_of(result: Result) -> object:
+    """The function of the property that a complaint names, or of the check's first. None if it is of no spec."""
+    explored = [one for one in result.check.evidence if one.kind == "E" and one.subject in NAMES]
+    if not explored:
+        return None
+    declared = properties(find_spec(explored[0].subject))
+    named = (name for name in declared if re.search(rf"\b{name}\b", result.outcome.complaint or ""))
+    source = declared[next(named, explored[0].property)].source
+    return (
+        source.goal if isinstance(source, Eventually) else source.mapping if isinstance(source, Refinement) else source
+    )
+
+
+def functions_of(run: object) -> list[object]:
+    """What a check calls, the most specific first: a trial or a proof is an argument of the function that runs it."""
+    if not isinstance(run, partial):
+        return [run]
+    return [*(one for argument in run.args for one in functions_of(getattr(argument, "run", argument))), run.func]
