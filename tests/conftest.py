@@ -12,6 +12,8 @@ import pytest
 
 from logproof.systems.brokers.kafka_install import jars_folder
 
+pytest_plugins = ("tests.guarantees.plugin",)
+
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""
 SELECTIONS = ("keyword", "lf", "trace", "benchmark_only")
@@ -34,6 +36,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
     All processes have one cache, since they inherit the environment of the first.
     """
+    config.addinivalue_line("markers", "one_by_default(ID): all cases are deep but the first whose id begins with ID")
     if hasattr(config, "workerinput"):
         os.environ.pop("COLUMNS", None)  # readline sets it in the first process, but here is no terminal
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # with it, each process compiles all modules
@@ -49,6 +52,19 @@ def pytest_configure(config: pytest.Config) -> None:
     patch.setenv("LOGPROOF_CACHE", folder.name)
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Of a test that repeats one kind of case, one case runs by default."""
+    chosen = set()
+    for item in items:
+        if marker := item.get_closest_marker("one_by_default"):
+            test, _, case = item.nodeid.partition("[")
+            if test in chosen or item.get_closest_marker("deep") or not case.startswith("".join(marker.args)):
+                item.add_marker(pytest.mark.deep)
+            else:
+                chosen.add(test)
+
+
 def pytest_collection_finish() -> None:
     """Spare the garbage collector what lives as long as the tests, which is most."""
     gc.freeze()
@@ -61,6 +77,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--rewrite-scenarios",
         action="store_true",
         help="write the output of the scenarios, and the drawings in docs/",
+    )
+    parser.addoption(
+        "--mutant",
+        metavar="NAME",
+        help="in tests/guarantees: plant a known bug, by its id or the name of its ablation, and see the tests fail",
     )
 
 

@@ -20,7 +20,7 @@ LAYERS = {
 FUNCTION_LINES_MAX = 45
 EXAMPLE = "reports/testing/replicated_log"
 """A project as a user would write it, which imports what users import."""
-TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks"), Path("released")}
+TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks"), Path("guarantees"), Path("released")}
 """Folders of tests that belong to no package."""
 CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {("checkers/clock.py", "time"), ("checkers/files/atomic_write.py", "secrets")}

@@ -30,16 +30,19 @@ class Count(NamedTuple):
     ],
     ids=lambda count: count.ablation,
 )
+@pytest.mark.one_by_default
 def test_what_is_safe_holds_in_so_many_states(count: Count) -> None:
     found = explore(at(SPEC, count.ablation, log_size=count.log_size), SearchOptions(symmetric=False))
     assert (Holds(), count.states, count.depth) == (found.verdict, found.distinct_states, found.max_depth)
 
 
+@pytest.mark.deep
 def test_one_broker_that_restarts_is_enough_for_duplicates() -> None:
     verdict = explore(at(SPEC, "last_batch_only", replicas=1, max_records=2)).verdict
     assert isinstance(verdict, Violated)
     assert (verdict.broken, verdict.trace.depth) == ("written_once", 7)
 
 
+@pytest.mark.deep
 def test_no_batch_is_in_doubt_but_the_last_with_one_record_in_flight() -> None:
     assert explore(at(SPEC, "last_batch_only", max_records=1)).verdict == Holds()

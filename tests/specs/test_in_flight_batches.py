@@ -18,6 +18,7 @@ def test_no_batch_is_written_twice_if_the_leader_remembers_all_in_flight() -> No
 @pytest.mark.parametrize(
     ("ablation", "remembered", "steps"), [("limit_per_broker", 5, 14), ("limit_of_unfinished", 3, 15)]
 )
+@pytest.mark.one_by_default
 def test_other_limits_need_one_batch_more_than_a_leader_remembers(ablation: str, remembered: int, steps: int) -> None:
     verdict = explore(at(SPEC, ablation, remembered=remembered, records=11)).verdict
     assert isinstance(verdict, Violated)

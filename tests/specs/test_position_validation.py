@@ -19,12 +19,14 @@ from logproof.specs.position_validation import SPEC
         ("other_epoch_starts_over", {"max_leader_epoch": 3}, 106_432, 32),
     ],
 )
+@pytest.mark.one_by_default
 def test_what_is_safe_holds_in_so_many_states(ablation: str, bounds: dict[str, int], states: int, depth: int) -> None:
     """Two replicas don't tell whether the consumer must remember the epoch that a leader has answered."""
     found = explore(at(SPEC, ablation, **bounds))
     assert (Holds(), states, depth) == (found.verdict, found.distinct_states, found.max_depth)
 
 
+@pytest.mark.deep
 def test_two_elections_are_needed_for_a_consumer_to_skip_a_record() -> None:
     verdict = explore(at(SPEC, "only_end_offset_compared", max_leader_epoch=2, log_size=1)).verdict
     assert isinstance(verdict, Violated)

@@ -48,6 +48,7 @@ def test_version_2_holds_in_so_many_states(size: Size) -> None:
     [("verification_outlives_marker", {}), ("version_1", {"max_coordinator_epoch": 0})],
     ids=["version 2 whose leaders keep old answers", "version 1 with one coordinator"],
 )
+@pytest.mark.one_by_default
 def test_nothing_hangs_where_one_guard_is_off_but_the_other_on(variant: str, bounds: dict[str, int]) -> None:
     assert explore(at(SPEC, variant, **bounds), SearchOptions(properties=("nothing_hangs",))).verdict == Holds()
 
@@ -67,6 +68,7 @@ def test_the_other_parts_hold_in_so_many_states(name, states):
     assert (Holds(), states) == (found.verdict, found.distinct_states)
 
 
+@pytest.mark.deep
 def test_sequence_numbers_wrap_where_their_ablation_breaks():
     assert explore(at(find_spec("sequence_numbers"), sequences=3, max_faults=0)).verdict == Holds()
 

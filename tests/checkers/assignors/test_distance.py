@@ -65,6 +65,7 @@ def figures(found: Distance) -> tuple[int, int, int, int]:
         ("server-uniform", False, (2, 2, 8, 1)),
     ],
 )
+@pytest.mark.one_by_default
 def test_how_far_from_the_best_on_random_groups(assignor: str, *, equal: bool, expected: tuple[int, ...]) -> None:
     assert expected == figures(distance(ASSIGNORS[assignor], sample(150, equal=equal)))
 

@@ -53,6 +53,7 @@ def test_every_small_group_keeps_every_promise(assignor: str) -> None:
 
 
 @pytest.mark.parametrize(("assignor", "equal", "groups"), [("sticky", False, 2462), ("cooperative-sticky", True, 1022)])
+@pytest.mark.one_by_default("cooperative")
 def test_every_small_group_with_claims_keeps_every_promise(assignor: str, *, equal: bool, groups: int) -> None:
     tried = try_all(ASSIGNORS[assignor], PROMISES[assignor], groups_with_claims(SMALL, equal=equal))
     assert (groups, None) == (tried.groups, tried.broken)
@@ -104,6 +105,7 @@ def test_a_broken_assignor_is_caught_by_some_small_group(mutant: Mutant) -> None
 
 
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+@pytest.mark.one_by_default("roundrobin-first_come")
 def test_a_broken_assignor_is_caught_by_hypothesis(mutant: Mutant) -> None:
     quick = settings(max_examples=500, derandomize=True, database=None, deadline=None, phases=[Phase.generate])
     find(groups(), lambda group: breaks(mutant, group), settings=quick)

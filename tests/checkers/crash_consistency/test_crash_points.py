@@ -286,6 +286,7 @@ def caught(bug: Bug, patch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("bug", [bug for bug in BUGS if bug.name in QUICK], ids=lambda bug: bug.name)
+@pytest.mark.one_by_default("start")
 def test_a_planted_bug_is_found(bug: Bug, monkeypatch: pytest.MonkeyPatch) -> None:
     caught(bug, monkeypatch)
 

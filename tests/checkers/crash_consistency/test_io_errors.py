@@ -28,6 +28,7 @@ def counts(bounds: ErrorBounds) -> Counts:
 
 
 @pytest.mark.parametrize(("fault", "expected"), [(ERROR, (12, 246, 1_682)), (FULL, (12, 174, 710))])
+@pytest.mark.one_by_default("Fault.FULL")
 def test_after_an_error_the_log_has_all_that_was_acknowledged(fault: Fault, expected: Counts) -> None:
     assert expected == counts(ErrorBounds(1, fault, prepared=(APPEND,)))
 
@@ -53,6 +54,7 @@ def test_after_an_error_in_any_short_program(prepared: Program, length: int, err
 LATER = "opened again, flushed, and after a crash"
 
 
+@pytest.mark.deep
 def test_a_log_acknowledges_what_a_failed_flush_dropped_only_once_reopened() -> None:
     """As of most programs: what they read again after a failed flush, and flush, is not on the disk."""
     found = error_points(ErrorBounds(1, DROPPED, prepared=(APPEND,)))

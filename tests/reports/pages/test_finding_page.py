@@ -14,6 +14,7 @@ WITHOUT_SPEC = {"deaf-broker", "early-upgrade", "orphaned-remote-data"}
 
 
 @pytest.mark.parametrize("name", [finding.name for finding in FINDINGS])
+@pytest.mark.one_by_default("outdated")
 def test_a_finding_has_a_page(name: str, tmp_path: Path) -> None:
     file = tmp_path / "page.html"
     assert logproof("findings", name, "--html", file)[0] == 0

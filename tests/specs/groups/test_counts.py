@@ -91,6 +91,7 @@ COUNTS = [
 
 
 @pytest.mark.parametrize(("spec", "bounds", "states", "depth"), COUNTS)
+@pytest.mark.one_by_default("coordinator_loading-{'elections")
 def test_the_right_rule_holds_in_so_many_states(spec: str, bounds: dict[str, int], states: int, depth: int) -> None:
     result = explore(at(find_spec(spec), **bounds))
     assert (Holds(), states, depth) == (result.verdict, result.distinct_states, result.max_depth)

@@ -47,6 +47,7 @@ def classes_of(states: Columns) -> set[bytes]:
     return {row.tobytes() for row in np.stack(list(states.values()), 1).astype(np.uint8)}
 
 
+@pytest.mark.deep
 def test_a_search_by_the_order_of_epochs_misses_nothing() -> None:
     numbered, ordered = columns_of(BOUNDS), columns_of(BOUNDS | {"renumbered": 1})
     assert (33_225, 13_939) == (len(numbered["epoch",]), len(ordered["epoch",]))

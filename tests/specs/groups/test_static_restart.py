@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.verdict import Holds, Violated
 from logproof.specs.groups.static_restart import SPEC
 from logproof.specs.language.instance import at
 
 
+@pytest.mark.deep
 def test_a_member_that_restarts_before_it_joins_again_leaves_a_partition_without_an_owner() -> None:
     verdict = explore(at(SPEC, "rebalance_forgotten", partitions=1, max_generation=2)).verdict
     assert isinstance(verdict, Violated)

@@ -80,6 +80,7 @@ def count_of_worlds(n: int, top: int) -> int:
     return len(seen)
 
 
+@pytest.mark.deep
 def test_there_are_as_many_states_as_in_a_model_without_the_language() -> None:
     assert (len(graph_of(at(SPEC)).states), count_of_worlds(2, 3)) == (191, 191)
 

@@ -31,6 +31,7 @@ def test_sequences_mean_the_same_compiled() -> None:
     assert compiled_differences(INSTANCE, states) == []
 
 
+@pytest.mark.deep
 def test_sequences_mean_the_same_on_symbolic_values() -> None:
     states = [*states_in_range(INSTANCE, 1, 8), *sampled_states(INSTANCE, 1, 1, 12)]
     assert symbolic_figures(INSTANCE, states) == (360, 111, 5)

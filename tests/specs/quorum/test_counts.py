@@ -59,6 +59,7 @@ LARGER_NETWORKS = [(3, 8, 24_038), (4, 3, 38_497), (4, 6, 617_736)]
     ("voters", "link_changes", "states"),
     [(3, 3, 1_974), *(pytest.param(*count, marks=pytest.mark.deep) for count in LARGER_NETWORKS)],
 )
+@pytest.mark.deep
 def test_a_connected_majority_has_a_leader_that_stays(voters: int, link_changes: int, states: int) -> None:
     found = check_liveness(at(availability.SPEC, voters=voters, max_link_changes=link_changes))
     assert {Holds()} == {found.exploration.verdict, *found.verdicts.values()}

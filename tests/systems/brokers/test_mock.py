@@ -32,6 +32,7 @@ def test_a_recording_of_it_is_a_valid_history(tmp_path: Path) -> None:
     assert {("send", "ok"), ("poll", "ok"), ("txn", "ok"), ("txn", "fail")} <= set(completions(events))
 
 
+@pytest.mark.deep
 def test_every_record_of_an_aborted_transaction_is_read_by_who_reads_committed(tmp_path: Path) -> None:
     _, events = run(MockCluster(), tmp_path / "h", 100, **MIXED)
     found = messages_of(events)
@@ -105,6 +106,7 @@ def endpoint() -> Any:
 
 
 @pytest.mark.parametrize("end", ["abort", "none yet"])
+@pytest.mark.one_by_default
 def test_it_hands_out_a_record_that_is_not_committed(endpoint: Endpoint, end: str) -> None:
     consumer = transaction(endpoint, end)
     message = consumer.poll(5)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from logproof.checkers.evidence.theory.clocks import every_run, received_clock_replaces_own, smallest_false_order
 from logproof.checkers.prove.proofs.theory.logical_clocks import PROOFS
 
@@ -21,6 +23,7 @@ def test_lamport_clocks_order_events_that_know_nothing_of_each_other() -> None:
     assert ([0, 0, 1], (1, 2, 1), (2, 1)) == ([event.process for event in run.events], run.lamport, pair)
 
 
+@pytest.mark.deep
 def test_clocks_are_proved_for_any_run() -> None:
     (proof,) = PROOFS
     proved = proof.run(deep=False)

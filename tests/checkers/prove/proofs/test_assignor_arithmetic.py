@@ -46,6 +46,7 @@ def ranges_doubled(subscribers: Sequence[Member], partitions: Any) -> list[tuple
     ],
     ids=lambda claim: claim.name,
 )
+@pytest.mark.one_by_default
 def test_claim_holds(claim: Claim) -> None:
     assert "holds" == check_claim(claim).verdict
 

@@ -37,6 +37,7 @@ def everything_to_the_first(group: Group) -> Assignment:
 
 
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+@pytest.mark.one_by_default("roundrobin")
 def test_a_broken_assignor_is_caught_by_its_proof(mutant: Mutant) -> None:
     assert "violated" == check_claim(broken_claim(mutant)).verdict
 
@@ -47,6 +48,7 @@ def test_every_assignor_has_mutants_as_controls() -> None:
 
 @pytest.mark.parametrize("assignor", ASSIGNORS)
 @pytest.mark.parametrize("nonsense", [nothing_to_anyone, everything_to_everyone, everything_to_the_first])
+@pytest.mark.one_by_default("everything_to_the_first-cooperative")
 def test_nonsense_in_place_of_an_assignor_breaks_its_proof(
     assignor: str, nonsense: Callable[[Group], Assignment], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -91,6 +93,7 @@ def keeps_nobody(*_arguments: Any) -> Any:
         ),
     ],
 )
+@pytest.mark.one_by_default
 def test_nonsense_in_place_of_a_part_breaks_the_proof(
     place: str, instead: Callable[..., Any], assignor: str, size: tuple[int, ...]
 ) -> None:

@@ -15,6 +15,7 @@ from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.quorum import inductive_invariant
 
 
+@pytest.mark.deep
 def test_elections_with_logs_of_one_record_are_inductive() -> None:
     section = Induction(quorum_invariant(FIXED, VOTERS, 1)).section("elect_leader")
     assert (12, ()) == (section.obligations, section.failures)

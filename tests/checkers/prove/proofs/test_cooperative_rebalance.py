@@ -24,6 +24,7 @@ def test_handovers_are_inductive() -> None:
 
 
 @pytest.mark.parametrize("ablation", BREAKS)
+@pytest.mark.one_by_default("claims_what_was_assigned")
 def test_every_ablation_breaks_the_proof(ablation: str) -> None:
     section, goal = BREAKS[ablation]
     (failure,) = run_section(Task(partial(handover_invariant, ablation, 2, 1), section, (goal,))).failures

@@ -55,6 +55,7 @@ MUTANTS: dict[str, tuple[Steps, list[str]]] = {
 
 
 @pytest.mark.parametrize("name", MUTANTS)
+@pytest.mark.one_by_default("the wrong")
 def test_a_search_that_is_wrong_is_not_proved(name: str) -> None:
     steps, false = MUTANTS[name]
     proof = prove_search(steps)

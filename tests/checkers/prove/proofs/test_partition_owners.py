@@ -20,6 +20,7 @@ SECTIONS = ("consumer_handle_response", "coordinator_replace_member", "safety")
 
 
 @pytest.mark.parametrize("section", SECTIONS)
+@pytest.mark.one_by_default("safety")
 def test_one_owner_is_inductive(section: str) -> None:
     assert () == Induction(ownership_invariant(FIXED, 2, 1)).section(section).failures
 
@@ -27,6 +28,7 @@ def test_one_owner_is_inductive(section: str) -> None:
 @pytest.mark.parametrize(
     "ablation", [pytest.param(name, marks=pytest.mark.deep if BREAKS[name][0] == SLOW else ()) for name in BREAKS]
 )
+@pytest.mark.one_by_default
 def test_an_ablation_breaks_the_proof(ablation: str) -> None:
     section, goal = BREAKS[ablation]
     (failure,) = run_section(Task(partial(ownership_invariant, ablation, 2, 1), section, (goal,))).failures

@@ -143,6 +143,7 @@ NONSENSE: list[tuple[str, str, Callable[..., Any]]] = [
 
 
 @pytest.mark.parametrize(("name", "place", "nonsense"), NONSENSE, ids=lambda v: v if isinstance(v, str) else "")
+@pytest.mark.one_by_default("jump")
 def test_nonsense_in_place_of_what_a_statement_names_breaks_the_proof(
     name: str, place: str, nonsense: Callable[..., Any]
 ) -> None:

@@ -26,6 +26,7 @@ from logproof.specs.replication import protocol as replication
 
 
 @pytest.mark.parametrize("section", ["initial", "leader_append", "safety"])
+@pytest.mark.one_by_default
 def test_one_leader_an_epoch_is_inductive(section: str) -> None:
     assert () == Induction(election_invariant(1)).section(section).failures
 

@@ -79,6 +79,7 @@ def states_of(instance: Instance, count: int) -> list[Record]:
     ],
     ids=lambda s: s.name if isinstance(s, Spec) else "",
 )
+@pytest.mark.one_by_default("counter")
 def test_small_specs_run_alike_on_symbolic_and_plain_values(spec: Spec, wanted: Agreement) -> None:
     assert wanted == agreement(at(spec), states_of(at(spec), 16))
 
@@ -91,6 +92,7 @@ def test_small_specs_run_alike_on_symbolic_and_plain_values(spec: Spec, wanted: 
         ("cooperative_rebalance", Agreement(states=4, steps=72, fired=16, faults=0, predicates=56)),
     ],
 )
+@pytest.mark.one_by_default("cooperative_rebalance")
 def test_what_is_proved_runs_alike_with_open_bounds(name: str, wanted: Agreement) -> None:
     form = FORMS[name]
     instance = at(form.spec, **form.bounds)
@@ -280,6 +282,7 @@ SEEN_ON_TICKETS = (
 
 
 @pytest.mark.parametrize("mutant", ENGINE_MUTANTS)
+@pytest.mark.one_by_default
 def test_an_error_planted_in_the_engine_is_seen(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(*ENGINE_MUTANTS[mutant])
     instance = at(planted.TICKETS) if mutant in SEEN_ON_TICKETS else at(find_spec("replication"), **SMALL)

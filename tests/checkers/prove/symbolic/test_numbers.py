@@ -114,6 +114,7 @@ def test_a_step_out_of_the_range_is_a_violation_and_not_wrapped_into_it() -> Non
 
 
 @pytest.mark.parametrize("of", [planted.TICKETS, planted.with_too_many(), planted.PAIR], ids=lambda s: s.name)
+@pytest.mark.one_by_default("pair")
 def test_small_specs_run_alike_in_bit_vectors(of: Spec) -> None:
     instance = at(of)
     states = [*sampled_states(instance, 1, 1, 5), *states_in_range(instance, 1, 9)]
@@ -122,6 +123,7 @@ def test_small_specs_run_alike_in_bit_vectors(of: Spec) -> None:
     assert found[0].difference is None
 
 
+@pytest.mark.deep
 def test_a_spec_of_sets_runs_alike_in_bit_vectors() -> None:
     instance = at(find_spec("alter_partition"))
     states = [*sampled_states(instance, 1, 1, 3), *states_in_range(instance, 1, 3)]
@@ -141,6 +143,7 @@ def in_numbers(invariant: Invariant, numbers: Numbers) -> Invariant:
     )
 
 
+@pytest.mark.deep
 def test_a_proof_has_the_same_obligations_paths_and_failures_in_bit_vectors() -> None:
     proved = [sections(in_numbers(handover_invariant(FIXED, 2, 1), numbers)) for numbers in NUMBERS]
     assert proved[0] == proved[1]
@@ -152,6 +155,7 @@ def test_a_proof_has_the_same_obligations_paths_and_failures_in_bit_vectors() ->
 
 
 @pytest.mark.parametrize("numbers", NUMBERS)
+@pytest.mark.one_by_default
 def test_the_shortest_counterexample_is_as_short_in_bit_vectors(numbers: Numbers) -> None:
     instance = at(cooperative_rebalance.SPEC, "expelled_keeps_partitions", members=2, partitions=1)
     found = k_induction(instance, SafetyProperties((cooperative_rebalance.SPEC.invariants[0],)), 9, numbers)

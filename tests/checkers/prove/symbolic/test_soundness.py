@@ -125,6 +125,7 @@ def test_records_are_exchanged_alike_on_symbolic_and_plain_values() -> None:
         (deceptive.write_before_all, "index -1 is outside 0..1"),
     ],
 )
+@pytest.mark.one_by_default("write_past_all")
 def test_a_write_past_an_array_within_an_unknown_record_is_a_fault(action: Callable[..., bool], fault: str) -> None:
     of = spec(deceptive.Logs, deceptive.extend, action)
     found = failed(of, deceptive.ends_are_in_range)
@@ -133,6 +134,7 @@ def test_a_write_past_an_array_within_an_unknown_record_is_a_fault(action: Calla
     assert agreement(instance, list(sampled_states(instance, 1, 4, 6))).difference is None
 
 
+@pytest.mark.deep
 def test_a_write_into_arrays_of_arrays_is_made() -> None:
     of = spec(deceptive.Shelves, deceptive.write_deep, deceptive.write_deep_record)
     assert [("write_deep", "nothing_written")] == failed(of, deceptive.nothing_written)

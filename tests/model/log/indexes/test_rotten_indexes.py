@@ -79,6 +79,7 @@ def answers_while_cut(log: PartitionLog, offset: int) -> list[Answers]:
 
 
 @pytest.mark.parametrize(("ending", "found"), [(".index", 448), (".timeindex", 372)])
+@pytest.mark.one_by_default(".timeindex")
 def test_a_flipped_bit_changes_no_answer(ending: str, found: int) -> None:
     image = write_disk(was_clean=False)
     expected = answers(open_log(SimulatedDisk.from_image(image), SPARSE))

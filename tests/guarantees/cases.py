@@ -1,0 +1,58 @@
+"""The checks of `logproof verify` as test cases: their ids, their areas, and which of them run by default."""
+
+from collections import Counter
+
+import pytest
+
+from logproof.checkers.evidence.catalogue import all_checks
+from logproof.specs.catalogue import NAMES, find_spec
+from logproof.specs.guarantees import GUARANTEES
+
+CHECKS = all_checks()
+BY_DEFAULT = (
+    "log_order", "replication", "retention", "replica_reads", "compaction", "cooperative_rebalance", "offsets",
+    "assignor_change", "classic_group", "coordinator_loading", "deleted_topic_offsets", "share_group",
+    "quorum_availability", "sequence_window", "transactions", "transaction_coordinator", "read_committed",
+    "exactly_once", "history-minimal", "history-rules", "history-apache_kafka_zombie_producers", "partitioning",
+    "assignor-server-uniform", "assignor-range", "reference_log-damage_is_repaired_or_refused",
+    "reference_log-indexes_find_what_a_scan_finds", "reference_log-batches_round_trip_and_flips_are_refused",
+    "reference_log-no_codec_beats_entropy", "controllers-every_step_is_one_of_the_spec",
+    "clients-batches_are_sent_when_they_are_due", "clients-retries_keep_to_their_times",
+    "clients-a_full_buffer_blocks_but_not_for_long", "queues-little_law_holds_on_every_path",
+    "performance-consumers_are_as_fast_as_the_formula", "proof-cap", "proof-logical_clocks",
+    "durability-chain_agrees_with_the_cluster",
+)  # fmt: skip
+"""The checks of the default run, each with its quick controls. They are the cheapest that reach every guarantee."""
+
+
+def guarantees_of(check):
+    """The ids of the guarantees that a check supports, in the order of the catalogue."""
+    supported = {evidence.guarantee for evidence in check.evidence}
+    return [name for name in GUARANTEES if name in supported]
+
+
+def area_of(check):
+    """The area that has most of a check's guarantees; None for a recording that is evidence for none."""
+    areas = Counter(GUARANTEES[name].area for name in guarantees_of(check))
+    return max(areas, key=areas.get, default=None)
+
+
+def is_default(check):
+    """Whether a check runs without `-m deep`. The search for a lasso does not, since it compiles a spec once more."""
+    subject = check.name.partition("-")[0]
+    if subject in NAMES and any(check.name.endswith(f"-{promise.name}") for promise in find_spec(subject).liveness):
+        return False
+    separator = "_" if subject == "history" else "-"
+    is_control = check.effort == "quick" and any(check.name.startswith(name + separator) for name in BY_DEFAULT)
+    return check.name in BY_DEFAULT or is_control
+
+
+def checks_of(area):
+    """The cases of an area. An id has the guarantees and the name of the check."""
+    return [
+        pytest.param(
+            check, id=" ".join((*guarantees_of(check), check.name)), marks=() if is_default(check) else pytest.mark.deep
+        )
+        for check in CHECKS
+        if area_of(check) == area
+    ]

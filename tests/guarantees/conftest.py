@@ -1,0 +1,52 @@
+"""How a check becomes a test, and what its failure says."""
+
+from multiprocessing.reduction import ForkingPickler
+
+import pytest
+
+from logproof.checkers.counterexample.file_format import from_violation, save
+from logproof.checkers.evidence.model_checking import search_violation
+from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.verdict import Violated
+from logproof.reports.counterexample import draw
+from logproof.reports.testing.kept_files import shorten_path
+from logproof.reports.testing.message import message_look
+from logproof.reports.testing.pytest_plugin import kept_file
+from logproof.reports.testing.spec_assertion import explore_everything
+from logproof.specs.catalogue import NAMES, find_spec
+from logproof.specs.language.instance import at
+from tests.guarantees.mutants import find_mutant
+from tests.guarantees.plugin import SUPPORTS
+
+
+@pytest.fixture
+def mutant(request):
+    """The known bug that `--mutant` plants, or None."""
+    name = request.config.option.mutant
+    return find_mutant(name) if name else None
+
+
+@pytest.fixture
+def verify(request, mutant):
+    """Run a check. If a spec is violated, the test fails with the shortest counterexample, which is saved."""
+
+    def fail_if_violated(instance, verdict):
+        if isinstance(verdict, Violated):
+            file = kept_file(request, ".json")
+            save(from_violation(instance, verdict, instance.spec.name), file)
+            story = draw(instance, verdict, message_look())
+            pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
+
+    def run(check):
+        for expected in mutant.violations_of(check) if mutant else ():
+            fail_if_violated(expected.instance, search_violation(expected).verdict)
+        outcome = ForkingPickler.loads(ForkingPickler.dumps(check.run))()  # as another process gets it
+        subject = check.evidence[0].subject if check.evidence else None
+        if outcome.complaint and outcome.verdict == "violated" and outcome.caught is None and subject in NAMES:
+            instance = at(find_spec(subject), **outcome.figures.get("bounds", {}))
+            fail_if_violated(instance, explore_everything(instance, SearchOptions(workers=1)).verdict)
+        if outcome.complaint:
+            pytest.fail(f"{outcome.complaint}\nto reproduce: {check.command}", pytrace=False)
+        request.node.user_properties.append((SUPPORTS, outcome.caught is None))
+
+    return run

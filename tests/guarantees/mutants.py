@@ -1,0 +1,47 @@
+"""The known bugs that `--mutant` can plant, and the tests that each one concerns."""
+
+from dataclasses import dataclass
+from difflib import get_close_matches
+from functools import cache
+
+import pytest
+
+from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations
+from logproof.specs.catalogue import all_specs, find_spec
+from logproof.specs.known_bugs import KNOWN_BUGS
+
+
+@dataclass(frozen=True)
+class Mutant:
+    """What a bug must break in the specs that have it."""
+
+    violations: tuple[ExpectedViolation, ...]
+
+    def violations_of(self, check):
+        """Those that a check of a fixed spec would meet."""
+        return [one for one in self.violations if check.name == name_of_check(one)]
+
+    def concerns(self, item):
+        """Whether a test must fail with the bug."""
+        check = getattr(item, "callspec", None) and item.callspec.params.get("check")
+        return bool(check and "verify" in item.fixturenames and self.violations_of(check))
+
+
+def name_of_check(expected):
+    is_liveness = expected.expect.breaks in {promise.name for promise in find_spec(expected.spec).liveness}
+    return f"{expected.spec}-liveness" if is_liveness else expected.spec
+
+
+@cache
+def find_mutant(name):
+    """The bug with an id of `logproof bugs`, or with the name of an ablation."""
+    every = [expected for spec in all_specs() for expected in expected_violations(spec)]
+    bug = next((bug for bug in KNOWN_BUGS if bug.id == name.upper()), None)
+    if bug and bug.reason_not_shown:
+        raise pytest.UsageError(f"--mutant {name}: no test shows it. {bug.reason_not_shown}")
+    found = [one for one in every if ((one.spec, one.variant) in bug.demonstrated_by if bug else one.variant == name)]
+    if not found:
+        near = get_close_matches(name, sorted({one.variant for one in every}))
+        hint = f"did you mean {', '.join(near)}?" if near else "`logproof bugs` lists their ids"
+        raise pytest.UsageError(f"--mutant {name}: there is no such known bug; {hint}")
+    return Mutant(tuple(found))

@@ -1,0 +1,66 @@
+"""What pytest does for these tests: it selects by guarantee, plants a known bug, and ends with a summary by area."""
+
+import re
+from collections import defaultdict
+
+import pytest
+
+from logproof.specs.guarantees import AREAS, GUARANTEES
+
+ID = re.compile(r"[A-Z]+-\d+")
+SUPPORTS = "supports its guarantees"
+"""The property of a test that has shown something to hold, and not only caught a planted bug."""
+
+
+def guarantees_of(nodeid):
+    """The guarantees in the id of a test of this folder."""
+    path, _, case = nodeid.partition("[")
+    return [name for name in ID.findall(case) if name in GUARANTEES] if "guarantees/" in path else []
+
+
+def keep_only(config, items, wanted):
+    config.hook.pytest_deselected(items=[item for item in items if not wanted(item)])
+    items[:] = [item for item in items if wanted(item)]
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    """`-k REP-1` does not select REP-10. `--mutant` selects the tests that the bug concerns, also deep ones."""
+    keyword = config.option.keyword.strip().upper()
+    if keyword in GUARANTEES:
+        keep_only(config, items, lambda item: keyword in guarantees_of(item.nodeid) or not guarantees_of(item.nodeid))
+    if config.option.mutant:
+        from tests.guarantees.mutants import find_mutant  # noqa: PLC0415 - it imports all specs
+
+        keep_only(config, items, find_mutant(config.option.mutant).concerns)
+        for item in items:
+            item.own_markers = [marker for marker in item.own_markers if marker.name != "deep"]
+
+
+def summary_lines(reports):
+    """A line for each area that has tests among the reports."""
+    tests, failed, supported = defaultdict(set), set(), set()
+    for report in reports:
+        for name in guarantees_of(report.nodeid):
+            tests[GUARANTEES[name].area].add(report.nodeid)
+            if report.failed:
+                failed.add(name)
+            elif report.passed and dict(report.user_properties).get(SUPPORTS):
+                supported.add(name)
+    for area in filter(tests.__contains__, AREAS):
+        names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area]
+        holding = [name for name in names if name in supported - failed]
+        line = f"{AREAS[area]:<38}{len(holding):>2} of {len(names):>2} hold, {len(tests[area]):>3} tests"
+        for word, some in (("FAILED", failed), ("not tried", set(names) - supported - failed)):
+            listed = [name for name in names if name in some]
+            line += f"; {word}: {' '.join(listed)}" if listed else ""
+        yield line
+
+
+def pytest_terminal_summary(terminalreporter):
+    reports = [report for kind in ("passed", "failed", "error") for report in terminalreporter.stats.get(kind, ())]
+    lines = list(summary_lines(reports))
+    if lines:
+        terminalreporter.section("guarantees")
+        for line in lines:
+            terminalreporter.line(line, red="FAILED" in line)

@@ -1,0 +1,74 @@
+"""The catalogue of checks is whole, and pytest is its front door."""
+
+import pytest
+
+from logproof.checkers.evidence.catalogue import COSTLY
+from logproof.specs.guarantees import GUARANTEES
+from tests.command_line import logproof
+from tests.guarantees.cases import BY_DEFAULT, CHECKS, checks_of, guarantees_of, is_default
+from tests.guarantees.mutants import find_mutant
+from tests.guarantees.plugin import SUPPORTS, summary_lines
+
+
+@pytest.mark.parametrize("check", checks_of(None))
+def test_a_recording_that_is_evidence_for_no_guarantee_keeps_its_verdict(check, verify):
+    verify(check)
+
+
+def test_every_check_has_its_own_name():
+    assert len({check.name for check in CHECKS}) == len(CHECKS)
+
+
+def test_the_checks_that_are_listed_by_name_exist():
+    assert COSTLY - {check.name for check in CHECKS if check.effort == "default"} == set()
+    assert [name for name in BY_DEFAULT if not any(check.name.startswith(name) for check in CHECKS)] == []
+
+
+def test_every_guarantee_has_evidence_in_the_default_run():
+    def is_control(check):
+        return any(bug in check.name for evidence in check.evidence for bug in evidence.catches)
+
+    assert {name for c in CHECKS if is_default(c) and not is_control(c) for name in guarantees_of(c)} == set(GUARANTEES)
+
+
+def report(case, outcome, *, supports=True):
+    return pytest.TestReport(
+        f"tests/guarantees/a.py::test[{case}]", (), {}, outcome, None, "call", user_properties=[(SUPPORTS, supports)]
+    )
+
+
+def test_the_summary_counts_what_holds_and_names_the_rest():
+    reports = [
+        report("CLI-1 CLI-2 a", "passed"),
+        report("CLI-2 b", "failed"),
+        report("CLI-3 c", "passed", supports=False),
+    ]
+    (line,) = summary_lines(reports)
+    assert " ".join(line.split()) == "client algorithms 1 of 3 hold, 3 tests; FAILED: CLI-2; not tried: CLI-3"
+
+
+def test_an_unknown_mutant_is_refused_with_near_names():
+    with pytest.raises(pytest.UsageError, match="no such known bug; did you mean late_commit"):
+        find_mutant("late_comit")
+
+
+def run_pytest(capsys, tmp_path, *arguments):
+    """In this process, where everything is imported."""
+    code = pytest.main(["-n0", "-q", "--assert=plain", "-o", f"cache_dir={tmp_path}", *arguments])
+    return code, capsys.readouterr().out.splitlines()
+
+
+def test_a_guarantee_selects_its_tests_and_no_others(capsys, tmp_path, request):
+    lines = run_pytest(capsys, tmp_path, str(request.path.with_name("test_replication.py")), "--co", "-k", "REP-1")[1]
+    selected = [line for line in lines if "::" in line]
+    assert selected
+    assert [line for line in selected if "REP-1 " not in line] == []
+
+
+def test_a_known_bug_fails_with_its_story_and_the_command_that_replays_it(capsys, tmp_path, request):
+    code, lines = run_pytest(capsys, tmp_path, str(request.path.with_name("test_transactions.py")), "--mutant", "T12")
+    assert code == pytest.ExitCode.TESTS_FAILED
+    assert any("end_fetch(end=1)" in line for line in lines)
+    assert any("FAILED: TXN-3" in line for line in lines)
+    command = next(line for line in lines if line.startswith("to replay: logproof "))
+    assert logproof(*command.split()[3:])[0] == 1

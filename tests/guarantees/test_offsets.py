@@ -1,0 +1,13 @@
+"""Offset commits: a fenced, linearizable register; at-least-once and at-most-once; expiry.
+
+pytest tests/guarantees -k OFF-1
+"""
+
+import pytest
+
+from tests.guarantees.cases import checks_of
+
+
+@pytest.mark.parametrize("check", checks_of("OFF"))
+def test_evidence(check, verify):
+    verify(check)

@@ -1,0 +1,13 @@
+"""Rebalancing: one owner in a generation, static members, fail-over, and groups that settle.
+
+pytest tests/guarantees -k GRP-1
+"""
+
+import pytest
+
+from tests.guarantees.cases import checks_of
+
+
+@pytest.mark.parametrize("check", checks_of("GRP"))
+def test_evidence(check, verify):
+    verify(check)

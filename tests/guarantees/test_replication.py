@@ -1,0 +1,13 @@
+"""Replication: no acknowledged record is lost, whichever replica is elected, and the ISR grows back.
+
+pytest tests/guarantees -k REP-3
+"""
+
+import pytest
+
+from tests.guarantees.cases import checks_of
+
+
+@pytest.mark.parametrize("check", checks_of("REP"))
+def test_evidence(check, verify):
+    verify(check)

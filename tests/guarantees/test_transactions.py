@@ -1,0 +1,13 @@
+"""Transactions: idempotence, fencing, atomic visibility, exactly-once, and no transaction that hangs.
+
+pytest tests/guarantees -k TXN-4
+"""
+
+import pytest
+
+from tests.guarantees.cases import checks_of
+
+
+@pytest.mark.parametrize("check", checks_of("TXN"))
+def test_evidence(check, verify):
+    verify(check)
