@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from threading import Event, Thread
 from typing import TYPE_CHECKING
 
@@ -130,6 +131,22 @@ def status_line() -> Iterator[Callable[[str], None]]:
 
     with Console(stderr=True).status("starting") as status:
         yield status.update
+
+
+@contextmanager
+def byte_progress() -> Iterator[Callable[[int, int], None]]:
+    """A function that is told how many bytes of how many were read. A short read shows nothing."""
+    read = [0, 0]
+
+    def note(done: int, total: int) -> None:
+        read[:] = done, total
+
+    with status_line() as show:
+        is_terminal = sys.stderr.isatty()
+        tell = show if is_terminal else partial(print, file=sys.stderr, flush=True)
+        seconds = 0.2 if is_terminal else SECONDS_BETWEEN_LINES
+        with repeated(lambda: tell(f"{read[0] >> 20:,} of {read[1] >> 20:,} MiB read"), seconds):
+            yield note
 
 
 @contextmanager

@@ -33,6 +33,7 @@ COMMANDS: Mapping[str, str] = {
     "recipes": "list recipes: questions of people who run Kafka, and the commands that answer them",
     "systems": "list the systems that can be recorded, or install one",
     "groups": "let random consumers use Apache Kafka's own group coordinator, or judge a copy of its log",
+    "audit": "read the log directories of brokers, and say what is damaged and which replica is whole",
     "init": "write an example of each kind of test, and a workflow for CI, into your repository",
 }
 """Each command with its help text. A command is the module of the same name, which is imported only when needed."""
@@ -68,6 +69,7 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
     "recipes": ("recipes", "recipes acks-1"),
     "systems": ("systems list", "systems install kafka"),
     "groups": ("groups --seeds 300", "groups /var/kafka/__consumer_offsets-13"),
+    "audit": ("audit /copies/broker-1 /copies/broker-2 /copies/broker-3", "audit /var/kafka/orders-0 --html page.html"),
     "init": ("init", "init tests/logproof"),
 }
 """What the help of each command shows after `logproof`."""

@@ -65,9 +65,9 @@ def measure(command, pattern, folder):
         _, status, usage = os.wait4(process.pid, 0)
         wall, process.returncode = now() - started, os.waitstatus_to_exitcode(status)
         output.seek(0)
-        text = output.read()
+        text = output.read(1 << 24)
     assert process.returncode in (0, 124), text
-    states = None if process.returncode else int(re.findall(pattern, text)[-1].replace(",", ""))
+    states = None if process.returncode else int(re.findall(pattern, text)[-1].replace(",", "") if pattern else 0)
     return Run(wall, usage.ru_utime + usage.ru_stime, usage.ru_maxrss >> 10, states)
 
 

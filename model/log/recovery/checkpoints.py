@@ -45,9 +45,18 @@ def read_lines(disk: Disk, path: str, numbers: int) -> list[list[str]]:
 
     Empty if there is no file, or an empty one, as Apache Kafka creates it at first. Raises CorruptCheckpoint.
     """
-    if not disk.exists(path) or not disk.size(path):
+    return parse_lines(content_of(disk, path), path, numbers)
+
+
+def content_of(disk: Disk, path: str) -> bytes:
+    """The bytes of a file, or none if there is no such file."""
+    return disk.read(path, 0, disk.size(path)) if disk.exists(path) and disk.size(path) else b""
+
+
+def parse_lines(data: bytes, path: str, numbers: int) -> list[list[str]]:
+    """See `read_lines`. `path` is for messages."""
+    if not data:
         return []
-    data = disk.read(path, 0, disk.size(path))
     try:
         lines = data.decode("utf-8").splitlines()
     except UnicodeDecodeError as error:
@@ -71,6 +80,18 @@ def is_number(word: str) -> bool:
     return word.isascii() and word.isdigit() and int(word) < 2**63
 
 
+def parse_offsets(data: bytes, path: str) -> dict[TopicPartition, int]:
+    """The offsets in the bytes of a checkpoint. Raises CorruptCheckpoint."""
+    found = dict[TopicPartition, int]()
+    for number, words in enumerate(parse_lines(data, path, numbers=2), start=3):
+        if len(words) != 3:
+            raise CorruptCheckpoint(
+                f"{path}: line {number} has {len(words)} words; it should be a topic, a partition, an offset"
+            )
+        found[TopicPartition(words[0], int(words[1]))] = int(words[2])
+    return found
+
+
 class OffsetCheckpoint:
     """A file with an offset for each partition of a disk root."""
 
@@ -80,14 +101,7 @@ class OffsetCheckpoint:
 
     def read(self) -> dict[TopicPartition, int]:
         """All stored offsets. Raises CorruptCheckpoint."""
-        found = dict[TopicPartition, int]()
-        for number, words in enumerate(read_lines(self._disk, self._path, numbers=2), start=3):
-            if len(words) != 3:
-                raise CorruptCheckpoint(
-                    f"{self._path}: line {number} has {len(words)} words; it should be a topic, a partition, an offset"
-                )
-            found[TopicPartition(words[0], int(words[1]))] = int(words[2])
-        return found
+        return parse_offsets(content_of(self._disk, self._path), self._path)
 
     def get(self, partition: TopicPartition) -> int | None:
         """The offset of a partition, or None. Raises CorruptCheckpoint."""

@@ -1,0 +1,173 @@
+"""Audits all copies of all partitions, and says of each partition which copies are whole."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from logproof.checkers.audit.disks import committed_offsets
+from logproof.checkers.audit.disks.copies import Copy, find_copies
+from logproof.checkers.audit.disks.copy_audit import CopyAudit
+from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.replicas import Comparison
+from logproof.checkers.verdict import VerdictName, worst
+from logproof.model.log.disk.file_names import TopicPartition
+from logproof.model.log.recovery.checkpoints import CLEANER
+
+TRANSACTION_TIMEOUT_MS = 15 * 60_000
+"""Apache Kafka's default of transaction.max.timeout.ms."""
+LATE_MS = 5 * 60_000
+"""What Apache Kafka adds to it before it calls a transaction late."""
+
+
+@dataclass(frozen=True, slots=True)
+class AuditOptions:
+    """What the directories don't tell."""
+
+    compacted: Collection[str] = ()
+    """Topics that are compacted, even if no directory shows it."""
+    transaction_timeout_ms: int = TRANSACTION_TIMEOUT_MS
+    progress: Callable[[int, int], None] = lambda _done, _total: None
+    """Gets the bytes that were read, and those of all segments."""
+
+
+@dataclass(frozen=True, slots=True)
+class PartitionAudit:
+    """The copies of one partition."""
+
+    partition: TopicPartition
+    audits: tuple[CopyAudit, ...]
+
+    @property
+    def verdict(self) -> VerdictName:
+        """Violated if there is damage, and unknown if something could not be read or decided."""
+        return worst(verdict_of(audit.findings) for audit in self.audits)
+
+    @property
+    def committed(self) -> int:
+        """The highest high watermark. If none is known, the end of the longest copy that nothing speaks against."""
+        known = [audit.high_watermark for audit in self.audits if audit.high_watermark is not None]
+        return max(known or [audit.end for audit in self.audits if audit.findings.is_faithful], default=0)
+
+    @property
+    def whole(self) -> list[Path]:
+        """The copies that have all committed records, and no damage of their own."""
+        sound = (one for one in self.audits if one.findings.is_faithful and one.end >= self.committed)
+        return [one.copy.path for one in sound if not self.diverges_early(one)]
+
+    def diverges_early(self, audit: CopyAudit) -> bool:
+        """Whether the tail that a copy has to truncate begins below what is committed."""
+        tails = (one.offset or 0 for one in audit.findings.shown if one.kind == "uncommitted tail")
+        return any(offset < self.committed for offset in tails)
+
+
+@dataclass(frozen=True, slots=True)
+class DiskAudit:
+    """The result of an audit."""
+
+    partitions: tuple[PartitionAudit, ...]
+    directories: tuple[Findings, ...]
+    """The findings about the checkpoints of each log directory."""
+    size_bytes: int
+
+    @property
+    def verdict(self) -> VerdictName:
+        """The worst one."""
+        return worst([*(one.verdict for one in self.partitions), *map(verdict_of, self.directories)])
+
+
+def verdict_of(findings: Findings) -> VerdictName:
+    """What some findings amount to."""
+    return "violated" if findings.has("damage") else "unknown" if findings.has("unknown") else "holds"
+
+
+def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
+    """Audit log directories, or directories of single partitions. Raises UserError if one has no partition."""
+    copies = find_copies(paths)
+    total, done = sum(copy.size_bytes for copy in copies), 0
+
+    def on_bytes(count: int) -> None:
+        nonlocal done
+        done += count
+        options.progress(min(done, total), total)
+
+    comparisons = [Comparison([CopyAudit(copy) for copy in same]) for same in copies_by_partition(copies)]
+    for comparison in comparisons:
+        comparison.run(on_bytes)
+    audits = [audit for comparison in comparisons for audit in comparison.audits]
+    compacted = {*options.compacted, *(audit.copy.partition.topic for audit in audits if is_compacted(audit))}
+    partitions = [conclude(comparison, compacted, options) for comparison in comparisons]
+    check_commits(partitions)
+    directories = {id(copy.directory): copy.directory.findings for copy in copies}
+    return DiskAudit(tuple(partitions), tuple(directories.values()), total)
+
+
+def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
+    """The copies of each partition. A topic that was deleted and created again has another id, and is another one."""
+    by_name: dict[TopicPartition, list[Copy]] = defaultdict(list)
+    for copy in copies:
+        by_name[copy.partition].append(copy)
+    for _, same in sorted(by_name.items()):
+        ids = list(dict.fromkeys(copy.topic_id for copy in same if copy.topic_id is not None)) or [""]
+        yield from ([copy for copy in same if (copy.topic_id or ids[0]) == topic_id] for topic_id in ids)
+
+
+def is_compacted(audit: CopyAudit) -> bool:
+    """Whether a copy or its directory shows that its topic is compacted."""
+    topic, cleaned = audit.copy.partition.topic, audit.copy.directory.offsets[CLEANER] or ()
+    is_internal = topic in (committed_offsets.TOPIC, "__transaction_state")
+    return is_internal or audit.shows_compaction or any(partition.topic == topic for partition in cleaned)
+
+
+def conclude(comparison: Comparison, compacted: Collection[str], options: AuditOptions) -> PartitionAudit:
+    """Add the findings that need all copies of a partition."""
+    result = PartitionAudit(comparison.audits[0].copy.partition, tuple(comparison.audits))
+    topic = result.partition.topic
+    comparison.report(is_compacted=topic in compacted)
+    for audit in result.audits:
+        for gap in () if topic in compacted else audit.gaps.shown:
+            hint = f"if the topic is compacted, add --compacted {topic}"
+            is_known = audit.copy.directory.offsets[CLEANER] is not None
+            audit.findings.add(replace(gap, kind=gap.kind if is_known else "not decided", text=f"{gap.text}; {hint}"))
+        if audit.end < result.committed and audit.findings.is_faithful:
+            text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"
+            audit.findings.add(Finding("behind", audit.copy.path, text, None, audit.end))
+    longest = max(result.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
+    if longest.findings.is_faithful:  # or else the marker may be in what is damaged
+        for finding in longest.producers.open_transactions(options.transaction_timeout_ms + LATE_MS):
+            longest.findings.add(finding)
+    return result
+
+
+def check_commits(partitions: Sequence[PartitionAudit]) -> None:
+    """Report committed offsets beyond the end of all copies. A group would skip the next records that are written."""
+    by_name: dict[TopicPartition, list[CopyAudit]] = defaultdict(list)
+    for one in partitions:
+        by_name[one.partition] += one.audits
+    for one in (one for one in partitions if one.partition.topic == committed_offsets.TOPIC):
+        source = max(one.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
+        for commit in committed_offsets.commits_in(source.copy):
+            logs = by_name.get(commit.partition, [])
+            logs = [
+                log
+                for log in logs
+                if None in (commit.topic_id, log.copy.topic_id) or commit.topic_id == log.copy.topic_id
+            ]
+            end = max((log.end for log in logs), default=commit.offset)
+            if commit.offset > end:
+                where = f"{commit.partition.directory}, which ends at {end}"
+                text = f"group {commit.group} has committed {commit.offset} for {where}"
+                is_certain = any(is_complete_at(log, commit.time_ms) for log in logs)
+                kind = "committed offset beyond the log" if is_certain else "not decided"
+                why = "" if is_certain else ", but its copies may be older than that commit"
+                source.findings.add(Finding(kind, commit.place[0], text + why, *commit.place[1:]))
+
+
+def is_complete_at(audit: CopyAudit, time_ms: int) -> bool:
+    """Whether a copy has all that its broker had at some time: the broker has stopped, or the files are newer."""
+    with suppress(OSError, IndexError):
+        return audit.copy.directory.is_clean or audit.copy.file(audit.segments[-1]).stat().st_mtime * 1000 >= time_ms
+    return False

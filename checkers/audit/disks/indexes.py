@@ -1,0 +1,136 @@
+"""Compares the indexes of a segment with its batches.
+
+An index may have fewer entries than another broker would write, and may be missing: a broker rebuilds it. It is wrong
+if an entry says what the batches don't, or if an aborted transaction is not in it.
+
+Source: Apache Kafka's OffsetIndex, TimeIndex, TransactionIndex and LogSegment.append.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+
+from logproof.checkers.audit.disks.copies import Copy
+from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, PRODUCER, TIME, Table
+from logproof.model.log.disk.file_names import OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX
+from logproof.model.log.records.control import ControlType
+
+ENTRIES: Final = {
+    OFFSET_INDEX: np.dtype([("offset", ">i4"), ("position", ">i4")]),
+    TIME_INDEX: np.dtype([("time", ">i8"), ("offset", ">i4")]),
+    TRANSACTION_INDEX: np.dtype(
+        [("version", ">i2"), *((name, ">i8") for name in ("producer", "first", "offset", "_"))]
+    ),
+}
+BYTES_MAX: Final = 1 << 30
+
+
+class Index:
+    """The entries of an index file, and which of them the batches have confirmed."""
+
+    def __init__(self, copy: Copy, base_offset: int, kind: str, *, is_open: bool) -> None:
+        """An open segment is one to which a broker may have been writing. Raises OSError."""
+        self.path, self.findings, self.size = copy.file(base_offset, kind), copy.findings, ENTRIES[kind].itemsize
+        data = read_without_zeros(self.path, self.size)
+        if len(data) % self.size and not is_open:
+            self.report(len(data) // self.size, f"it ends within an entry of {self.size} bytes")
+        self.entries = np.frombuffer(data, ENTRIES[kind], len(data) // self.size)
+        self.offsets = self.entries["offset"].astype(np.int64) + (0 if kind == TRANSACTION_INDEX else base_offset)
+        self.is_right = np.zeros(len(self.entries), np.bool_)
+        rising = [self.offsets, *(self.entries[name] for name in ("position", "time") if name in self.names)]
+        falls = np.flatnonzero(np.any([column[1:] <= column[:-1] for column in rising[kind == TIME_INDEX :]], axis=0))
+        self.is_sorted = not len(falls) and bool((np.diff(self.offsets) >= 0).all())
+        if not self.is_sorted:
+            slot = int(falls[0] if len(falls) else np.argmax(np.diff(self.offsets) < 0)) + 1
+            self.report(slot, "its entries go back", int(self.offsets[slot]))
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The fields of an entry."""
+        return self.entries.dtype.names or ()
+
+    def report(self, slot: int, text: str, offset: int | None = None, more: int = 0) -> None:
+        """Say what is wrong with an entry."""
+        self.findings.add(Finding("wrong index", self.path, text, slot * self.size, offset), more)
+
+    def within(self, table: Table) -> tuple[slice, Table]:
+        """The entries for the offsets of some batches, and the row of the batch of each."""
+        first, end = np.searchsorted(self.offsets, (table[0, BASE], table[-1, LAST] + 1))
+        return slice(first, end), table[
+            np.minimum(np.searchsorted(table[:, LAST], self.offsets[first:end]), len(table) - 1)
+        ]
+
+    def finish(self, end_offset: int | None, says: str) -> None:
+        """Report the entries that no batch has confirmed, up to an offset."""
+        wrong = np.flatnonzero(~self.is_right & (True if end_offset is None else self.offsets < end_offset))
+        if len(wrong) and self.is_sorted:
+            entry = self.entries[wrong[0]]
+            text = says.format(**{name: entry[name] for name in self.names})
+            self.report(int(wrong[0]), text, int(self.offsets[wrong[0]]), len(wrong) - 1)
+
+
+def read_without_zeros(path: Path, entry_bytes: int) -> bytes:
+    """An index without the zeros at its end, which a broker allocates in advance. A missing one is empty."""
+    if not path.exists():
+        return b""
+    with path.open("rb") as file:
+        data = file.read(BYTES_MAX)
+    words = np.frombuffer(data, np.uint8) != 0
+    used = len(data) - int(words[::-1].argmax()) if words.any() else 0
+    return data[: -(-used // entry_bytes) * entry_bytes]
+
+
+class Indexes:
+    """The three indexes of a segment."""
+
+    def __init__(self, copy: Copy, base_offset: int, *, is_open: bool) -> None:
+        """Raises OSError."""
+        self.is_open = is_open
+        self.by_offset, self.by_time, self.aborted = (Index(copy, base_offset, k, is_open=is_open) for k in ENTRIES)
+        self.positions = self.by_offset.entries["position"].astype(np.int64)
+        self.is_start = np.zeros(len(self.positions), np.bool_)
+        self.unlisted: list[tuple[int, int]] = []
+        """The offsets of the abort markers that are not in the index, each with the first offset of its transaction."""
+
+    def compare(self, table: Table, transaction_starts: Any) -> None:
+        """Confirm the entries of some batches. `transaction_starts` has the first offset that a marker ends, or -1."""
+        first, end = np.searchsorted(self.positions, (table[0, POSITION], table[-1, POSITION] + 1))
+        rows = table[np.minimum(np.searchsorted(table[:, POSITION], self.positions[first:end]), len(table) - 1)]
+        # A follower appends several batches at once, and notes the start of the first with the offset of the last.
+        self.is_start[first:end] = (rows[:, POSITION] == self.positions[first:end]) & (
+            rows[:, LAST] <= self.by_offset.offsets[first:end]
+        )
+        some, rows = self.by_offset.within(table)
+        self.by_offset.is_right[some] = self.is_start[some] & (rows[:, LAST] == self.by_offset.offsets[some])
+        some, rows = self.by_time.within(table)
+        self.by_time.is_right[some] = rows[:, TIME] == self.by_time.entries["time"][some]
+        some, rows = self.aborted.within(table)
+        entries = self.aborted.entries[some]
+        starts = transaction_starts[np.minimum(np.searchsorted(table[:, LAST], entries["offset"]), len(table) - 1)]
+        is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
+        self.aborted.is_right[some] = (
+            is_marker & (entries["version"] == 0) & ((starts < 0) | (entries["first"] <= starts))
+        )
+        aborts = np.flatnonzero((table[:, MARKER] == ControlType.ABORT) & (transaction_starts >= 0))
+        unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])][:1] if len(aborts) else aborts
+        self.unlisted += [(int(table[k, BASE]), int(transaction_starts[k])) for k in unlisted]
+
+    def finish(self, next_offset: int) -> None:
+        """Report what is wrong. The indexes of an open segment may be ahead of its batches, or behind them."""
+        end = next_offset if self.is_open else None
+        self.by_offset.finish(
+            end, "it says that this offset ends a batch at or after byte {position}, where one begins"
+        )
+        self.by_time.finish(end, "it says that the batch of this offset has the timestamp {time}")
+        self.aborted.finish(end, "it says that producer {producer} aborts a transaction from offset {first} here")
+        listed = int(self.aborted.offsets.max(initial=-1))
+        for marker, first in self.unlisted:
+            if marker < listed or not self.is_open:
+                text = (
+                    f"it lacks the transaction from offset {first} that is aborted here, so consumers get its records"
+                )
+                self.aborted.report(int(np.searchsorted(self.aborted.offsets, marker)), text, marker)

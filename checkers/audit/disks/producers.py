@@ -1,0 +1,122 @@
+"""Follows the producers of a log: their sequence numbers, their epochs and their transactions.
+
+Source: KIP-98; KIP-664 for hanging transactions; Apache Kafka's ProducerAppendInfo.
+Left out: gaps between sequence numbers, which compaction and expiry leave, too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+import numpy as np
+
+from logproof.checkers.audit.disks.copies import Copy
+from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.segments import (
+    ATTRIBUTES,
+    BASE,
+    COUNT,
+    LAST,
+    MARKER,
+    POSITION,
+    PRODUCER,
+    PRODUCER_EPOCH,
+    SEGMENT,
+    SEQUENCE,
+    TIME,
+    Table,
+)
+from logproof.checkers.machine_code.source import machine_code
+from logproof.model.log.records.header import CONTROL_BIT, TRANSACTIONAL_BIT
+from logproof.model.log.records.varint import INT32_MAX
+
+EPOCH_NOW, LAST_SEQUENCE, LAST_TIME, OPEN_OFFSET, OPEN_SEGMENT, OPEN_POSITION, OPEN_TIME = range(7)
+"""What is known of a producer. OPEN_OFFSET is -1 without an open transaction; OPEN_TIME is the log's time then."""
+LATEST, LATEST_MARKER, LAST_MARKER_OFFSET = range(3)
+"""What is known of the log: the highest timestamp of all batches and of the markers, and the last marker."""
+PRODUCERS_MAX: Final = 1 << 16
+"""When there are more, those that wrote longest ago are forgotten, unless they have an open transaction."""
+
+
+class Producers:
+    """The producers of one copy."""
+
+    def __init__(self, copy: Copy) -> None:
+        self.copy = copy
+        self.ids, self.states = np.zeros(0, np.int64), np.zeros((0, 7), np.int64)
+        self.clock = np.full(3, -1, np.int64)
+
+    def follow(self, table: Table) -> Any:
+        """Take in some batches. Returns for each marker the first offset of the transaction that it ends, or -1."""
+        numbers, starts = self.numbers_of(table[:, PRODUCER]), np.full(len(table), -1, np.int64)
+        repeats = np.zeros(len(table), np.bool_)
+        follow_batches(table, numbers, (self.states, self.clock), starts, repeats)
+        if repeats.any() and not self.copy.partition.topic.startswith("__"):  # coordinators always send sequence 0
+            row = table[repeats.argmax()].tolist()
+            text = (
+                f"producer {row[PRODUCER]} writes sequence {row[SEQUENCE]} in epoch {row[PRODUCER_EPOCH]}, "
+                "although the log has later ones: records are there twice, or out of order"
+            )
+            finding = Finding("sequence repeats", self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE])
+            self.copy.findings.add(finding, int(repeats.sum()) - 1)
+        return starts
+
+    def numbers_of(self, ids: Any) -> Any:
+        """The row of each producer in `states`."""
+        numbers = np.searchsorted(self.ids, ids)
+        if len(self.ids) and (self.ids[np.minimum(numbers, len(self.ids) - 1)] == ids).all():
+            return numbers
+        if len(self.ids) > PRODUCERS_MAX:
+            is_recent = self.states[:, LAST_TIME] > np.median(self.states[:, LAST_TIME])
+            kept = is_recent | (self.states[:, OPEN_OFFSET] >= 0)
+            self.ids, self.states = self.ids[kept], self.states[kept]
+        known, self.ids = self.ids, np.union1d(self.ids, ids)
+        states, self.states = self.states, np.full((len(self.ids), 7), -1, np.int64)
+        self.states[np.searchsorted(self.ids, known)] = states
+        return np.searchsorted(self.ids, ids)
+
+    def open_transactions(self, timeout_ms: int) -> Iterator[Finding]:
+        """The transactions that have no marker. One hangs if the log has gone on for longer than it may be open.
+
+        Markers have the time of a broker. So if one follows, their times count, and not those that producers give.
+        """
+        for number in np.flatnonzero(self.states[:, OPEN_OFFSET] >= 0).tolist():
+            state = self.states[number].tolist()
+            now = self.clock[LATEST_MARKER if self.clock[LAST_MARKER_OFFSET] > state[OPEN_OFFSET] else LATEST]
+            age_ms = int(now) - state[OPEN_TIME]
+            text = f"producer {self.ids[number]} in epoch {state[EPOCH_NOW]} has not ended the transaction from here"
+            if age_ms > timeout_ms:
+                text += f", {age_ms // 60_000:,} minutes before the log's end: read_committed consumers stop here"
+            kind = "hanging transaction" if age_ms > timeout_ms else "open transaction"
+            yield Finding(kind, self.copy.file(state[OPEN_SEGMENT]), text, state[OPEN_POSITION], state[OPEN_OFFSET])
+
+
+@machine_code
+def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: Any) -> None:
+    """See `Producers.follow`. `repeats` gets the batches whose sequence numbers or epochs go back."""
+    states, clock = known
+    for n in range(table.shape[0]):
+        row, state = table[n], states[numbers[n]]
+        clock[LATEST] = max(clock[LATEST], row[TIME])
+        if row[PRODUCER] < 0:
+            continue
+        if row[ATTRIBUTES] & CONTROL_BIT:
+            starts[n], state[OPEN_OFFSET] = state[OPEN_OFFSET] if row[MARKER] >= 0 else -1, -1
+            clock[LATEST_MARKER], clock[LAST_MARKER_OFFSET] = max(clock[LATEST_MARKER], row[TIME]), row[BASE]
+            continue
+        repeats[n] = goes_back(row, state)
+        state[EPOCH_NOW], state[LAST_TIME] = row[PRODUCER_EPOCH], row[TIME]
+        state[LAST_SEQUENCE] = (row[SEQUENCE] + row[LAST] - row[BASE]) & INT32_MAX if row[SEQUENCE] >= 0 else -1
+        if row[ATTRIBUTES] & TRANSACTIONAL_BIT and row[COUNT] > 0 and state[OPEN_OFFSET] < 0:
+            state[OPEN_OFFSET], state[OPEN_SEGMENT], state[OPEN_POSITION] = row[BASE], row[SEGMENT], row[POSITION]
+            state[OPEN_TIME] = clock[LATEST]
+
+
+@machine_code
+def goes_back(row: Any, state: Any) -> bool:
+    """Whether a batch belongs before its producer's last one. A producer that a broker has forgotten begins at 0."""
+    if row[PRODUCER_EPOCH] != state[EPOCH_NOW]:
+        return bool(row[PRODUCER_EPOCH] < state[EPOCH_NOW])
+    begins_again = row[SEQUENCE] == 0 and row[TIME] > state[LAST_TIME]
+    return bool(row[SEQUENCE] >= 0 and 0 <= state[LAST_SEQUENCE] - row[SEQUENCE] < 1 << 30 and not begins_again)

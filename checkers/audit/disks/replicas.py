@@ -1,0 +1,124 @@
+"""Compares the copies of a partition while they are read, batch by batch, by their headers and CRCs.
+
+Two copies may differ only where one of them has not committed its records, and then in different leader epochs: it
+will truncate them when it follows the leader. Compaction rewrites batches, so of those only the headers are compared.
+
+Source: KIP-101 and KIP-279, for what two replicas have in common.
+Left out: whether compaction has kept the right records.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import permutations
+
+import numpy as np
+
+from logproof.checkers.audit.disks.copy_audit import CopyAudit
+from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.segments import (
+    BASE,
+    COLUMNS,
+    CRC,
+    EPOCH,
+    LAST,
+    POSITION,
+    PRODUCER,
+    SEGMENT,
+    SEQUENCE,
+    Table,
+    is_rewritten,
+)
+
+HEADER = [BASE, LAST, EPOCH, PRODUCER, SEQUENCE]
+Pair = tuple[int, int]
+
+
+class Comparison:
+    """The first differences between each copy and each other one."""
+
+    def __init__(self, audits: Sequence[CopyAudit]) -> None:
+        self.audits = audits
+        self.differences: dict[Pair, tuple[list[int], list[int]]] = {}
+        """The first batch of one copy that differs from the other copy, with that copy's batch."""
+        self.lacking: dict[Pair, list[int]] = {}
+        """The last batch of one copy that the other one has no batch for, although it has later ones."""
+
+    def run(self, on_bytes: Callable[[int], None]) -> None:
+        """Read all copies side by side."""
+        streams: list[Iterator[Table] | None] = [audit.read(on_bytes) for audit in self.audits]
+        tables = [np.zeros((0, COLUMNS), np.int64) for _ in streams]
+        while True:
+            for k, stream in enumerate(streams):
+                if stream is not None and not len(tables[k]):
+                    table = next(stream, None)
+                    tables[k], streams[k] = (tables[k], None) if table is None else (table, stream)
+            if not any(map(len, tables)):
+                return
+            last = min(int(table[-1, LAST]) for table in tables if len(table))
+            for one, other in permutations(range(len(tables)), 2):
+                self.compare(
+                    (one, other), tables[one][: np.searchsorted(tables[one][:, BASE], last, "right")], tables[other]
+                )
+            tables = [table[np.searchsorted(table[:, LAST], last, "right") :] for table in tables]
+
+    def compare(self, pair: Pair, own: Table, others: Table) -> None:
+        """Look for some batches of one copy among those of another."""
+        if pair in self.differences or not len(own) or not len(others):
+            return
+        if len(own) <= len(others) and np.array_equal(own[:, BASE : CRC + 1], others[: len(own), BASE : CRC + 1]):
+            return
+        theirs = others[np.minimum(np.searchsorted(others[:, LAST], own[:, BASE]), len(others) - 1)]
+        overlaps = (theirs[:, BASE] <= own[:, LAST]) & (theirs[:, LAST] >= own[:, BASE])
+        is_same = (own[:, HEADER] == theirs[:, HEADER]).all(axis=1)
+        is_same &= (own[:, CRC] == theirs[:, CRC]) | is_rewritten(own) | is_rewritten(theirs)
+        if len(wrong := np.flatnonzero(overlaps & ~is_same)):
+            self.differences[pair] = own[wrong[0]].tolist(), theirs[wrong[0]].tolist()
+        elif len(missing := np.flatnonzero(~overlaps & (own[:, BASE] >= self.audits[pair[1]].start))):
+            self.lacking[pair] = own[missing[-1]].tolist()
+
+    def report(self, *, is_compacted: bool) -> None:
+        """Add findings to the copies. One that agrees with most copies is not blamed for a difference."""
+        faults = {pair: rows for pair, rows in self.differences.items() if self.is_fault(pair, *rows)}
+        for one, audit in enumerate(self.audits):
+            differing = [other for first, other in faults if first == one]
+            if differing:
+                offset = min(faults[one, other][0][BASE] for other in differing)
+                present = [k for k, other in enumerate(self.audits) if other.start <= offset < other.end]
+                if 2 * len(differing) >= len(present):
+                    self.add("replicas differ", (one, differing[0]), "")
+            for pair in (pair for pair in self.differences.keys() - faults.keys() if pair[0] == one):
+                own, theirs = self.differences[pair]
+                if own[EPOCH] < theirs[EPOCH] and not audit.findings.counts["uncommitted tail"]:
+                    is_known = audit.high_watermark is not None
+                    why = "; it is not committed" if is_known else "; without a high watermark, it may be uncommitted"
+                    self.add("uncommitted tail" if is_known else "not decided", pair, why)
+        if is_compacted:  # in other logs, every gap is damage anyway
+            self.report_lacking()
+
+    def is_fault(self, pair: Pair, own: list[int], theirs: list[int]) -> bool:
+        """Whether two copies must not differ in two batches."""
+        committed = min(self.audits[k].high_watermark or 0 for k in pair)
+        return own[EPOCH] == theirs[EPOCH] or max(own[BASE], theirs[BASE]) < committed
+
+    def add(self, kind: str, pair: Pair, why: str) -> None:
+        """Report the first difference of a copy from another one."""
+        (own, theirs), (audit, other) = self.differences[pair], (self.audits[k] for k in pair)
+        text = f"{describe(own)} is here, and {describe(theirs)} in {other.copy.file(theirs[SEGMENT])}{why}"
+        audit.findings.add(Finding(kind, audit.copy.file(own[SEGMENT]), text, own[POSITION], own[BASE]))
+
+    def report_lacking(self) -> None:
+        """Report batches that a copy lacks where no copy can have been compacted: in the last segments."""
+        cleanable = max(audit.segments[-1] for audit in self.audits if audit.segments) if self.lacking else 0
+        for (one, other), row in self.lacking.items():
+            audit = self.audits[other]
+            if cleanable <= row[BASE] < audit.end and not audit.findings.has("damage"):
+                text = f"it lacks {describe(row)}, which is in {self.audits[one].copy.file(row[SEGMENT])}"
+                audit.findings.add(
+                    Finding("records are missing", audit.copy.file(audit.segments[-1]), text, None, row[BASE])
+                )
+
+
+def describe(row: list[int]) -> str:
+    """A batch in a few words."""
+    return f"the batch of offsets {row[BASE]} to {row[LAST]} (epoch {row[EPOCH]}, CRC {row[CRC] & 0xFFFFFFFF:08x})"

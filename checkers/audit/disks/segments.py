@@ -1,0 +1,235 @@
+"""Reads the batches of a segment in machine code, checks their CRCs, and goes on behind damage.
+
+The result is a table with a row for each sound batch. See `model.log.records.header` for the format.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, BinaryIO, Final
+
+import numpy as np
+
+from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.machine_code.bytes_in_memory import big_endian, crc32c
+from logproof.checkers.machine_code.source import machine_code
+from logproof.model.log.records.header import (
+    ATTRIBUTES_AT,
+    BATCH_LENGTH_MIN,
+    CONTROL_BIT,
+    DELETE_HORIZON_BIT,
+    HEADER_BYTES,
+    LENGTH_AT,
+    LENGTH_END,
+    MAGIC,
+    MAGIC_AT,
+)
+
+Table = np.ndarray[Any, np.dtype[np.int64]]
+POSITION, BASE, LAST, EPOCH, CRC, ATTRIBUTES, TIME, PRODUCER, PRODUCER_EPOCH, SEQUENCE, COUNT, MARKER, SEGMENT = range(
+    13
+)
+"""The columns. MARKER is the type of a control record or -1, and SEGMENT the base offset of the file."""
+COLUMNS: Final = 13
+BUFFER_BYTES: Final = 1 << 20
+BATCH_BYTES_MAX: Final = 128 << 20
+TABLE_ROWS: Final = 1 << 13
+SOUND, INCOMPLETE, NO_HEADER, WRONG_CRC = range(4)
+
+
+@dataclass(frozen=True, slots=True)
+class Break:
+    """Bytes that are no batch, up to the next sound one or to the end of the file."""
+
+    position: int
+    end: int
+    reason: int
+    is_last: bool
+    """Whether no batch follows."""
+
+
+class SegmentReader:
+    """Reads one segment after the other, in the same memory."""
+
+    def __init__(self, on_bytes: Callable[[int], None]) -> None:
+        """`on_bytes` is told how many more bytes were read."""
+        self.buffer, self.on_bytes = np.empty(BUFFER_BYTES, np.uint8), on_bytes
+        self.start = self.filled = 0
+        """The position in the file of the buffer, and how much of it is filled."""
+        self.next_offset = 0
+
+    def read(self, file: BinaryIO, size: int, base_offset: int) -> Iterator[Table | Break]:
+        """The batches and the breaks in the first `size` bytes of a file, in order. Raises OSError."""
+        self.file, self.size, self.start, self.filled = file, size, 0, 0
+        position, rows, table = 0, 0, np.empty((TABLE_ROWS, COLUMNS), np.int64)
+        self.next_offset = base_offset
+        while position < size:
+            self.cover(position, HEADER_BYTES)
+            used, rows, reason = read_batches(self.view(position), position, table, rows)
+            position += used
+            self.next_offset = int(table[rows - 1, LAST]) + 1 if rows else self.next_offset
+            if reason == INCOMPLETE and self.cover_batch(position):
+                continue
+            if rows:
+                table[:rows, SEGMENT] = base_offset
+                yield table[:rows]
+                rows, table = 0, np.empty_like(table)
+            if reason != SOUND and position < size:
+                end = self.next_batch(position + 1)
+                yield Break(position, end, reason, is_last=end == size)
+                position = end
+
+    def view(self, position: int) -> Any:
+        """The buffer from a position of the file on."""
+        return self.buffer[position - self.start : self.filled]
+
+    def cover(self, position: int, length: int) -> None:
+        """Make the buffer hold some bytes, as far as the file has them."""
+        if self.start <= position and min(position + length, self.size) <= self.start + self.filled:
+            return
+        if length > len(self.buffer):
+            self.buffer = np.empty(length, np.uint8)
+        known = self.start + self.filled
+        wanted = self.buffer[: min(max(length, BUFFER_BYTES), self.size - position)]
+        self.file.seek(position)
+        self.start, self.filled = position, self.file.readinto(wanted.data)  # type: ignore[attr-defined]
+        if self.filled < len(wanted):
+            raise OSError(None, "it became shorter while it was read")
+        self.on_bytes(max(position + self.filled - known, 0))
+
+    def cover_batch(self, position: int) -> bool:
+        """Make the buffer hold the batch at a position, if the file has as many bytes as it claims."""
+        self.cover(position, HEADER_BYTES)
+        length = LENGTH_END + int.from_bytes(self.view(position)[LENGTH_AT:LENGTH_END].tobytes(), signed=True)
+        if position + max(length, HEADER_BYTES) > self.size or length > BATCH_BYTES_MAX:
+            return False
+        self.cover(position, length)
+        return True
+
+    def next_batch(self, position: int) -> int:
+        """The position of the next sound batch whose offsets go on, or the size of the file."""
+        while position + HEADER_BYTES <= self.size:
+            self.cover(position, HEADER_BYTES)
+            view = self.view(position)
+            found = find_header(view, self.next_offset)
+            position += found if found >= 0 else len(view) - HEADER_BYTES + 1
+            if found >= 0:
+                if self.cover_batch(position) and state_of(self.view(position), 0) == SOUND:
+                    return position
+                position += 1
+        return self.size
+
+    def is_zero(self, gap: Break) -> bool:
+        """Whether a break has only zeros, as a preallocated segment has at its end."""
+        for position in range(gap.position, gap.end, BUFFER_BYTES):
+            length = min(BUFFER_BYTES, gap.end - position)
+            self.cover(position, length)
+            if self.view(position)[:length].any():
+                return False
+        return True
+
+    def report(self, gap: Break, path: Path, findings: Findings, *, may_be_unfinished: bool) -> None:
+        """Say what is wrong with the bytes of a break."""
+        self.cover(gap.position, min(gap.end - gap.position, BATCH_BYTES_MAX))
+        data, size = self.view(gap.position)[: gap.end - gap.position], gap.end - gap.position
+        length = LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END].tobytes(), signed=True)
+        stored = int.from_bytes(data[MAGIC_AT + 1 : ATTRIBUTES_AT].tobytes())
+        if is_old_message(data, length):
+            kind, text = "not read", f"{size:,} bytes have messages of format {data[MAGIC_AT]}, from before Kafka 0.11"
+        elif size >= HEADER_BYTES and length != size and checksum(data[ATTRIBUTES_AT:]) == stored:
+            kind, text = "damaged batch", f"it has {size:,} bytes, but its length says {length:,}"
+        elif gap.reason == WRONG_CRC:
+            kind, text = "damaged batch", f"its CRC-32C does not match; {size:,} bytes can't be read"
+        elif gap.reason == INCOMPLETE and gap.is_last:
+            kind = "unfinished tail" if may_be_unfinished else "cut-off batch"
+            text = f"the file ends {size:,} bytes into a batch"
+        elif gap.is_last and may_be_unfinished and self.is_zero(gap):
+            return
+        else:
+            kind, text = "damaged batch", f"{size:,} bytes are no batch"
+        findings.add(Finding(kind, path, text, gap.position, self.next_offset))
+
+
+def is_rewritten(table: Table) -> np.ndarray[Any, np.dtype[np.bool]]:
+    """Which batches compaction has changed."""
+    return (table[:, COUNT] <= table[:, LAST] - table[:, BASE]) | (table[:, ATTRIBUTES] & DELETE_HORIZON_BIT > 0)
+
+
+def is_old_message(data: Any, length: int) -> bool:
+    """Whether bytes begin with a sound message of format 0 or 1, which has a CRC-32 in the place of the epoch."""
+    if not MAGIC_AT < length <= len(data) or data[MAGIC_AT] >= MAGIC:
+        return False
+    return zlib.crc32(data[MAGIC_AT:length].data) == int.from_bytes(data[LENGTH_END:MAGIC_AT].tobytes())
+
+
+@machine_code
+def checksum(data: Any) -> int:
+    """The CRC-32C."""
+    return crc32c(data)
+
+
+@machine_code
+def has_header(data: Any, at: int) -> bool:
+    """Whether the fields that the CRC does not cover are possible."""
+    is_long_enough = big_endian(data, at + LENGTH_AT, 4) >= BATCH_LENGTH_MIN
+    is_positive = big_endian(data, at, 8) >= 0 and big_endian(data, at + LENGTH_END, 4) >= -1
+    return data[at + MAGIC_AT] == MAGIC and is_long_enough and is_positive
+
+
+@machine_code
+def state_of(data: Any, at: int) -> int:
+    """Whether the batch at a position is sound."""
+    if at + HEADER_BYTES > data.shape[0]:
+        return INCOMPLETE
+    if not has_header(data, at):
+        return NO_HEADER
+    end = at + LENGTH_END + big_endian(data, at + LENGTH_AT, 4)
+    if end > data.shape[0]:
+        return INCOMPLETE
+    stored = big_endian(data, at + MAGIC_AT + 1, 4) & 0xFFFFFFFF
+    return SOUND if crc32c(data[at + ATTRIBUTES_AT : end]) == stored else WRONG_CRC
+
+
+@machine_code
+def find_header(data: Any, next_offset: int) -> int:
+    """The first position with what may be the header of a later batch, or -1. A segment has fewer than 2^31 offsets."""
+    for at in range(data.shape[0] - HEADER_BYTES + 1):
+        if (
+            data[at + MAGIC_AT] == MAGIC
+            and has_header(data, at)
+            and 0 <= big_endian(data, at, 8) - next_offset < 1 << 31
+        ):
+            return at
+    return -1
+
+
+@machine_code(thorough=True)
+def read_batches(data: Any, position: int, table: Any, rows: int) -> tuple[int, int, int]:
+    """Add rows to a table until it is full or a batch is not sound. Returns the bytes used, the rows, and why."""
+    at = 0
+    while rows < table.shape[0]:
+        reason = state_of(data, at)
+        if reason != SOUND:
+            return at, rows, reason
+        end, row = at + LENGTH_END + big_endian(data, at + LENGTH_AT, 4), table[rows]
+        row[POSITION], row[BASE], row[EPOCH] = position + at, big_endian(data, at, 8), big_endian(data, at + 12, 4)
+        row[CRC], row[ATTRIBUTES] = big_endian(data, at + 17, 4), big_endian(data, at + 21, 2)
+        row[LAST], row[TIME] = row[BASE] + big_endian(data, at + 23, 4), big_endian(data, at + 35, 8)
+        row[PRODUCER], row[PRODUCER_EPOCH] = big_endian(data, at + 43, 8), big_endian(data, at + 51, 2)
+        row[SEQUENCE], row[COUNT] = big_endian(data, at + 53, 4), big_endian(data, at + 57, 4)
+        row[MARKER] = control_type(data, at + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
+        at, rows = end, rows + 1
+    return at, rows, SOUND
+
+
+@machine_code
+def control_type(data: Any, at: int, end: int) -> int:
+    """The type in the key of the record at a position, or -1 if compaction has removed the record."""
+    for _ in range(5):  # its length, attributes, timestamp, offset and the length of its key are varints
+        while at < end and data[at] & 0x80:
+            at += 1
+        at += 1
+    return big_endian(data, at + 2, 2) if at + 4 <= end else -1

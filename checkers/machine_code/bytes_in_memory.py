@@ -1,0 +1,77 @@
+"""Reads bytes in compiled code: big-endian numbers, and CRC-32C by the processor's instruction if it has one.
+
+The library that computes CRC-32C elsewhere takes a call from Python for each batch, which is too slow for small ones.
+
+Source: Intel 64 and IA-32 manual, CRC32; Arm Architecture Reference Manual, CRC32CX; RFC 3720, B.4.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, cast
+
+import numpy as np
+from llvmlite import ir
+
+from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code.entry import has_feature
+from logproof.checkers.machine_code.expressions import Expressions
+from logproof.checkers.machine_code.kinds import I32, I64, SIGNED, Value
+from logproof.checkers.machine_code.source import machine_code
+
+POLYNOMIAL = 0x82F63B78
+ALL_BITS = 0xFFFFFFFF
+
+
+def remainders() -> np.ndarray[Any, np.dtype[np.int64]]:
+    """What each byte adds to a CRC."""
+    table = np.arange(256, dtype=np.int64)
+    for _ in range(8):
+        table = (table >> 1) ^ (POLYNOMIAL * (table & 1))
+    return table
+
+
+REMAINDERS = remainders()
+
+
+def load_big_endian(code: Expressions, data: Value, at: Value, size: Value) -> Value:
+    """See `big_endian`."""
+    kind, builder = ir.IntType(8 * size.only.constant), code.builder
+    number = builder.bswap(builder.load(memory.address(builder, data, [at]), typ=kind, align=1))
+    return Value(SIGNED, (number if kind == I64 else builder.sext(number, I64),))
+
+
+def add_eight_bytes(code: Expressions, crc: Value, data: Value, at: Value) -> Value:
+    """See `add_word`."""
+    builder = code.builder
+    word = builder.load(memory.address(builder, data, [at]), typ=I64, align=1)
+    if has_feature("sse4.2"):
+        function = code.unit.external("llvm.x86.sse42.crc32.64.64", ir.FunctionType(I64, [I64, I64]))
+        return Value(SIGNED, (builder.call(function, [crc.only, word]),))
+    if has_feature("crc") and has_feature("neon"):
+        function = code.unit.external("llvm.aarch64.crc32cx", ir.FunctionType(I32, [I32, I64]))
+        return Value(SIGNED, (builder.zext(builder.call(function, [builder.trunc(crc.only, I32), word]), I64),))
+    return code.call_function(cast("Any", add_bytes).source, [crc, data, at, Value(SIGNED, (I64(8),))])
+
+
+big_endian = cast("Callable[[Any, int, int], int]", load_big_endian)
+"""In compiled code: the signed number at a position of some bytes. Its size is a constant: 2, 4 or 8."""
+add_word = cast("Callable[[int, Any, int], int]", add_eight_bytes)
+"""In compiled code: a CRC after the eight bytes at a position."""
+
+
+@machine_code
+def add_bytes(crc: int, data: Any, at: int, count: int) -> int:
+    """A CRC after some bytes."""
+    for k in range(at, at + count):
+        crc = REMAINDERS[(crc ^ data[k]) & 0xFF] ^ (crc >> 8)
+    return crc
+
+
+@machine_code
+def crc32c(data: Any) -> int:
+    """The CRC-32C of some bytes."""
+    crc, words_end = ALL_BITS, data.shape[0] & ~7
+    for at in range(0, words_end, 8):
+        crc = add_word(crc, data, at)
+    return add_bytes(crc, data, words_end, data.shape[0] - words_end) ^ ALL_BITS

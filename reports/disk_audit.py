@@ -1,0 +1,121 @@
+"""The result of an audit of disks, as text, as JSON and as a page."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from logproof.checkers.audit.disks.audit import DiskAudit, PartitionAudit
+from logproof.checkers.audit.disks.findings import KINDS, Finding, Findings
+from logproof.checkers.printable import printable
+from logproof.checkers.quantity import quantity
+
+
+def summary(result: DiskAudit) -> tuple[str, str]:
+    """The verdict in a sentence, and what was read."""
+    verdicts = Counter(one.verdict for one in result.partitions)
+    total = quantity(len(result.partitions), "partition")
+    said = {
+        "holds": f"no damage in {total}",
+        "violated": f"damage in {verdicts['violated']:,} of {total}"
+        if verdicts["violated"]
+        else "a checkpoint is damaged",
+        "unknown": f"no damage was found, but not all of {total} could be judged",
+    }
+    audits = [audit for one in result.partitions for audit in one.audits]
+    single = sum(len(one.audits) == 1 for one in result.partitions)
+    read = f"copies: {len(audits):,}, batches: {sum(audit.batches for audit in audits):,}, bytes: {result.size_bytes:,}"
+    return said[
+        result.verdict
+    ], f"{read}; partitions with only one copy, which can't be compared: {single:,}" if single else read
+
+
+def lines_of(result: DiskAudit) -> Iterator[str]:
+    """The verdict, the partitions with damage or without a verdict, and then what is no fault."""
+    verdict, read = summary(result)
+    yield from (f"{result.verdict}: {verdict}", read)
+    for findings in result.directories:
+        yield from describe_findings(findings)
+    for one in (one for one in result.partitions if one.verdict != "holds"):
+        yield from ("", printable(f"{one.partition.directory}: {describe_whole(one)}"))
+        for audit in one.audits:
+            yield from describe_findings(audit.findings)
+    notes = [f for one in result.partitions if one.verdict == "holds" for a in one.audits for f in a.findings.shown]
+    if notes:
+        yield from ("", "no faults:")
+        for kind, count in Counter(note.kind for note in notes).items():
+            first = next(note for note in notes if note.kind == kind)
+            yield printable(f"  {kind} ({count:,}), such as {first.place}: {first.text}")
+
+
+def describe_whole(one: PartitionAudit) -> str:
+    """Which copies are whole."""
+    return f"whole: {', '.join(map(str, one.whole))}" if one.whole else "no copy is whole"
+
+
+def describe_findings(findings: Findings) -> Iterator[str]:
+    """Two lines for each finding, and one for those that were only counted."""
+    for finding in findings.shown:
+        yield printable(f"  {finding.kind}{' (no fault)' if finding.severity == 'note' else ''}: {finding.place}")
+        yield printable(f"    {finding.text}")
+    for kind, count in (findings.counts - Counter(finding.kind for finding in findings.shown)).items():
+        yield f"  {kind}: {count:,} more"
+
+
+def as_json(result: DiskAudit) -> dict[str, Any]:
+    """What --json prints."""
+    return {
+        "verdict": result.verdict,
+        "bytes": result.size_bytes,
+        "findings": [finding_as_json(finding) for findings in result.directories for finding in findings.shown],
+        "partitions": [
+            {
+                "topic": one.partition.topic,
+                "partition": one.partition.partition,
+                "verdict": one.verdict,
+                "whole": [str(path) for path in one.whole],
+                "copies": [
+                    {
+                        "path": str(audit.copy.path),
+                        "start_offset": audit.start,
+                        "end_offset": audit.end,
+                        "high_watermark": audit.high_watermark,
+                        "batches": audit.batches,
+                        "counts": dict(audit.findings.counts),
+                        "findings": [finding_as_json(finding) for finding in audit.findings.shown],
+                    }
+                    for audit in one.audits
+                ],
+            }
+            for one in result.partitions
+        ],
+    }
+
+
+def finding_as_json(finding: Finding) -> dict[str, Any]:
+    """A finding for JSON."""
+    place = {"file": str(finding.file), "position": finding.position, "offset": finding.offset}
+    return {"kind": finding.kind, "severity": finding.severity, **place, "text": finding.text}
+
+
+def as_page(result: DiskAudit) -> str:
+    """A page with all findings, the most severe first, and a row for each copy."""
+    from logproof.reports.pages.page import render_page  # noqa: PLC0415 - few need pages
+
+    audits = [(one, audit) for one in result.partitions for audit in one.audits]
+    found = [f for findings in (*result.directories, *(audit.findings for _, audit in audits)) for f in findings.shown]
+    found.sort(key=lambda finding: list(KINDS).index(finding.kind))
+    copies = [
+        (
+            one.partition.directory,
+            str(audit.copy.path),
+            f"{audit.start:,} to {audit.end:,}",
+            "" if audit.high_watermark is None else f"{audit.high_watermark:,}",
+            "whole" if audit.copy.path in one.whole else ", ".join(audit.findings.counts),
+        )
+        for one, audit in sorted(audits, key=lambda pair: pair[0].verdict == "holds")
+    ]
+    title, read = summary(result)
+    findings = [(f.kind + (" (no fault)" if f.severity == "note" else ""), f.place, f.text) for f in found]
+    return render_page("disk_audit.html", title, verdict=result.verdict, read=read, findings=findings, copies=copies)
