@@ -111,6 +111,8 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     names = {finding.name for finding in judge(found, rule).failures}
     if not names or not names <= EXCUSABLE or found.account is None or found.level is not None:
         return found
+    if any(each.verdict == "violated" and each.model not in (LOG, OFFSETS) for each in found.linearizabilities):
+        return found
     keys = {each.get("key") for name in names for each in found.anomalies.get(name, [])[:1000]}
     topics = sorted(
         {row.topic for row in found.account.balances if row.missed} | {topic_of(key) for key in keys - {None}}

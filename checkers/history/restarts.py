@@ -35,7 +35,7 @@ def separate_restarts(history: History) -> History:
     """The history with new keys for the partitions of topics that were deleted.
 
     What ran at the same time as a deletion may belong to either topic, and becomes an observation. A consumer may be
-    given records later that it had fetched before, so a record goes with the last send that has its offset and value.
+    given records later that it had fetched before, so a record goes with the send that has its offset and value.
     """
     periods = restarts(history)
     if not periods:
@@ -77,57 +77,51 @@ def _mention(history: History, row: int, periods: list[tuple[int, int]]) -> Ment
 
 
 def _lifetimes(history: History, mentions: list[Mention]) -> Iterator[tuple[int, int | None]]:
-    """Yield the rows of one key, each with the number of deletions before it, or with None if that is not known."""
+    """The rows of one key, each with the number of deletions before it, or with None if that is not known."""
     sent: dict[tuple[int, int], list[Mention]] = {}
     for each in mentions:
         if each.kind == Kind.SEND and each.content[1] != NIL:
             sent.setdefault(each.content, []).append(each)
-    writers = {
-        each.row: max(earlier, key=lambda send: send.begin)
-        for each in mentions
-        if each.kind == Kind.RECORD
-        and (earlier := [send for send in sent.get(each.content, ()) if send.begin < each.end])
-    }
-    unsure = _unsure(mentions, sent, writers)
-    read: dict[int, tuple[int, int]] = {}
-    for each in mentions:
-        lifetime = each.lifetime
-        if each.row in writers:
-            lifetime, process = writers[each.row].lifetime, int(history.process[history.event[each.row]])
-            if lifetime is not None and (lifetime, each.content[1]) <= read.get(process, (0, NONE)):
-                lifetime = each.lifetime  # the consumer had got further, so it did not fetch this before
-            read |= {} if lifetime is None else {process: (lifetime, each.content[1])}
-        yield each.row, None if each.row in unsure else lifetime
-
-
-def _unsure(
-    mentions: list[Mention], sent: Mapping[tuple[int, int], list[Mention]], writers: Mapping[int, Mention]
-) -> set[int]:
-    """The rows of commits and of sends without an offset that may have crossed a deletion, and of their reads."""
     placed = {send.begin for sends in sent.values() for send in sends}
-    rows: set[int] = set()
-    for part, writes, reads in (
-        (
-            0,
-            [m for m in mentions if m.kind == Kind.SEND and m.begin not in placed],
-            [m for m in mentions if m.kind == Kind.RECORD and m.row not in writers],
-        ),
-        (1, [m for m in mentions if m.kind == Kind.COMMIT], [m for m in mentions if m.kind == Kind.FETCH]),
-    ):
-        seen_in: dict[int, set[int | None]] = {}
-        for each in reads:
-            seen_in.setdefault(each.content[part], set()).add(each.lifetime)
-        crossing = {
-            each.content[part]
-            for each in writes
-            if each.outcome != EventType.FAIL
-            and (
-                each.lifetime is None
-                or (
-                    (part == 0 or each.outcome == EventType.INFO)
-                    and seen_in.get(each.content[part], set()) - {each.lifetime}
-                )
-            )
-        }
-        rows |= {each.row for each in (*writes, *reads) if each.content[part] in crossing}
-    return rows
+    loose = [each for each in mentions if each.kind == Kind.SEND and each.begin not in placed]
+    matched = dict(_match_records(history, mentions, sent, {each.content[0] for each in loose}))
+    unsure = _unsure(loose, [each for each in mentions if each.kind == Kind.RECORD and each.row not in matched], 0)
+    commits, fetches = ([each for each in mentions if each.kind == kind] for kind in (Kind.COMMIT, Kind.FETCH))
+    unsure |= _unsure(commits, fetches, 1)
+    return ((each.row, None if each.row in unsure else matched.get(each.row, each.lifetime)) for each in mentions)
+
+
+def _match_records(
+    history: History, mentions: list[Mention], sent: Mapping[tuple[int, int], list[Mention]], loose_values: set[int]
+) -> Iterator[tuple[int, int | None]]:
+    """Yield the records that have the offset and the value of a send, each with its lifetime.
+
+    A record is older than its poll only if the consumer had not got that far, and no other send can have written it.
+    """
+    read: dict[int, tuple[int, int]] = {}
+    for each in (each for each in mentions if each.kind == Kind.RECORD):
+        (value, offset), process = each.content, int(history.process[history.event[each.row]])
+        lifetimes = {send.lifetime for send in sent.get(each.content, ()) if send.begin < each.end}
+        position, lifetime = read.get(process, (0, NONE)), each.lifetime
+        ahead = [one for one in lifetimes if one is not None and (one, offset) > position]
+        if lifetime is not None and lifetime in lifetimes:
+            yield each.row, lifetime
+        elif ahead or None in lifetimes:
+            lifetime = ahead[0] if len(lifetimes) == len(ahead) == 1 and value not in loose_values else None
+            yield each.row, lifetime
+        read[process] = position if lifetime is None else (lifetime, offset)
+
+
+def _unsure(writes: list[Mention], reads: list[Mention], part: int) -> set[int]:
+    """The rows of writes that may have crossed a deletion, and of their reads. `part` of their contents tells which."""
+    seen_in: dict[int, set[int | None]] = {}
+    for each in reads:
+        seen_in.setdefault(each.content[part], set()).add(each.lifetime)
+
+    def may_cross(write: Mention) -> bool:
+        is_seen_elsewhere = bool(seen_in.get(write.content[part], set()) - {write.lifetime})
+        is_open = write.kind == Kind.SEND or write.outcome == EventType.INFO
+        return write.outcome != EventType.FAIL and (write.lifetime is None or (is_open and is_seen_elsewhere))
+
+    crossing = {each.content[part] for each in writes if may_cross(each)}
+    return {each.row for each in (*writes, *reads) if each.content[part] in crossing}

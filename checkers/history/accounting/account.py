@@ -14,6 +14,7 @@ from logproof.checkers.history.accounting.jumps import offset_jump
 from logproof.checkers.history.accounting.ledger import Ledger, Source, Status
 from logproof.checkers.history.accounting.pipelines import EXACTLY_ONCE, PROMISES, Pipeline, Throughput
 from logproof.checkers.history.accounting.placement import invent_offsets, place_acknowledgements, separate_lifetimes
+from logproof.checkers.history.accounting.ranges import Ranges
 from logproof.checkers.history.accounting.table import Balance, balances_of
 from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.grouping import Evidence, chain_findings
@@ -112,13 +113,27 @@ def _doubts(fates: Fates) -> Iterator[str]:
                 "A consumer committed beyond messages that only the consumer of another file was given. That is a loss "
                 "if they are in different groups: name the group of each file with --group FILE=NAME."
             )
-    ranges = fates.perhaps_missed
+    yield from _tell_gap(
+        fates,
+        fates.perhaps_missed,
+        "But some files of its members lack their start or their end. If nothing is missing from them, use "
+        "--no-partial --ends-early.",
+    )
+    if settings.recreated:
+        yield from _tell_gap(
+            fates,
+            fates.perhaps_passed,
+            "But the topic may have been created again just then. Check the parts before and after that separately.",
+        )
+
+
+def _tell_gap(fates: Fates, ranges: Ranges, excuse: str) -> Iterator[str]:
+    """Yield a sentence if groups went past acknowledged messages in some ranges."""
     counts = fates.messages.count(fates.is_due, ranges)
     if counts.any():
         group, message = divmod(int(ranges.low[np.argmax(counts > 0)]), fates.size)
-        first = evidence.describe(fates, message)
+        first = evidence.describe(fates, message + int(np.argmax(fates.is_due[message:])))
         yield (
-            f"Group {fates.ledger.groups[group].label} went past {quantity(int(counts.sum()), 'message')} that no "
-            f"recorded member was given, first at offset {first['offset']} of {first['key']}. But some files of its "
-            "members lack their start or their end. If nothing is missing from them, use --no-partial --ends-early."
+            f"{fates.ledger.groups[group].label} went past {quantity(int(counts.sum()), 'acknowledged message')} "
+            f"without being given any, first at offset {first['offset']} of {first['key']}. {excuse}"
         )

@@ -92,8 +92,17 @@ class Fates:
     @cached_property
     def steps(self) -> Moves:
         """The moves from one delivery to the next, over messages that had not been removed by then."""
+        return self._steps_in(Offsets.EXACT)
+
+    @cached_property
+    def perhaps_passed(self) -> Ranges:
+        """What a group went past in a recreated topic. A reader may as well have gone from one topic to the next."""
+        return self._passed_by_groups(self._steps_in(Offsets.RESTARTED), NO_RANGES)
+
+    def _steps_in(self, offsets: Offsets) -> Moves:
         runs = self.runs
-        rows = np.flatnonzero(runs.goes_forward & runs.keeps_assignment & (runs.low > np.roll(runs.high, 1)))
+        is_step = runs.goes_forward & runs.keeps_assignment & (runs.low > np.roll(runs.high, 1))
+        rows = np.flatnonzero(is_step & self.ledger.logs_with(offsets)[runs.log])
         shares = runs.shares[rows] | runs.shares[rows - 1]
         low, after = runs.high[rows - 1], runs.end[rows - 1]
         return self._unexcused(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))

@@ -74,7 +74,10 @@ class Pipeline:
         rank = np.empty(len(order), np.int64)
         rank[order] = rank_in_groups(self._number[order])
         self._has_output, self._due = rank < present[self._number], int(np.count_nonzero(is_due))
-        self.missing: Ints = self._inputs[is_due & (rank >= (present + uncertain)[self._number])]
+        missing = self._inputs[is_due & (rank >= (present + uncertain)[self._number])]
+        nameless = self._out_logs[messages.log] & messages.is_known & ~messages.is_void & ~is_known
+        self._may_be_nameless = 0 < len(missing) <= np.count_nonzero(nameless)
+        self.missing: Ints = missing[:0] if self._may_be_nameless else missing
         """The inputs that lack their output."""
         self.repeated: Ints = np.flatnonzero((certain > self._times) & (not self._is_ambiguous))
         """The numbers of the payloads that have more outputs than inputs."""
@@ -172,6 +175,8 @@ class Pipeline:
         counts = self.throughput()
         if self._is_ambiguous and (counts.pending or counts.promise == EXACTLY_ONCE):
             return f"{self._option}: inputs have equal payloads, and the recording is partial. Name their id with --id."
+        if self._may_be_nameless:
+            return f"{self._option}: some inputs have no output, unless it is one whose payload or id is not recorded."
         if self._due == 0 and (counts.pending or not counts.inputs):
             return (
                 f"{self._option}: the recording shows of no input that it must have its output. If outputs have other "

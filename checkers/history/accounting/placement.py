@@ -74,7 +74,7 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
     """Split the logs of topics that were deleted and created again, at moments that are not known.
 
     Sends of one producer belong together as long as their offsets ascend, and form a log of their own. A delivery goes
-    to the log that has its offset and payload. So a message is lost if a reader went from an earlier message of its
+    to the log that has its offset and payload. So a message may be lost if a reader went from an earlier message of its
     producer to a later one, unless their payloads repeat and may be equal by chance. The other deliveries form logs by
     reader.
     """
@@ -98,10 +98,7 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
     sent, given = split(before), deliveries.where(chosen[deliveries.log] & (deliveries.status != Status.POSITION))
     delivery, send = _equal_records(given, before)
     matches = np.bincount(delivery, minlength=len(given))
-    payload, offset = np.append(given.payload, before.payload), np.append(given.offset, before.offset)
-    _, first = np.unique(number_tuples(payload, offset), return_index=True)
-    payloads, times = np.unique(payload[first], return_counts=True)
-    unsure = given.where((matches > 1) | np.isin(given.payload, payloads[times > 1]))
+    unsure = given.where((matches > 1) | _may_cross(given, before))
     unsure_at = np.concatenate((unsure.place, unsure.place + 1))
     cuts = Marks(np.tile(unsure.client, 2), np.tile(unsure.log, 2), unsure_at, unsure_at)
     matched, others = replace(given.where(delivery), log=sent.log[send]), split(given.where(matches == 0))
@@ -112,6 +109,29 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
         deliveries=Records.join([deliveries.where(~chosen[deliveries.log]), matched, others]),
         assignments=Marks.join([ledger.assignments, cuts]),
     )
+
+
+def _may_cross(given: Records, sent: Records) -> Bools:
+    """The deliveries at which a reader may have gone from one topic to the next, or that may match a send by chance.
+
+    The reader goes back, or another payload was acknowledged at this offset, or this payload is at other offsets too.
+    """
+    log, offset, payload = (
+        np.append(getattr(given, name), getattr(sent, name)) for name in ("log", "offset", "payload")
+    )
+    _, first = np.unique(number_tuples(payload, offset), return_index=True)
+    payloads, times = np.unique(payload[first], return_counts=True)
+    found = np.isin(given.payload, payloads[times > 1])
+    slot, content = number_tuples(log, offset), number_tuples(log, offset, payload)
+    at_slot, same = (
+        np.bincount(column[len(given) :], minlength=len(log))[column[: len(given)]] for column in (slot, content)
+    )
+    found |= (at_slot > same) & (given.payload != UNKNOWN)
+    order = np.lexsort((given.log, given.client))
+    found[order] |= ~is_group_start(given.client[order], given.log[order]) & (
+        np.diff(given.offset[order], prepend=-1) <= 0
+    )
+    return found
 
 
 def _equal_records(given: Records, sent: Records) -> tuple[Ints, Ints]:

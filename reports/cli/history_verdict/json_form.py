@@ -122,7 +122,7 @@ def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any
         "jumps": list(account.jumps[:shown]),
         "jump_count": len(account.jumps),
         "unknown_sends": account.unknown_sends,
-        "files": [{"format": each.format, "notes": list(each.notes)} for each in account.sources],
+        "files": [{"name": each.name, "format": each.format, "notes": list(each.notes)} for each in account.sources],
         "notes": list(account.notes),
     }
 

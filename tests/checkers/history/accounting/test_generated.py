@@ -20,11 +20,11 @@ NOT_IN_WINDOW = ("no topic or partition is called", "--id id: no message", "no g
 
 
 def check(recording):
-    """The result; None if the window is so small that an option names what it does not have."""
+    """The result; None if the recording is so small that an option names what it does not have."""
     try:
         return logproof.check_history(recording.files, **recording.options)
     except UserError as error:
-        if not (recording.options["partial"] and any(text in str(error) for text in NOT_IN_WINDOW)):
+        if not any(text in str(error) for text in NOT_IN_WINDOW):
             raise
         return None
 
@@ -46,9 +46,8 @@ def given(recording, is_wanted=lambda _: True):
 
 
 def may_show_too_little(world):
-    return world.has_window or (
-        world.promise and not any(name.startswith("plain") for name in world.groups[0].committed)
-    )
+    has_committed = any(name.startswith("plain") for name in world.groups[0].committed)
+    return world.has_window or world.removal == "recreation" or (world.promise and not has_committed)
 
 
 def assert_table_is_counted_right(recording, found):
@@ -113,35 +112,43 @@ def expected_findings(world, recording):
     if defect == "overwrite":
         return {"lost_write"} if is_acknowledged and place in seen else set()
     if defect == "retry":
-        both = (is_acknowledged or place in seen) and (message.partition, message.offset + 1) in seen
+        both = {place, (message.partition, message.offset + 1)} <= known_as_committed(recording)
         return {"duplicate"} if both else set()
     if defect == "reader_skips":
         shown = goes_past(recording, message, lambda note: note.client == client and is_alone(recording, note))
         names = {"lost_write", "passed_over", *(["poll_skip", "int_poll_skip"] if is_one_file else [])}
-        is_committed = place in seen and (recording.form != "tools" or "isolation" in recording.options)
-        return names if shown and (is_acknowledged or is_committed) else set()
+        return names if shown and place in known_as_committed(recording) else set()
     if defect in ("member_skips", "commit_ahead"):
         group = client.partition(".")[0][:-1]
         is_missed = is_acknowledged and place not in given(recording, lambda note: note.group == group)
         shown = goes_past(recording, message, lambda note: note.client == client, by_commit=True)
         return (
             {"missed_by_group"}
-            if is_missed and shown and (is_whole or recording.form == "tools" or has_all_starts(recording, group))
+            if is_missed
+            and shown
+            and (is_whole or recording.form == "tools" or has_all_starts(recording, group, message))
             else set()
         )
     return expected_of_pipeline(world, recording, message)
 
 
 def expected_of_pipeline(world, recording, message):
-    place, defect = (message.partition, message.offset), world.defect
+    is_known, defect = (message.partition, message.offset) in known_as_committed(recording), world.defect
     outputs = [value["id"] for (name, _), value in acknowledged(recording).items() if name.startswith("out")]
     processed = goes_past_after_reading(recording, message)
     if defect == "no_output":
         states = ("committed", "aborted") if recording.form == "tools" else ("committed",)  # they don't tell an abort
         written = [each.value["id"] for each in world.logs["out-0"] + world.logs["out-1"] if each.state in states]
-        return {"missing_output"} if processed and outputs and message.value["id"] not in written else set()
-    is_known = place in acknowledged(recording) or place in given(recording)
+        return (
+            {"missing_output"} if is_known and processed and outputs and message.value["id"] not in written else set()
+        )
     return {"duplicate_output"} if is_known and outputs.count(message.value["id"]) > 1 else set()
+
+
+def known_as_committed(recording):
+    """The verifiable consumer may be given aborted messages, unless the user says otherwise."""
+    is_certain = recording.form != "tools" or "isolation" in recording.options
+    return acknowledged(recording).keys() | given(recording, lambda note: is_certain or note.kind == "reader").keys()
 
 
 def is_alone(recording, note):
@@ -151,13 +158,15 @@ def is_alone(recording, note):
     )
 
 
-def has_all_starts(recording, group):
+def has_all_starts(recording, group, message):
     """Whether no other member of a group can have been given anything outside the files."""
     members = {
         note.client for note in completed(recording, "poll", "commit", "txn", "subscribe") if note.group == group
     }
     started = {note.client for note in completed(recording, "subscribe")}
-    return len(members) == 1 or (members <= started and recording.form == "history")
+    polled = (each for note in completed(recording, "poll") if note.group == group for each in note.data)
+    begins_before = next(each.offset for each in polled if each.partition == message.partition) < message.offset
+    return (len(members) == 1 and begins_before) or (members <= started and recording.form == "history")
 
 
 def goes_past_after_reading(recording, message):

@@ -207,8 +207,9 @@ def test_a_topic_that_is_created_again_has_new_logs():
     assert [] == forbidden(*before, again, poll(1, 1), *after)
     assert "inconsistent_offsets" in forbidden(*before, *after)
     assert [] == forbidden(*before, *after, recreated="t")
-    for parts, options in (([again], {}), ([], {"recreated": "t"})):
-        assert "lost_write" in forbidden(*before, *parts, send(*"xyz"), poll(1, 0, 2, **new), **options)
+    skipping = [send(*"xyzw"), poll(1, 0, values="xyzw"), poll(1, 1, 3, values="xyzw")]
+    assert "lost_write" in forbidden(*before, again, *skipping)
+    assert ["unknown"] == forbidden(*before, send(*"xyzwvuts"), poll(1, 0, 5, 7, values="xyzwvuts"), recreated="t")
     assert ["unknown"] == forbidden(*before, call(8, "delete_topic", "t", outcome="info"), *after)
 
 

@@ -96,6 +96,12 @@ def test_a_topic_is_compared_with_a_mirror_of_the_same_name(producer, tmp_path):
     assert any("4 inputs, 2 with output, 0 more than once, 1 without output, 1 not known yet" in line for line in lines)
 
 
+def test_an_output_whose_payload_is_not_known_may_be_that_of_any_input(producer, tmp_path):
+    copies = "".join(f"Partition:0\tOffset:{at}\t{value}\n" for at, value in enumerate(("café", "\ufffd", "c", "d")))
+    mirror = write(tmp_path, "mirror", copies)
+    assert "unknown" == check_history([producer, mirror], topic={mirror: "copy"}, pipeline="t:copy").verdict
+
+
 def test_a_history_is_compared_with_the_file_of_a_tool(tmp_path):
     sends = [["send", "t-0", [1230 + at, value]] for at, value in enumerate(VALUES)]
     history = write(tmp_path, "history", json.dumps({"process": 0, "type": "ok", "f": "send", "value": sends}))
