@@ -1,8 +1,11 @@
 """What happens in a simulated system, and what follows from it.
 
-An event is a name with numbers: `("answer_fetch", 2)` is the arrival of broker 2's fetch at its leader. A system
-carries out events, and tells what follows from each: messages that are now on their way, and timers that now run. A
+An event is a record with named fields: `AnswerFetch(partition=0, follower=2)` is the arrival of broker 2's fetch at
+the leader of partition 0. A system carries out an event with the method of the same name, `answer_fetch`, which gets
+the fields and then the time. It tells what follows: messages that are now on their way, and timers that now run. A
 scheduler decides when these happen, or that a message is lost.
+
+An event names a message and never holds one. So a list of events is small, and parts of it can be left out.
 
 A node is a number: brokers count from 0, controllers from 100, clients from 200.
 
@@ -11,18 +14,54 @@ Source: the `Ready` value of etcd's raft, which lists effects as data.
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple, Protocol
+import re
+from typing import Annotated, ClassVar, Final, Protocol
 
-Event = tuple[str | int, ...]
-"""The name of an event, followed by its arguments. The last argument of a clocked event is the time in ms."""
+from msgspec import Meta, Struct
+from msgspec.structs import asdict
 
 CONTROLLER: Final = 100
 """The first controller."""
 CLIENT: Final = 200
 """The first client."""
+NOBODY: Final = -1
+"""In place of a node."""
+NEVER: Final = 1 << 60
+"""The end of a timer that does not run."""
+
+Number = Annotated[int, Meta(ge=0)]
+"""A field that is checked when an event is read from a file."""
+Count = Annotated[int, Meta(ge=1, le=100_000)]
 
 
-class Message(NamedTuple):
+def snake_case(name: str) -> str:
+    """The name of a class as that of a method."""
+    return re.sub(r"(?<!^)(?=[A-Z])", "_", name).lower()
+
+
+class Event(Struct, frozen=True, gc=False, tag=snake_case, tag_field="event", forbid_unknown_fields=True):
+    """Something that happens at one node."""
+
+    method: ClassVar[str]
+
+    def __init_subclass__(cls) -> None:
+        cls.method = snake_case(cls.__name__)
+
+    def __str__(self) -> str:
+        fields = ", ".join(f"{name}={value}" for name, value in asdict(self).items())
+        return f"{self.__struct_config__.tag}({fields})"
+
+    @property
+    def actor(self) -> int:
+        """The node whose clock is read if neither a message nor a timer has caused the event."""
+        return NOBODY
+
+
+TimedEvent = tuple[Event, int]
+"""An event, and the time in ms by the clock of the node at which it happens."""
+
+
+class Message(Struct, frozen=True, gc=False):
     """Something is on its way from one node to another. Its arrival is the event `delivery`.
 
     If the network loses it, the event `loss` happens instead, when the node that waits for it gives up.
@@ -34,7 +73,7 @@ class Message(NamedTuple):
     loss: Event | None = None
 
 
-class Timer(NamedTuple):
+class Timer(Struct, frozen=True, gc=False):
     """A node does something after `delay_ms` by its own clock, unless it crashes before."""
 
     node: int
@@ -50,8 +89,6 @@ class Shell(Protocol):
 
     effects: list[Effect]
     """What follows from the events so far. The scheduler removes what it has read."""
-    clocked: frozenset[str]
-    """The events that read a clock. The scheduler adds the time of the node as their last argument."""
 
-    def perform(self, event: Event) -> bool:
+    def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""

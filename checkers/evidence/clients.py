@@ -7,12 +7,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.evidence.trial import TrialResult, trial_checks
+from logproof.checkers.evidence.check import Check, Evidence
+from logproof.checkers.evidence.trial import TrialResult, bug_checks, run_seeds, trial_checks
 from logproof.checkers.refinement.idempotent_writes import walk_in_step
-from logproof.checkers.simulation.clients.bugs import NO_CLIENT_BUGS, client_bug
-from logproof.checkers.simulation.clients.producer_rules import wrong_backpressure, wrong_batches, wrong_retries
-from logproof.checkers.simulation.clients.runs import simulate_clients
+from logproof.checkers.runs.experiments.producer_rules import wrong_backpressure, wrong_batches, wrong_retries
+from logproof.checkers.runs.random_runs import simulate
 from logproof.model.client.producer import Producer
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.producer_state import ProducerStateSwitches
@@ -24,8 +23,7 @@ SEEDS: Final = range(8)
 PROPERTY: Final = "clients_see_one_log"
 GUARANTEES: Final = ("TXN-1", "OFF-4", "LOG-1", "REP-1", "REP-2")
 """What the clients would see broken: records that are repeated, lost, reordered or changed, and polls that skip any."""
-MUTANTS: Final = {"last_batch_only": range(40, 240), "one_batch_remembered": range(20)}
-"""The seeds within which the clients must see each bug. About one in 15 runs shows the first one."""
+MUTANTS: Final = ("last_batch_only", "one_batch_remembered")
 
 
 # ---------------------------------------------------------------------------------------------- the rules of a producer
@@ -105,38 +103,13 @@ def walk_all(switches: ProducerStateSwitches) -> TrialResult:
 # -------------------------------------------------------------------------------------------- clients of the cluster
 
 
-def run_without_bugs() -> Outcome:
-    """Run the cluster with clients that have no bugs."""
-    records = 0
-    for seed in SEEDS:
-        found = simulate_clients(seed, NO_CLIENT_BUGS)
-        problem = found.complaint or (found.result.wrong and f"{found.result.wrong.step} {found.result.wrong.problem}")
-        if problem:
-            return Outcome("violated", "", f"seed {seed}: {problem}")
-        records += found.records
-    return Outcome("holds", f"holds for {records:,} records in {len(SEEDS)} runs")
-
-
-def run_with_bug(mutant: str) -> Outcome:
-    """Run the cluster with a known bug, which the clients must see."""
-    bugs = client_bug(mutant)
-    assert bugs is not None
-    for seed in MUTANTS[mutant]:
-        complaint = simulate_clients(seed, bugs).complaint
-        if complaint is not None:
-            return Outcome("violated", f"caught by seed {seed}: {complaint}", caught=mutant)
-    return Outcome("holds", "", f"{mutant} must be found within {len(MUTANTS[mutant])} runs", caught=mutant)
-
-
 def checks() -> Iterator[Check]:
     """The checks of this module."""
     yield from trial_checks("CLI-1", "S", SUBJECT, batches_are_sent_when_they_are_due, linger_is_a_ms_too_long)
     yield from trial_checks("CLI-2", "S", SUBJECT, retries_keep_to_their_times, backoff_starts_too_long)
     yield from trial_checks("CLI-3", "S", SUBJECT, a_full_buffer_blocks_but_not_for_long, buffer_is_twice_as_large)
     yield from trial_checks("TXN-1", "S", SUBJECT, producer_keeps_to_the_spec, replica_that_accepts_any_first_batch)
-    evidence = tuple(Evidence(guarantee, "S", SUBJECT, PROPERTY, tuple(MUTANTS)) for guarantee in GUARANTEES)
+    evidence = tuple(Evidence(guarantee, "S", SUBJECT, PROPERTY, MUTANTS) for guarantee in GUARANTEES)
     command = f"logproof simulate cluster --seeds {len(SEEDS)}"
-    yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, run_without_bugs)
-    for mutant, seeds in MUTANTS.items():
-        command = f"logproof simulate cluster --seed {seeds.start} --seeds {len(seeds)} --mutant {mutant}"
-        yield Check(f"{SUBJECT}-{mutant}", SUBJECT, command, evidence, partial(run_with_bug, mutant))
+    yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, partial(run_seeds, simulate, SEEDS))
+    yield from bug_checks(SUBJECT, evidence, "cluster")

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import fields, replace
-from functools import partial
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.evidence.trial import find_bug, run_seeds
-from logproof.checkers.simulation.cluster.coverage import Coverage, total_coverage
-from logproof.checkers.simulation.cluster.runs import Result, check_clients, simulate
-from logproof.checkers.simulation.spec_judge import Wrong
-from logproof.model.cluster.switches import Switches
-from logproof.model.quorum import switches as quorum_switches
+from logproof.checkers.evidence.trial import bug_checks, run_seeds
+from logproof.checkers.refinement.spec_judge import Wrong
+from logproof.checkers.runs.coverage import Coverage, total_coverage
+from logproof.checkers.runs.judged_run import Result
+from logproof.checkers.runs.known_switches import mutants_of
+from logproof.checkers.runs.random_runs import Order, simulate
+from logproof.checkers.runs.schedules.client_judgement import check_clients
 
 SUBJECT = "cluster"
 PROPERTY = "every_step_is_one_of_the_spec"
@@ -23,13 +23,10 @@ GUARANTEES = (
 runs converge."""
 RARE = "deposed_controller_refuses"
 """A bug that random runs hardly ever show. See tests/model/cluster/test_controller_quorum.py."""
-MUTANTS = tuple(switch.name for switch in fields(Switches) if switch.name != RARE)
+MUTANTS = tuple(name for name in mutants_of("replication") if name != RARE)
 QUORUM_MUTANT = "fetch_before_flush"
 """A bug of the controllers, which their own spec must find while they serve brokers."""
 SEEDS = range(40)
-SEEDS_OF_A_MUTANT = range(200)
-FOUND_BY = {"stale_broker_epoch_joins_isr": 140, "kip_101_lookup": 22}
-"""The seed that is tried first for a bug that few runs show. It only saves time."""
 CLIENT_SEEDS = range(10)
 
 
@@ -38,7 +35,7 @@ def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
     coverage = list[Coverage]()
 
     def simulate_seed(seed: int) -> Result:
-        result = simulate(seed)
+        result = simulate(seed, Order("replication"))
         coverage.append(result.coverage)
         complaint = check_clients(result.plan) if seed in CLIENT_SEEDS else None
         wrong = result.wrong or (complaint and Wrong("clients", len(result.plan), "", f"the clients saw {complaint}"))
@@ -57,15 +54,4 @@ def checks() -> Iterator[Check]:
     quorum = Evidence("QUO-2", "S", SUBJECT, PROPERTY, (QUORUM_MUTANT,))
     command = f"logproof simulate cluster --seeds {len(SEEDS)}"
     yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, (*evidence, quorum), run_without_bugs)
-    bugs: Mapping[str, Callable[[int], Result]] = {
-        **{mutant: partial(simulate, switches=Switches(**{mutant: True})) for mutant in MUTANTS},
-        QUORUM_MUTANT: partial(simulate, switches=quorum_switches.Switches(**{QUORUM_MUTANT: True})),
-    }
-    for mutant, simulate_seed in bugs.items():
-        yield Check(
-            name=f"{SUBJECT}-{mutant}",
-            group=SUBJECT,
-            command=f"logproof simulate cluster --seeds {len(SEEDS_OF_A_MUTANT)} --mutant {mutant}",
-            evidence=(quorum,) if mutant == QUORUM_MUTANT else evidence,
-            run=partial(find_bug, mutant, simulate_seed, (FOUND_BY.get(mutant, 0), *SEEDS_OF_A_MUTANT)),
-        )
+    yield from bug_checks(SUBJECT, (*evidence, quorum))

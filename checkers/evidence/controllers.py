@@ -3,36 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import partial
 from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.evidence.trial import find_bug, run_seeds
-from logproof.checkers.simulation.quorum.runs import simulate
-from logproof.model.quorum.switches import Switches
+from logproof.checkers.evidence.trial import bug_checks, run_seeds
+from logproof.checkers.runs.quorum import simulate
 
 SUBJECT: Final = "controllers"
 PROPERTY: Final = "every_step_is_one_of_the_spec"
 SEEDS: Final = range(12)
-SEEDS_OF_A_MUTANT: Final = range(120)
-FOUND_BY: Final[Mapping[str, int]] = {
-    "leader_forgotten_on_restart": 1,
-    "leader_resumes_epoch": 1,
-    "fetch_before_flush": 0,
-    "observer_fetch_before_flush": 1,
-    "high_watermark_at_epoch_start": 0,
-    "commit_before_flush": 7,
-    "directory_id_ignored": 0,
-    "no_pre_vote": 0,
-    "no_check_quorum": 118,
-    "follower_refuses_pre_votes": 49,
-    "voters_changed_before_commit": 0,
-    "overlapping_voter_changes": 8,
-    "removed_leader_counts_itself": 1,
-    "removed_voter_is_refused": 1,
-    "snapshot_id_off_by_one": 1,
-}
-"""The seed that is tried first for each bug. It only saves time: if the runs have changed, others are tried."""
 CATCHES: Final[Mapping[str, tuple[str, ...]]] = {
     "QUO-1": ("leader_forgotten_on_restart", "directory_id_ignored"),
     "QUO-2": (
@@ -64,12 +43,4 @@ def checks() -> Iterator[Check]:
     evidence = {name: Evidence(name, "S", SUBJECT, PROPERTY, mutants) for name, mutants in CATCHES.items()}
     command = f"logproof simulate controllers --seeds {len(SEEDS)}"
     yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, tuple(evidence.values()), run_without_bugs)
-    for mutant, found_by in FOUND_BY.items():
-        simulate_seed = partial(simulate, switches=Switches(**{mutant: True}))
-        yield Check(
-            name=f"{SUBJECT}-{mutant}",
-            group=SUBJECT,
-            command=f"logproof simulate controllers --seeds {len(SEEDS_OF_A_MUTANT)} --mutant {mutant}",
-            evidence=tuple(evidence[name] for name, mutants in CATCHES.items() if mutant in mutants),
-            run=partial(find_bug, mutant, simulate_seed, (found_by, *SEEDS_OF_A_MUTANT)),
-        )
+    yield from bug_checks(SUBJECT, evidence.values())

@@ -15,8 +15,8 @@ from logproof.checkers.evidence.cluster import GUARANTEES, MUTANTS, SUBJECT
 from logproof.checkers.evidence.model_checking import ExpectedViolation, compiled_group, expected_violations
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.simulation.schedules.counterexamples import follow
-from logproof.checkers.simulation.schedules.state_cover import explore_and_cover
+from logproof.checkers.runs.schedules.counterexamples import follow
+from logproof.checkers.runs.schedules.state_cover import explore_and_cover
 from logproof.checkers.verdict import Violated
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.specs.kraft_replication import protocol

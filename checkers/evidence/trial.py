@@ -5,12 +5,13 @@ Random runs of a simulated system are trials, too. Their results tell by themsel
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.simulation.judged_run import Result
+from logproof.checkers.runs.judged_run import Result
+from logproof.checkers.runs.known_runs import replay_known
 from logproof.checkers.verdict import VerdictName
 from logproof.specs.guarantees import Kind
 
@@ -81,10 +82,18 @@ def run_seeds(simulate: Simulate, seeds: Sequence[int]) -> Outcome:
     return Outcome("holds", f"holds for {steps:,} steps of {len(seeds):,} runs, of which {converged} converged")
 
 
-def find_bug(mutant: str, simulate: Simulate, seeds: Sequence[int]) -> Outcome:
-    """Run a system with a known bug, which must be found. The seeds are tried in their order."""
-    for seed in seeds:
-        wrong = simulate(seed).wrong
-        if wrong is not None:
-            return Outcome("violated", f"caught by seed {seed}: {wrong.step or wrong.problem}", caught=mutant)
-    return Outcome("holds", "", f"{mutant} must be found within {len(seeds)} runs", caught=mutant)
+def find_bug(mutant: str) -> Outcome:
+    """Repeat the run that is kept of a known bug, in which a judge must find it."""
+    wrong = replay_known(mutant)
+    if wrong is None:
+        return Outcome("holds", "", f"{mutant} must be found in the run that is kept of it", caught=mutant)
+    return Outcome("violated", f"caught: {wrong.step or wrong.problem}", caught=mutant)
+
+
+def bug_checks(subject: str, evidence: Iterable[Evidence], command: str = "") -> Iterator[Check]:
+    """For each bug that some evidence names, the check that it is found. `command` is the subject of `simulate`."""
+    named = tuple(evidence)
+    for mutant in dict.fromkeys(mutant for it in named for mutant in it.catches):
+        run = f"logproof simulate {command or subject} --seeds 1000 --mutant {mutant}"
+        own = tuple(it for it in named if mutant in it.catches)
+        yield Check(f"{subject}-{mutant}", subject, run, own, partial(find_bug, mutant))

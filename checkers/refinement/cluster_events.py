@@ -1,7 +1,7 @@
 """The event of the reference cluster for each step of `specs.kraft_replication`.
 
-This is the inverse of `cluster_states.ACTIONS`. With it, any walk through the spec is a schedule for the cluster. The
-cluster must take one step for each event (see `Settings.one_step_per_event`).
+This is the inverse of `cluster_states`, for a cluster with one partition. With it, any walk through the spec is a
+schedule for the cluster. The cluster must take one step for each event (see `Settings.one_step_per_event`).
 """
 
 from __future__ import annotations
@@ -9,44 +9,55 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from logproof.model.cluster import events as e
 from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.partition import ALL
+from logproof.model.controller.metadata import PartitionChange
 from logproof.model.events import Event
 
 EVENTS: Mapping[str, Callable[..., Event]] = {
-    "leader_append": lambda _, leader: ("produce", leader),
-    "leader_append_with_acks_1": lambda _, leader: ("produce", leader, 1),
-    "leader_advance_high_watermark": lambda _, leader: ("advance_high_watermark", leader, 1),
-    "leader_request_isr_shrink": lambda _, leader, follower: ("shrink_isr", leader, follower),
-    "leader_request_isr_expand": lambda _, leader, follower: ("expand_isr", leader, follower),
-    "leader_give_up_isr_change": lambda _, leader: ("take_answer", leader),
-    "leader_answer_parked_fetch": lambda _, _leader, follower: ("answer_parked_fetch", follower),
-    "leader_handle_fetch": lambda _, _leader, follower: ("answer_fetch", follower),
-    "follower_fetch": lambda _, follower: ("fetch", follower),
-    "follower_take_response": lambda _, follower: ("take_response", follower),
-    "fetch_is_lost": lambda _, follower: ("lose_fetch", follower),
-    "broker_read_metadata": lambda cluster, number, partition_epoch: (
-        "read_metadata", number, partition_epoch - cluster.brokers[number].partition_epoch
+    "leader_append": lambda _, leader: e.Produce(0, leader),
+    "leader_append_with_acks_1": lambda _, leader: e.Produce(0, leader, 1),
+    "leader_advance_high_watermark": lambda _, leader: e.AdvanceHighWatermark(0, leader, 1),
+    "leader_request_isr_shrink": lambda _, leader, follower: e.ShrinkIsr(0, leader, follower),
+    "leader_request_isr_expand": lambda _, leader, follower: e.ExpandIsr(0, leader, follower),
+    "leader_give_up_isr_change": lambda _, leader: e.TakeRefusal(0, leader),
+    "leader_answer_parked_fetch": lambda _, _leader, follower: e.AnswerParkedFetch(0, follower),
+    "leader_handle_fetch": lambda _, _leader, follower: e.AnswerFetch(0, follower),
+    "follower_fetch": lambda _, follower: e.Fetch(0, follower),
+    "follower_take_response": lambda _, follower: e.TakeResponse(0, follower),
+    "fetch_is_lost": lambda _, follower: e.LoseFetch(0, follower),
+    "broker_read_metadata": lambda cluster, at, epoch: e.ReadMetadata(at, batches_until(cluster, at, epoch)),
+    "broker_restart": lambda _, number: e.Restart(number),
+    "broker_restart_uncleanly": lambda cluster, number, kept: e.Restart(
+        number, cluster.partitions[0].replicas[number].log.end_offset - kept
     ),
-    "broker_restart": lambda _, number: ("restart", number),
-    "broker_restart_uncleanly": lambda cluster, number, kept: (
-        "restart_uncleanly", number, cluster.brokers[number].log.end_offset - kept
-    ),
-    "controller_elect_leader": lambda _, leader: ("elect", leader),
-    "controller_elect_uncleanly": lambda _, leader: ("elect_uncleanly", leader),
-    "controller_fence": lambda _, number, _successor: ("fence", number),
-    "controller_unfence": lambda _, number: ("unfence", number),
-    "controller_readd_replica": lambda _, number: ("readd", number),
-    "controller_alter_partition": lambda _, leader: ("alter_partition", leader),
+    "controller_elect_leader": lambda _, leader: e.Elect(0, leader),
+    "controller_elect_uncleanly": lambda _, leader: e.ElectUncleanly(0, leader),
+    "controller_fence": lambda _, number, _successor: e.Fence(number),
+    "controller_unfence": lambda _, number: e.Unfence(number),
+    "controller_readd_replica": lambda _, number: e.Readd(0, number),
+    "controller_alter_partition": lambda _, leader: e.AlterPartition(0, leader),
 }  # fmt: skip
 """For each action, a function of the cluster and the action's arguments."""
-DELIVERIES: Final = "answer_fetch", "answer_parked_fetch", "take_response"
+DELIVERIES: Final = e.AnswerFetch, e.AnswerParkedFetch, e.TakeResponse
 """The events that may deliver a message of a fetch. If it is outdated, the receiver refuses it, and it is lost."""
 OFFERS: Mapping[str, Callable[..., tuple[Event, ...]]] = {
-    "broker_read_metadata": lambda number, _partition_epoch: (("read_metadata", number, 1),),
-    "broker_restart_uncleanly": lambda number, _kept: (("restart_uncleanly", number, 0),),
-    "fetch_is_lost": lambda follower: tuple((name, follower) for name in (*DELIVERIES, "lose_fetch")),
+    "broker_read_metadata": lambda number, _partition_epoch: (e.ReadMetadata(number, ALL),),
+    "broker_restart_uncleanly": lambda number, _kept: (e.Restart(number, 0),),
+    "fetch_is_lost": lambda follower: tuple(kind(0, follower) for kind in (*DELIVERIES, e.LoseFetch)),
 }
 """The actions for which other events, too, can lead to a step, or events with other numbers."""
+
+
+def batches_until(cluster: Cluster, broker: int, partition_epoch: int) -> int:
+    """How many more batches of the metadata log a broker must read to know a partition epoch."""
+    left = partition_epoch - cluster.partitions[0].replicas[broker].state.partition_epoch
+    count = 0
+    for records in cluster.log[cluster.brokers[broker].metadata_offset :]:
+        if left > 0:
+            left, count = left - sum(isinstance(record, PartitionChange) for record in records), count + 1
+    return count
 
 
 def event_of(cluster: Cluster, action: str, arguments: tuple[int, ...]) -> Event:

@@ -1,66 +1,49 @@
-"""What the reference cluster does, as a journal of steps and writes in the state of `specs.kraft_replication`.
+"""What one partition does, as a journal of steps and writes in the state of `specs.kraft_replication`.
+
+The spec counts batches where the cluster counts records, and numbers the replicas from 0. It has neither retention nor
+compaction. So its logs keep what those remove, and the partition is not judged any more once that makes a difference.
 
 This holds names and slices, no decisions: whatever would need one belongs into the spec.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from bisect import bisect_right
+from collections.abc import Iterable, Mapping, Sized
 from functools import lru_cache
-from itertools import chain
-from typing import Any, Final
+from typing import Final
 
-from logproof.checkers.refinement.cluster_fields import (
-    FETCH_FIELDS,
-    NO_REQUEST,
-    STAGES,
-    follower_fields,
-    members,
-    partition_fields,
-    request_fields,
-)
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.model.cluster.cluster import Cluster
-from logproof.model.cluster.observer import Observer
+from logproof.checkers.refinement.spec_judge import Journal
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.messages import DivergingResponse, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
+from logproof.model.cluster.observer import PartitionObserver
+from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.settings import Settings
+from logproof.model.controller.metadata import Metadata
+from logproof.model.protocol import NO_EPOCH, Error
 from logproof.specs.kraft_replication import state, unclean_election
 from logproof.specs.language import NONE
 
-ACTIONS: Mapping[str, str] = {
-    "append": "leader_append",
-    "append_with_acks_1": "leader_append_with_acks_1",
-    "advance_high_watermark": "leader_advance_high_watermark",
-    "fetch": "follower_fetch",
-    "answer_fetch": "leader_handle_fetch",
-    "answer_parked_fetch": "leader_answer_parked_fetch",
-    "take_response": "follower_take_response",
-    "lose_fetch": "fetch_is_lost",
-    "read_metadata": "broker_read_metadata",
-    "shrink_isr": "leader_request_isr_shrink",
-    "expand_isr": "leader_request_isr_expand",
-    "alter_partition": "controller_alter_partition",
-    "take_answer": "leader_give_up_isr_change",
-    "elect": "controller_elect_leader",
-    "elect_uncleanly": "controller_elect_uncleanly",
-    "fence": "controller_fence",
-    "unfence": "controller_unfence",
-    "restart": "broker_restart",
-    "restart_uncleanly": "broker_restart_uncleanly",
-    "readd": "controller_readd_replica",
-}
-"""The action of the spec for each change that the cluster tells."""
+Part = tuple[int, ...]
+"""A column, the number of values, and the values from there on."""
+STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.INELIGIBLE_REPLICA: state.REFUSED}
+"""The stages of a request for another ISR by the controller's answer. With any other, it is still a request."""
+NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
+REMOVED: Final = "replicas exchange what retention or compaction has removed"
+FULL: Final = "a partition has more batches or epochs than the spec"
 RECORDS: Final = 512
-"""How many records a run may write."""
+"""How many batches the spec has room for."""
 PARTITION_EPOCHS: Final = 512
-"""How often the partition may change in a run."""
+"""How often the partition may change in the spec."""
 FAULTS: Final = 1 << 14
 """How many faults of each kind a run may have."""
 
 
-def bounds_of(settings: Settings) -> dict[str, int]:
+def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int) -> dict[str, int]:
     """Bounds of the spec that no run reaches."""
     return {
-        "replicas": settings.replicas, "min_insync_replicas": settings.min_insync_replicas,
+        "replicas": replicas, "min_insync_replicas": min_insync_replicas,
         "log_size": RECORDS, "max_records": RECORDS, "max_leader_epoch": PARTITION_EPOCHS,
         "max_partition_epoch": PARTITION_EPOCHS, "max_fences": FAULTS, "max_lossy_restarts": FAULTS,
         "max_clean_restarts": FAULTS // 2, "max_reassignments": FAULTS, "acks_1": 1,
@@ -68,245 +51,313 @@ def bounds_of(settings: Settings) -> dict[str, int]:
     }  # fmt: skip
 
 
-def oracle_for(settings: Settings) -> Oracle:
-    """The judge of a cluster. It is shared by all clusters with the same bounds, whatever bugs they have."""
-    return oracle_with(**bounds_of(settings))
+def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int) -> Oracle:
+    """The judge of a partition. It is shared by all partitions with the same bounds, whatever bugs they have."""
+    return oracle_with(**bounds_of(settings, replicas, min_insync_replicas))
 
 
-@lru_cache(maxsize=8)
+@lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that judges clusters with these bounds."""
     return Oracle(unclean_election.WHOLE_PROTOCOL, bounds, unclean_election.HISTORY)
 
 
-class ClusterStates(Observer):
-    """Writes the journal of a cluster: each change, and the columns of the spec's state that it touches."""
+class PartitionStates(PartitionObserver, Journal):
+    """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
 
-    def __init__(self, oracle: Oracle) -> None:
-        """The cluster is given by `begin`, because it needs its observer when it is created."""
-        self.oracle = oracle
-        self.journal: list[int] = []
-        self.cluster: Any = None  # Cluster, from `begin` on
-        self.numbers = {change: oracle.numbers[action] for change, action in ACTIONS.items()}
-        replicas = range(oracle.instance.bounds["replicas"])
-        place = oracle.places
-        self.logs = [place["replicas", r, "entries", 0, "id"] for r in replicas]
-        self.ends = [place["replicas", r, "log_end_offset"] for r in replicas]
-        self.followers = [[place["replicas", r, "followers", f, "log_end_offset"] for f in replicas] for r in replicas]
-        self.fetches = [place["fetches", r, "stage"] for r in replicas]
-        self.requests = [place["requests", r, "stage"] for r in replicas]
-        self.metadata = place["metadata", 0, "leader"]
-        self.controller = place["controller", "partition_epoch"]
-        self.next_record = place["next_record_id",]
-        self.fetch_entries = 2 * oracle.instance.bounds["fetch_size"]
+    def __init__(self, partition: Partition, metadata: Metadata, events: Sized) -> None:
+        """Observe a partition that has just been created. `metadata` is what is committed."""
+        brokers, topic = tuple(partition.replicas), partition.state.topic
+        oracle = oracle_for(partition.settings, len(brokers), topic.min_insync_replicas)
+        Journal.__init__(self, oracle, events)
+        self.partition, self.replicas, self.committed = partition, partition.replicas, metadata
+        self.index = {broker: index for index, broker in enumerate(brokers)}
+        self.numbers, place = oracle.numbers, oracle.places
+        self.logs = {b: place["replicas", r, "entries", 0, "id"] for b, r in self.index.items()}
+        self.heads = {b: place["replicas", r, "log_end_offset"] for b, r in self.index.items()}
+        self.fetches = {b: place["fetches", r, "stage"] for b, r in self.index.items()}
+        self.requests = {b: place["requests", r, "stage"] for b, r in self.index.items()}
+        self.metadata, self.controller = place["metadata", 0, "leader"], place["controller", "partition_epoch"]
+        self.next_record, self.fetch_entries = place["next_record_id",], 2 * oracle.instance.bounds["fetch_size"]
+        self.sets: dict[frozenset[int], int] = {}
         self.oldest = 0
         """The records of the metadata log below this are blank: every broker is past them."""
+        self.ids: dict[tuple[int, int], int] = {}
+        """The number of each batch, by its leader epoch and its offset."""
+        self.batch_ends: dict[int, list[int]] = {broker: [] for broker in brokers}
+        """The offset after each batch of each replica, also of those that it has removed."""
+        self.flights: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
+        """The fetch of each follower or its answer, as the spec has it."""
+        self.high_watermarks = dict.fromkeys(brokers, 0)
+        """Those of leaders, in batches."""
+        self.initial = self.read_anew(self.initial)
+        partition.observer = self
 
-    def begin(self, cluster: Cluster) -> None:
-        """Observe a cluster that has just been created."""
-        self.cluster = cluster
+    def stop(self, reason: str) -> None:
+        """Write nothing more."""
+        self.stopped, self.partition.observer = reason, PartitionObserver()
 
-    def write(self, change: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
-        """Append a step. Each part is a column, the number of values, and the values from there on."""
-        self.journal += (self.numbers[change], *arguments, len(parts))
+    def write(self, action: str, number: int, arguments: tuple[int, ...], *parts: Part) -> None:
+        """Append a step whose first argument is a broker."""
+        step = [self.numbers[action], self.index[number], *arguments, len(parts)]
         for part in parts:
-            self.journal += part
+            step += part
+        self.add(step)
+        if len(self.partition.states) >= PARTITION_EPOCHS - 2:
+            self.stop(FULL)
 
     # -- the parts of the state
 
-    def broker_part(self, number: int) -> tuple[int, ...]:
-        """All that a broker knows, but its log."""
-        broker = self.cluster.brokers[number]
-        known = tuple(chain.from_iterable(map(follower_fields, broker.followers)))
+    def members(self, brokers: frozenset[int]) -> int:
+        """A set as the spec has it."""
+        if brokers not in self.sets:
+            self.sets[brokers] = sum(1 << self.index[broker] for broker in brokers if broker in self.index)
+        return self.sets[brokers]
+
+    def broker_part(self, number: int) -> Part:
+        """All that a replica knows, but its log."""
+        replica, ends, known = self.replicas[number], self.batch_ends[number], list[int]()
+        for follower in map(replica.followers.__getitem__, self.index):
+            end = follower.log_end_offset
+            known += NONE if end is None else bisect_right(ends, end), follower.broker_epoch
         return (
-            self.ends[number], 5 + len(known), broker.log.end_offset, broker.high_watermark, broker.broker_epoch,
-            broker.partition_epoch, broker.epoch_start_offset, *known,
+            self.heads[number], 5 + len(known), bisect_right(ends, replica.log.end_offset),
+            bisect_right(ends, replica.high_watermark), replica.broker_epoch, replica.state.partition_epoch,
+            bisect_right(ends, replica.epoch_start_offset), *known,
         )  # fmt: skip
 
-    def log_part(self, number: int, offset: int) -> tuple[int, ...]:
-        """The entries of a broker's log from an offset on."""
-        log = self.cluster.brokers[number].log
-        entries = tuple(chain.from_iterable(log.read(offset, log.end_offset)))
-        return self.logs[number] + 2 * offset, len(entries), *entries
+    def entries(self, batches: Iterable[EncodedBatch]) -> list[int]:
+        """Batches as the spec has them."""
+        fields = list[int]()
+        for batch in batches:
+            header = batch.header
+            fields += self.ids.get((header.leader_epoch, header.base_offset), 0), header.leader_epoch
+        return fields
 
-    def blank_log_part(self, number: int) -> tuple[int, ...]:
-        """The room after the end of a broker's log."""
-        end = self.cluster.brokers[number].log.end_offset
-        return self.logs[number] + 2 * end, 2 * (end - RECORDS)
+    def cut_part(self, number: int) -> Part:
+        """The room after the end of a log, which may have become shorter."""
+        ends, log = self.batch_ends[number], self.replicas[number].log
+        del ends[bisect_right(ends, log.end_offset) :]
+        return self.logs[number] + 2 * len(ends), 2 * (len(ends) - RECORDS)
 
-    def fetch_part(self, number: int) -> tuple[int, ...]:
-        """The fetch under way, or its answer without the records."""
-        message = self.cluster.fetches[number]
-        return self.fetches[number], 7, *FETCH_FIELDS[type(message)](message)
+    def fetch_parts(self, number: int) -> tuple[Part, Part]:
+        """The fetch under way, which is a request or none."""
+        if self.partition.fetches[number] is None:
+            self.flights[number] = NO_FETCH
+        return (self.fetches[number], 7, *self.flights[number]), (self.fetches[number] + 7, -self.fetch_entries)
 
-    def fetched_part(self, number: int) -> tuple[int, ...]:
-        """The records in the answer to a fetch."""
-        entries = tuple(chain.from_iterable(getattr(self.cluster.fetches[number], "entries", ())))
-        return self.fetches[number] + 7, len(entries), *entries
-
-    def no_fetch_parts(self, number: int) -> tuple[tuple[int, ...], tuple[int, ...]]:
-        """No fetch, and no records."""
-        return self.fetch_part(number), (self.fetches[number] + 7, -self.fetch_entries)
-
-    def request_part(self, number: int) -> tuple[int, ...]:
+    def request_part(self, number: int) -> Part:
         """The last request for another ISR."""
-        found = self.cluster.requests[number]
-        fields = NO_REQUEST if found is None else (STAGES[found[1]], *request_fields(found[0]))
-        return self.requests[number], 5, *fields
+        found = self.partition.requests[number]
+        if found is None:
+            return self.requests[number], 5, state.NOTHING, 0, 0, 0, 0
+        request, answer = found
+        epochs = request.partition_epoch, request.leader_epoch, request.new_member_epoch
+        return self.requests[number], 5, STAGES.get(answer, state.REQUEST), self.members(request.isr), *epochs
 
-    def controller_part(self) -> tuple[int, ...]:
-        """What the controller knows besides its metadata log."""
-        controller = self.cluster.controller
-        return self.controller, 3, controller.partition_epoch, members(controller.elr), members(controller.fenced)
+    def metadata_part(self, epoch: int) -> Part:
+        """A record of the metadata log."""
+        found = self.partition.states[epoch]
+        leader = NONE if found.leader is None else self.index[found.leader]
+        return self.metadata + 3 * epoch, 3, leader, found.leader_epoch, self.members(found.isr)
 
-    def metadata_part(self) -> tuple[int, ...]:
-        """The newest record of the metadata log."""
-        controller = self.cluster.controller
-        return self.metadata + 3 * controller.partition_epoch, 3, *partition_fields(controller.partition)
+    def controller_parts(self) -> tuple[Part, Part]:
+        """What the controller knows, and the newest record of its log."""
+        newest = self.partition.state
+        known = newest.partition_epoch, self.members(newest.elr), self.members(self.committed.fenced)
+        return (self.controller, 3, *known), self.metadata_part(newest.partition_epoch)
 
-    def blank_metadata_part(self) -> tuple[int, ...]:
+    def blank_metadata_part(self) -> Part:
         """The records of the metadata log that every broker is past now."""
         first = self.oldest
-        self.oldest = min(broker.partition_epoch for broker in self.cluster.brokers)
+        self.oldest = min(replica.state.partition_epoch for replica in self.replicas.values())
         return self.metadata + 3 * first, 3 * (self.oldest - first), *(NONE, NONE, 0) * (self.oldest - first)
 
-    # -- the changes; see Observer
+    # -- the changes; see PartitionObserver
 
-    def append(self, leader: int, change: str = "append") -> None:
-        """The record, and the new end of the log."""
-        log = self.cluster.brokers[leader].log
-        end = log.end_offset
-        ((value, epoch),) = log.read(end - 1, end)
-        self.journal += [
-            self.numbers[change], leader, 3, self.logs[leader] + 2 * end - 2, 2, value, epoch,
-            self.ends[leader], 1, end, self.next_record, 1, self.cluster.records,
-        ]  # fmt: skip
+    def append(self, leader: int, action: str = "leader_append") -> None:
+        """The batch, and the new end of the log."""
+        if len(self.ids) >= RECORDS:
+            self.stop(FULL)
+            return
+        log, ends = self.replicas[leader].log, self.batch_ends[leader]
+        header = log.batches[-1].header
+        self.ids[header.leader_epoch, header.base_offset] = number = len(self.ids)
+        ends.append(log.end_offset)
+        self.add((
+            self.numbers[action], self.index[leader], 3, self.logs[leader] + 2 * len(ends) - 2, 2, number,
+            header.leader_epoch, self.heads[leader], 1, len(ends), self.next_record, 1, number + 1,
+        ))  # fmt: skip
 
     def append_with_acks_1(self, leader: int) -> None:
         """The same."""
-        self.append(leader, "append_with_acks_1")
+        self.append(leader, "leader_append_with_acks_1")
 
-    def advance_high_watermark(self, leader: int, offset: int) -> None:
+    def advance_high_watermark(self, leader: int) -> None:
         """The high watermark."""
-        self.journal += (self.numbers["advance_high_watermark"], leader, 1, self.ends[leader] + 1, 1, offset + 1)
+        replica = self.replicas[leader]
+        count = bisect_right(self.batch_ends[leader], replica.high_watermark)
+        if replica.log.intact_offset and count > self.high_watermarks[leader] + 1:
+            self.stop(REMOVED)
+            return
+        self.high_watermarks[leader] = count
+        self.add(
+            (self.numbers["leader_advance_high_watermark"], self.index[leader], 1, self.heads[leader] + 1, 1, count)
+        )
 
     def fetch(self, follower: int) -> None:
         """The request."""
-        request = self.cluster.fetches[follower]
-        self.journal += [self.numbers["fetch"], follower, 1, self.fetches[follower], 5, state.REQUEST, *request[1:]]
+        request = self.partition.fetches[follower]
+        assert isinstance(request, FetchRequest)
+        if request.last_epoch == NO_EPOCH and request.log_start_offset:
+            self.stop(REMOVED)
+            return
+        count = bisect_right(self.batch_ends[follower], request.offset)
+        fields = self.flights[follower] = (
+            state.REQUEST,
+            request.leader_epoch,
+            request.broker_epoch,
+            count,
+            request.last_epoch,
+            0,
+            0,
+        )
+        self.add((self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], 7, *fields))
 
-    def answer_fetch(self, leader: int, follower: int) -> None:
+    def answer_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
         """The response, and what the leader has learnt of the follower."""
-        at, message = self.fetches[follower], self.cluster.fetches[follower]
-        known, entries = self.cluster.brokers[leader].followers[follower], getattr(message, "entries", ())
-        end = NONE if known.log_end_offset is None else known.log_end_offset
-        self.journal += [
-            self.numbers["answer_fetch"], leader, follower, 3, at, 7, *FETCH_FIELDS[type(message)](message),
-            self.followers[leader][follower], 2, end, known.broker_epoch, at + 7, 2 * len(entries),
-        ]  # fmt: skip
-        for entry in entries:
-            self.journal += entry
+        answer, ends, replica = self.partition.fetches[follower], self.batch_ends[leader], self.replicas[leader]
+        asked, intact, entries = self.flights[follower][1:4], replica.log.intact_offset, list[int]()
+        if isinstance(answer, ParkedFetch):
+            fields = state.PARKED, *asked, NONE, 0, 0
+        elif isinstance(answer, FetchResponse) and answer.request.offset >= intact:
+            fields = state.RESPONSE, *asked, NONE, bisect_right(ends, answer.high_watermark), len(answer.batches)
+            entries = self.entries(answer.batches)
+        elif isinstance(answer, DivergingResponse) and not (intact and answer.end_offset <= intact):
+            fields = state.DIVERGING, *asked, answer.epoch, bisect_right(ends, answer.end_offset), 0
+        else:
+            self.stop(REMOVED)
+            return
+        self.flights[follower], known, at = fields, replica.followers[follower], self.fetches[follower]
+        end = NONE if known.log_end_offset is None else bisect_right(ends, known.log_end_offset)
+        self.add((
+            self.numbers[action], self.index[leader], self.index[follower], 3, at, 7, *fields,
+            self.heads[leader] + 5 + 2 * self.index[follower], 2, end, known.broker_epoch,
+            at + 7, len(entries), *entries,
+        ))  # fmt: skip
 
     def answer_parked_fetch(self, leader: int, follower: int) -> None:
         """The response."""
-        parts = self.fetch_part(follower), self.fetched_part(follower)
-        self.write("answer_parked_fetch", (leader, follower), *parts)
+        self.answer_fetch(leader, follower, "leader_answer_parked_fetch")
 
-    def take_response(self, follower: int, offset: int) -> None:
-        """The log from the offset of the fetch on, and the high watermark."""
-        broker, at, start = self.cluster.brokers[follower], self.fetches[follower], self.logs[follower]
-        end = broker.log.end_offset
-        entries = broker.log.read(offset, end)
-        self.journal += [
-            self.numbers["take_response"], follower, 5, *self.fetch_part(follower), at + 7, -self.fetch_entries,
-            self.ends[follower], 2, end, broker.high_watermark, start + 2 * end, 2 * (end - RECORDS),
-            start + 2 * offset, 2 * len(entries),
-        ]  # fmt: skip
-        for entry in entries:
-            self.journal += entry
+    def take_response(self, follower: int, response: FetchAnswer) -> None:
+        """The end of the log, and the high watermark."""
+        replica, ends, at = self.replicas[follower], self.batch_ends[follower], self.fetches[follower]
+        log, self.flights[follower] = replica.log, NO_FETCH
+        if isinstance(response, FetchResponse):
+            batches = log.read(ends[-1] if ends else 0, RECORDS) if response.batches else ()
+            entries = self.entries(batches)
+            part = self.logs[follower] + 2 * len(ends), len(entries), *entries
+            ends += [batch.header.next_offset for batch in batches]
+        elif log.intact_offset and log.end_offset <= log.intact_offset:
+            self.stop(REMOVED)
+            return
+        else:
+            part = self.cut_part(follower)
+        self.add((
+            self.numbers["follower_take_response"], self.index[follower], 4, at, 7, *NO_FETCH, at + 7,
+            -self.fetch_entries, self.heads[follower], 2, len(ends), bisect_right(ends, replica.high_watermark), *part,
+        ))  # fmt: skip
 
     def lose_fetch(self, follower: int) -> None:
         """No fetch."""
-        self.write("lose_fetch", (follower,), *self.no_fetch_parts(follower))
+        self.write("fetch_is_lost", follower, (), *self.fetch_parts(follower))
 
     def read_metadata(self, number: int) -> None:
         """What the broker knows now, and its request, which may be settled."""
         parts = self.broker_part(number), self.request_part(number), self.blank_metadata_part()
-        self.write("read_metadata", (number, self.cluster.brokers[number].partition_epoch), *parts)
+        self.high_watermarks[number] = parts[0][3]
+        self.write("broker_read_metadata", number, (self.replicas[number].state.partition_epoch,), *parts)
 
     def shrink_isr(self, leader: int, follower: int) -> None:
         """The request."""
-        self.write("shrink_isr", (leader, follower), self.request_part(leader))
+        self.write("leader_request_isr_shrink", leader, (self.index[follower],), self.request_part(leader))
 
     def expand_isr(self, leader: int, follower: int) -> None:
         """The request."""
-        self.write("expand_isr", (leader, follower), self.request_part(leader))
+        self.write("leader_request_isr_expand", leader, (self.index[follower],), self.request_part(leader))
 
     def alter_partition(self, leader: int) -> None:
         """The answer, and what the controller has changed."""
-        parts = self.request_part(leader), self.controller_part(), self.metadata_part()
-        self.write("alter_partition", (leader,), *parts)
+        self.write("controller_alter_partition", leader, (), self.request_part(leader), *self.controller_parts())
 
-    def take_answer(self, leader: int) -> None:
+    def take_refusal(self, leader: int) -> None:
         """No request."""
-        self.write("take_answer", (leader,), self.request_part(leader))
+        self.write("leader_give_up_isr_change", leader, (), self.request_part(leader))
 
     def elect(self, leader: int) -> None:
         """What the controller has changed."""
-        self.write("elect", (leader,), self.controller_part(), self.metadata_part())
+        self.write("controller_elect_leader", leader, (), *self.controller_parts())
 
     def elect_uncleanly(self, leader: int) -> None:
         """What the controller has changed."""
-        self.write("elect_uncleanly", (leader,), self.controller_part(), self.metadata_part())
+        self.write("controller_elect_uncleanly", leader, (), *self.controller_parts())
 
     def fence(self, number: int, successor: int | None) -> None:
         """What the controller has changed."""
-        arguments = number, NONE if successor is None else successor
-        self.write("fence", arguments, self.controller_part(), self.metadata_part())
+        arguments = (NONE if successor is None else self.index[successor],)
+        self.write("controller_fence", number, arguments, *self.controller_parts())
 
     def unfence(self, number: int) -> None:
         """What the controller has changed."""
-        self.write("unfence", (number,), self.controller_part(), self.metadata_part())
+        self.write("controller_unfence", number, (), *self.controller_parts())
 
     def restart(self, number: int) -> None:
-        """The broker in its new session."""
-        self.write("restart", (number,), *self.started_parts(number))
+        """The replica in its new session."""
+        self.write("broker_restart", number, (), *self.started_parts(number))
 
-    def restart_uncleanly(self, number: int, kept: int) -> None:
-        """The broker in its new session."""
-        self.write("restart_uncleanly", (number, kept), *self.started_parts(number))
+    def restart_uncleanly(self, number: int) -> None:
+        """The replica in its new session."""
+        parts, log = self.started_parts(number), self.replicas[number].log
+        if log.intact_offset and log.end_offset not in self.batch_ends[number][-1:]:
+            self.stop(REMOVED)
+        else:
+            self.write("broker_restart_uncleanly", number, (len(self.batch_ends[number]),), *parts)
 
     def readd(self, number: int) -> None:
         """The follower without data."""
-        self.write("readd", (number,), *self.started_parts(number))
+        self.write("controller_readd_replica", number, (), *self.started_parts(number))
 
-    def started_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
-        """All that may change when a broker starts anew."""
+    def started_parts(self, number: int) -> tuple[Part, ...]:
+        """All that may change when a replica starts anew."""
         return (
-            self.controller_part(), self.metadata_part(), self.blank_log_part(number), self.broker_part(number),
-            *self.no_fetch_parts(number), self.request_part(number), self.blank_metadata_part(),
+            *self.controller_parts(), self.cut_part(number), self.broker_part(number), *self.fetch_parts(number),
+            self.request_part(number), self.blank_metadata_part(),
         )  # fmt: skip
 
-    def full_row(self) -> Array:
-        """The whole state but its history, read anew from the cluster."""
-        return self.read_anew(self.oracle.initial)[: self.oracle.compared]
+    def full_row(self, told: Array) -> Array | None:
+        """The whole state but its history, read anew from the partition."""
+        return None if self.partition.is_deleted else self.read_anew(told)[: self.oracle.compared]
 
-    def read_anew(self, row: Array, entries: int = RECORDS) -> Array:
-        """A state that was told in the journal, with everything read anew from the cluster but its history.
-
-        Of each log, only so many entries at the end are read. The result differs from the state if a write was
-        forgotten.
-        """
-        cluster, row = self.cluster, row.copy()
-        epochs = range(self.oldest, cluster.controller.partition_epoch + 1)
+    def read_anew(self, told: Array) -> Array:
+        """The state, read anew. Only what was removed from logs, and the offsets in messages, are as they were told."""
+        row, partition = told.copy(), self.partition
         parts = [
-            (self.metadata, 3 * self.oldest, *(NONE, NONE, 0) * self.oldest),
-            *((self.metadata + 3 * e, 3, *partition_fields(cluster.partition_states[e])) for e in epochs),
-            self.controller_part(), (self.next_record, 1, cluster.records),
+            (self.metadata, 3 * self.oldest, *(NONE, NONE, 0) * self.oldest), (self.next_record, 1, len(self.ids)),
+            *map(self.metadata_part, range(self.oldest, len(partition.states))), *self.controller_parts(),
         ]  # fmt: skip
-        for r, broker in enumerate(cluster.brokers):
-            parts += self.log_part(r, max(broker.log.end_offset - entries, 0)), self.blank_log_part(r)
-            parts += self.broker_part(r), self.request_part(r), self.fetch_part(r), self.fetched_part(r)
+        for number, replica in self.replicas.items():
+            fetch, log = partition.fetches[number], replica.log
+            kept = self.entries(log.read(log.intact_offset, RECORDS))
+            first = self.logs[number] + 2 * bisect_right(self.batch_ends[number], log.intact_offset)
+            row[first : self.logs[number] + 2 * RECORDS] = 0
+            fetched = self.entries(fetch.batches if isinstance(fetch, FetchResponse) else ())
+            parts += (first, len(kept), *kept), self.broker_part(number)
+            parts += (
+                self.request_part(number),
+                (self.fetches[number], 7, *(NO_FETCH if fetch is None else self.flights[number])),
+            )
+            parts.append((self.fetches[number] + 7, len(fetched), *fetched))
         for column, count, *values in parts:
-            row[column : column + abs(count)] = values or 0
+            row[column : column + count] = values
         return row

@@ -15,13 +15,13 @@ from functools import partial
 
 from logproof.checkers.refinement.lockstep import InternalAction, Walk, walk
 from logproof.checkers.simulation.choices import Choices, choices_from_seed
-from logproof.model.client.messages import Error, Leader, ProduceRequest, ProduceResponse
-from logproof.model.client.producer import Producer
+from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.producer_state import NO_BUGS, ProducerStateManager, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader
 from logproof.model.log.records.record import Record as LogRecord
+from logproof.model.protocol import Error, Leader, Produced
 from logproof.specs import idempotent_producer as spec
 from logproof.specs.language import Record, add, insert
 from logproof.specs.language.instance import Step, at
@@ -45,7 +45,7 @@ class IdempotentWrites:
         self.logs: list[list[BatchHeader]] = [[] for _ in self.replicas]
         self.records: dict[tuple[int, int], int] = {}
         """The number of the record that has an epoch and a sequence number."""
-        self.requests: dict[tuple[int, int], ProduceRequest] = {}
+        self.requests: dict[tuple[int, int], Sending] = {}
         """The last request with each record and epoch."""
         self.firsts, self.sent = [0], [0]
         """For each epoch of the producer, the first record that it numbered, and the end of those that it has sent."""
@@ -92,7 +92,7 @@ class IdempotentWrites:
             header = request.batch.header
             self.requests[self.records[header.producer_epoch, header.base_sequence], header.producer_epoch] = request
 
-    def _handle_produce(self, request: ProduceRequest, record: int) -> None:
+    def _handle_produce(self, request: Sending, record: int) -> None:
         """The leader appends a batch, recognises it, or refuses it. The producer reacts if it is the oldest one."""
         leader, log, header = self.replicas[self.leader], self.logs[self.leader], request.batch.header
         if leader.find_duplicate(header) is not None:
@@ -103,7 +103,7 @@ class IdempotentWrites:
             log.append(appended)
             leader.append(appended)
         elif error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and record == self._acknowledged():
-            self.producer.handle_response(ProduceResponse(request.number, error), self.now, 0)
+            self.producer.handle_response(request.number, Produced(error), self.now, 0)
             self._poll()
 
     def _acknowledge(self) -> None:
@@ -113,8 +113,8 @@ class IdempotentWrites:
             return
         found = self.replicas[self.leader].find_duplicate(unfinished[0].encoded.header)
         if found is not None and all(found.last_offset < len(log) for log in self.logs):
-            response = ProduceResponse(unfinished[0].request, Error.NONE, found.first_offset)
-            self.producer.handle_response(response, self.now, 0)
+            response = Produced(Error.NONE, found.first_offset)
+            self.producer.handle_response(unfinished[0].request, response, self.now, 0)
             self._poll()
 
     def _fetch(self, follower: int) -> None:

@@ -5,12 +5,13 @@ This holds names and slices, no decisions: whatever would need one belongs into 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sized
 from functools import cache
 from typing import Any, Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.quorum_oracle import ENTRIES, FETCH_SIZE, NODES
+from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS, FETCH_SIZE, NODES
+from logproof.checkers.refinement.spec_judge import Journal
 from logproof.model.events import CONTROLLER
 from logproof.model.quorum.messages import DivergingResponse, Entry, Fetch, FetchResponse, Snapshot
 from logproof.model.quorum.node import Node, Role
@@ -52,13 +53,12 @@ def voter_set(voters: frozenset[int]) -> int:
     return spec_set(voters)
 
 
-class QuorumStates(Observer):
+class QuorumStates(Observer, Journal):
     """Writes the journal of a quorum: each change, and the columns of the spec's state that it touches."""
 
-    def __init__(self, oracle: Oracle) -> None:
+    def __init__(self, oracle: Oracle, events: Sized) -> None:
         """The quorum is given by `begin`, because it needs its observer when it is created."""
-        self.oracle = oracle
-        self.journal: list[int] = []
+        Journal.__init__(self, oracle, events)
         self.quorum: Any = None  # Quorum, from `begin` on
         self.first = dict[tuple[int, int], Any]()
         """The first value with each epoch and offset. There should never be another one."""
@@ -84,9 +84,12 @@ class QuorumStates(Observer):
 
     def write(self, action: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
         """Append a step. Each part is a column, the number of values, and the values from there on."""
-        self.journal += (self.oracle.numbers[action], *arguments, len(parts))
+        step = [self.oracle.numbers[action], *arguments, len(parts)]
         for part in parts:
-            self.journal += part
+            step += part
+        self.add(step)
+        if len(self.first) >= ENTRIES - 1 or self.quorum.nodes[CONTROLLER + arguments[0]].epoch >= EPOCHS - 2:
+            self.stopped, self.quorum.observer = "the metadata log is longer than the spec's", Observer()
 
     # -- the parts of the state
 
@@ -291,7 +294,7 @@ class QuorumStates(Observer):
         )  # fmt: skip
         self.write("follower_handle_fetch_response", (follower - CONTROLLER,), *parts)
 
-    def full_row(self) -> Array:
+    def full_row(self, _told: Array) -> Array:
         """The whole state, read anew from the quorum. It differs from the journal if a write was forgotten."""
         row, quorum = self.oracle.initial.copy(), self.quorum
         parts = [

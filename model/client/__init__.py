@@ -1,1 +1,1 @@
-"""The client: how a producer chooses the partition of a record."""
+"""Clients: the producer, the consumer, which may be a member of a group, and the applications that use them."""

@@ -6,7 +6,7 @@ Left out: the pool of buffers for reuse; flush and close; several threads that s
 
 from __future__ import annotations
 
-from collections import deque
+from collections import defaultdict, deque
 
 from logproof.model.client.producer_batch import ProducerBatch, size_of
 from logproof.model.client.settings import ProducerSettings
@@ -16,9 +16,10 @@ from logproof.model.log.records.record import Record
 class RecordAccumulator:
     """The queues of a producer. Each batch takes its memory when it is created, and returns it when it has ended."""
 
-    def __init__(self, settings: ProducerSettings, partitions: int) -> None:
+    def __init__(self, settings: ProducerSettings) -> None:
         self.settings = settings
-        self.queues: list[deque[ProducerBatch]] = [deque() for _ in range(partitions)]
+        self.queues = defaultdict[int, deque[ProducerBatch]](deque)
+        """By partition. The producer removes those that are empty."""
         self.available_bytes = settings.buffer_memory
 
     def append(self, partition: int, ticket: int, record: Record) -> bool:

@@ -7,23 +7,26 @@ accepted record appears once, as acknowledged, failed or unknown. Jitter comes i
 
 Source: org.apache.kafka.clients.producer.KafkaProducer and its Sender, TransactionManager and RecordAccumulator;
 KIP-91 for delivery.timeout.ms, KIP-98, KIP-360, KIP-580, KIP-951.
-Left out: the request for a producer id, which is given; a new id after 32,767 epochs; transactions; compression;
+Left out: a new id after 32,767 epochs; transactions; compression;
 several partitions in one request.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from logproof.model.client.accumulator import RecordAccumulator
 from logproof.model.client.backoff import backoff_ms
-from logproof.model.client.messages import NO_LEADER, Error, Leader, ProduceRequest, ProduceResponse
 from logproof.model.client.partitioner import StickyBytes, partition_of
 from logproof.model.client.producer_batch import Delivery, Outcome, ProducerBatch, size_of
 from logproof.model.client.sequences import Sequences
 from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.events import NEVER
 from logproof.model.log.records.record import Record
+from logproof.model.protocol import NO_HINT, NO_LEADER, Error, Leader, PartitionId, Produced
 
 NOTHING_APPENDED: Final = frozenset(
     {
@@ -35,21 +38,21 @@ NOTHING_APPENDED: Final = frozenset(
 )
 """After these errors, the batch is certainly not in the log. A leader that is deposed while it waits for its followers
 answers NOT_LEADER_OR_FOLLOWER, and the next one may have the batch."""
-FATAL: Final = frozenset({Error.INVALID_PRODUCER_EPOCH, Error.MESSAGE_TOO_LARGE})
+FATAL: Final = frozenset({Error.INVALID_PRODUCER_EPOCH, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD})
 """After these errors, a batch is not sent again."""
 OUTDATED_METADATA: Final = frozenset(
     {
         Error.NETWORK_EXCEPTION,
         Error.NOT_LEADER_OR_FOLLOWER,
         Error.FENCED_LEADER_EPOCH,
-        Error.LEADER_NOT_AVAILABLE,
+        Error.UNKNOWN_TOPIC_ID,
         Error.KAFKA_STORAGE_ERROR,
     }
 )
 """After these errors, the producer asks who the leader is."""
 IN_FLIGHT_MAX: Final = 5
 """So many batches of one partition can be unfinished, as a broker remembers no more."""
-NEVER: Final = 1 << 62
+NO_ID: Final = -1
 
 
 class SentRequest(NamedTuple):
@@ -58,6 +61,16 @@ class SentRequest(NamedTuple):
     batch: ProducerBatch
     broker: int
     deadline_ms: int
+
+
+class Sending(NamedTuple):
+    """A batch that the producer sends. `connection` is how often it has lost its connection to the broker before."""
+
+    number: int
+    broker: int
+    connection: int
+    partition: PartitionId
+    batch: EncodedBatch
 
 
 class WaitingRecord(NamedTuple):
@@ -70,17 +83,16 @@ class WaitingRecord(NamedTuple):
 
 
 class Producer:
-    """One producer, for all partitions of a topic."""
+    """One producer, for all topics."""
 
-    def __init__(self, number: int, settings: ProducerSettings, partitions: int = 1) -> None:
-        """Create a producer that knows no leader yet. Its producer id is its number."""
-        self.number, self.settings = number, settings
-        self.producer_id = number
-        self.accumulator = RecordAccumulator(settings, partitions)
-        self.sequences = [Sequences(settings.switches) for _ in range(partitions)]
-        self.leaders = [Leader()] * partitions
-        self.sticky = StickyBytes(settings.batch_size, 0)
-        """Where records without a key go."""
+    def __init__(self, producer_id: int, settings: ProducerSettings) -> None:
+        """Create a producer that knows no leader yet. While its id is `NO_ID`, it sends nothing that needs one."""
+        self.producer_id, self.settings = producer_id, settings
+        self.accumulator = RecordAccumulator(settings)
+        self.sequences = defaultdict[int, Sequences](lambda: Sequences(settings.switches))
+        self.leaders: dict[PartitionId, Leader] = {}
+        self.sticky: dict[PartitionId, StickyBytes] = {}
+        """Where records without a key go, by the first partition of their topic."""
         self.epoch = 0
         self.requests: dict[int, SentRequest] = {}
         """Those under way, by their numbers, oldest first."""
@@ -91,38 +103,42 @@ class Producer:
         self.deliveries: list[Delivery] = []
         self.needs_metadata = True
         """Whether the producer wants to know the current leaders."""
+        self.unresolved: set[int] = set()
+        """The partitions in which batches were given up that may have been written."""
         self.restarting: set[int] = set()
         """The partitions whose batches must start again in a new epoch."""
 
     # -- the application
 
-    def reopen(self, producer_id: int) -> Producer:
-        """Close this producer, and create one with another id in its place. Requests under way may still arrive."""
-        new = Producer(self.number, self.settings, len(self.leaders))
-        new.producer_id, new.leaders, new.requests_sent = producer_id, self.leaders, self.requests_sent
-        brokers = {*self.disconnects, *(request.broker for request in self.requests.values())}
+    def reopen(self) -> Producer:
+        """Close this producer, and create one without an id in its place. Requests under way may still arrive."""
+        new = Producer(NO_ID, self.settings)
+        new.leaders, new.requests_sent = self.leaders, self.requests_sent
+        brokers = {*self.disconnects, *(leader.broker for leader in self.leaders.values())}
         new.disconnects = {broker: self.disconnects.get(broker, 0) + 1 for broker in brokers}
         return new
 
-    def send(self, partition: int | None, ticket: int, record: Record, draw: int = 0) -> bool:
+    def send(self, to: PartitionId | Sequence[PartitionId], ticket: int, record: Record, draw: int = 0) -> bool:
         """Accept a record. Its timestamp is the time of this event. Returns False while the application is blocked.
 
-        Without a partition, the record goes where its key belongs, or if it has none to the current sticky partition.
+        Among the partitions of a topic, it goes where its key belongs, or if it has none to the current sticky one.
         If there is no memory for the record, the application is blocked until there is, or until max.block.ms are over.
         """
         if self.waiting is not None:
             return False
-        is_sticky = partition is None and record.key is None
-        if partition is None:
-            partition = self.sticky.partition if record.key is None else partition_of(record.key, len(self.leaders))
+        topic = (to,) if isinstance(to, int) else to
+        sticky = None
+        if record.key is None and len(topic) > 1:
+            sticky = self.sticky.get(topic[0]) or StickyBytes(self.settings.batch_size, topic[0])
+        partition = sticky.partition if sticky else topic[partition_of(record.key or b"", len(topic))]
         if not self.accumulator.append(partition, ticket, record):
             deadline = record.timestamp + self.settings.max_block_ms
             self.waiting = WaitingRecord(partition, ticket, record, deadline)
-        elif is_sticky:
-            available = [n for n, leader in enumerate(self.leaders) if leader.broker != NO_LEADER]
+        elif sticky is not None:
+            available = [p for p in topic if self.leaders.get(p, NO_HINT).broker != NO_LEADER]
             may_switch = self.accumulator.queues[partition][-1].is_closed
-            self.sticky = self.sticky.after_append(
-                size_of(None, record.value), available or range(len(self.leaders)), lambda: draw, may_switch=may_switch
+            self.sticky[topic[0]] = sticky.after_append(
+                size_of(None, record.value), available or topic, lambda: draw, may_switch=may_switch
             )
         return True
 
@@ -141,27 +157,30 @@ class Producer:
 
     def update_leader(self, partition: int, leader: Leader) -> None:
         """Learn of a leader. Older news are ignored. What waits to be sent again goes to a new leader at once."""
-        if leader.epoch <= self.leaders[partition].epoch:
+        if leader.epoch <= self.leaders.get(partition, NO_HINT).epoch:
             return
         self.leaders[partition] = leader
-        for batch in self.accumulator.queues[partition]:
+        for batch in self.accumulator.queues.get(partition, ()):
             batch.retry_ms = 0
 
     # -- sending
 
-    def poll(self, now: int, draw: int) -> list[ProduceRequest]:
+    def poll(self, now: int, draw: int) -> list[Sending]:
         """Do what is due: end what has taken too long, and send all batches that are ready."""
         self.time_out_requests(now, draw)
         self.expire_batches(now)
         self.resolve_sequences()
         self.admit_waiting(now)
-        sent = list[ProduceRequest]()
-        for partition, leader in enumerate(self.leaders):
-            if leader.broker == NO_LEADER:
-                self.needs_metadata = self.needs_metadata or bool(self.accumulator.queues[partition])
-                continue
-            while self.may_send_next(partition, leader.broker, now):
-                sent.append(self.send_next(partition, leader.broker, now))
+        sent = list[Sending]()
+        for partition, queue in sorted(self.accumulator.queues.items()):
+            broker = self.leaders.get(partition, NO_HINT).broker
+            if broker == NO_LEADER:
+                self.needs_metadata = self.needs_metadata or bool(queue)
+            elif self.producer_id != NO_ID or not self.settings.enable_idempotence:
+                while self.may_send_next(partition, broker, now):
+                    sent.append(self.send_next(partition, broker, now))
+            if not queue:
+                del self.accumulator.queues[partition]
         return sent
 
     def may_send_next(self, partition: int, broker: int, now: int) -> bool:
@@ -187,7 +206,7 @@ class Producer:
             return False
         return len(unfinished) < IN_FLIGHT_MAX or self.settings.switches.in_flight_limit_per_connection
 
-    def send_next(self, partition: int, broker: int, now: int) -> ProduceRequest:
+    def send_next(self, partition: int, broker: int, now: int) -> Sending:
         """Send the first batch of a partition."""
         settings, batch = self.settings, self.accumulator.queues[partition].popleft()
         if settings.enable_idempotence and not batch.has_sequence:
@@ -205,13 +224,13 @@ class Producer:
             batch.request = number
             self.requests[number] = SentRequest(batch, broker, now + settings.request_timeout_ms)
         connection = self.disconnects.get(broker, 0)
-        return ProduceRequest(self.number, number, broker, connection, partition, settings.acks, encoded)
+        return Sending(number, broker, connection, partition, encoded)
 
     # -- responses
 
-    def handle_response(self, response: ProduceResponse, now: int, draw: int) -> None:
+    def handle_response(self, number: int, response: Produced, now: int, draw: int) -> None:
         """Take the response to a request, unless the producer has given up this request."""
-        request = self.requests.pop(response.number, None)
+        request = self.requests.pop(number, None)
         if request is None:
             return
         batch, error = request.batch, response.error
@@ -222,7 +241,7 @@ class Producer:
         batch.is_doubtful = batch.is_doubtful or error not in NOTHING_APPENDED
         if error in OUTDATED_METADATA:
             self.needs_metadata = True
-            self.update_leader(batch.partition, response.leader)
+            self.update_leader(batch.partition, response.current_leader)
         if error in FATAL or now >= batch.created_ms + self.settings.delivery_timeout_ms:
             self.fail(batch, error)
             return
@@ -239,7 +258,7 @@ class Producer:
         """Lose the connection to a broker, and with it the responses to all requests that are under way to it."""
         self.disconnects[broker] = self.disconnects.get(broker, 0) + 1
         for number in [number for number, request in self.requests.items() if request.broker == broker]:
-            self.handle_response(ProduceResponse(number, Error.NETWORK_EXCEPTION), now, draw)
+            self.handle_response(number, Produced(Error.NETWORK_EXCEPTION), now, draw)
 
     def time_out_requests(self, now: int, draw: int) -> None:
         """Close the connections to brokers that have not answered for request.timeout.ms."""
@@ -260,8 +279,7 @@ class Producer:
         """End a batch without success. If nothing can be in the log, the ones behind it need new sequence numbers."""
         if batch.has_sequence:
             self.sequences[batch.partition].give_up(batch)
-            if not batch.is_doubtful:
-                self.restarting.add(batch.partition)
+            (self.unresolved if batch.is_doubtful else self.restarting).add(batch.partition)
         self.finish(batch, Outcome.UNKNOWN if batch.is_doubtful else Outcome.FAILED, error)
 
     def expire_batches(self, now: int) -> None:
@@ -271,7 +289,7 @@ class Producer:
             del self.requests[number]
             request.batch.request, request.batch.is_doubtful = None, True
             self.fail(request.batch, Error.REQUEST_TIMED_OUT)
-        for queue in self.accumulator.queues:
+        for queue in self.accumulator.queues.values():
             while queue and queue[0].created_ms <= created:
                 self.fail(queue.popleft(), Error.REQUEST_TIMED_OUT)
 
@@ -280,8 +298,11 @@ class Producer:
 
         Nothing is known before all batches behind them have an outcome too, or one is out of sequence.
         """
-        for partition, sequences in enumerate(self.sequences):
-            if sequences.unresolved_sequence is not None and not sequences.unfinished:
+        for partition in sorted(self.unresolved):
+            sequences = self.sequences[partition]
+            if sequences.unresolved_sequence is None:
+                self.unresolved.remove(partition)
+            elif not sequences.unfinished:
                 if sequences.is_resolved():
                     sequences.unresolved_sequence = None
                 else:
@@ -310,7 +331,7 @@ class Producer:
         times = [NEVER] if self.waiting is None else [self.waiting.deadline_ms]
         for request in self.requests.values():
             times += (request.deadline_ms, request.batch.created_ms + settings.delivery_timeout_ms)
-        for queue in self.accumulator.queues:
+        for queue in self.accumulator.queues.values():
             if queue:
                 first = queue[0]
                 times += (

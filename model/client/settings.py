@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-ACKS_ALL: Final = -1
+from logproof.model.protocol import ACKS_ALL
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,254 +1,258 @@
-"""A broker's replica of the partition. It leads or follows, according to the part of the metadata log that it has read.
+"""A broker: its replicas of many partitions, its group coordinators, and the door through which clients reach them.
 
-Every method is one event: it changes the broker's own state and returns what the broker sends. No method reads a clock
-or draws a random number; where time matters, `now` is the time in ms by the broker's own clock.
+`Broker.handle` is the door. A request goes in with its id. Its response comes out in `answers`, at once or, if the
+request is parked, in a later event. A broker that stops forgets the requests that wait.
 
-Source: kafka.cluster.Partition, kafka.cluster.Replica, kafka.server.AbstractFetcherThread of Apache Kafka; KIP-101,
-KIP-320, KIP-497, KIP-595, KIP-903.
-Left out: fetch sessions and log start offsets. A leader learns its new ISR from the metadata log, not from the
-controller's answer.
+Source: kafka.server.BrokerServer, KafkaApis, ReplicaManager (applyDelta) and ForwardingManager of Apache Kafka.
+Left out: the time that a restart takes; blocks of producer ids, since each broker has ids of its own.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final
 
-from logproof.model.cluster.log import Log, MemoryLog
-from logproof.model.cluster.messages import (
-    NO_EPOCH,
-    AlterPartitionRequest,
-    DivergingResponse,
-    Entry,
+from logproof.model.cluster import events
+from logproof.model.cluster.group_service import GroupService
+from logproof.model.cluster.partition import Partition, Surroundings
+from logproof.model.cluster.record_service import RecordService
+from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.storage import Storage
+from logproof.model.controller.metadata import Metadata, Records
+from logproof.model.events import NOBODY, Message, Timer
+from logproof.model.protocol import (
+    GROUP_RESPONSES,
+    OFFSETS_TOPIC,
+    Answer,
+    CreatePartitionsRequest,
+    CreateTopicsRequest,
+    DeleteTopicsRequest,
+    Error,
     FetchRequest,
-    FetchResponse,
-    ParkedFetch,
-    PartitionState,
+    FindCoordinatorRequest,
+    InitProducerIdRequest,
+    InitProducerIdResponse,
+    ListOffsetsRequest,
+    MetadataRequest,
+    MetadataResponse,
+    OffsetForLeaderEpochRequest,
+    PartitionId,
+    PartitionMetadata,
+    ProduceRequest,
+    Request,
+    RequestId,
+    Response,
+    TopicMetadata,
+    TopicsRequest,
+    TopicsResponse,
 )
-from logproof.model.cluster.switches import NO_BUGS, Switches
+
+FORWARDING_SESSIONS: Final = 2
+"""A broker waits for the controller's answer to a forwarded request for so many session timeouts."""
 
 
 @dataclass(slots=True)
-class FollowerState:
-    """What a leader knows of a replica: the offset and the broker epoch of its last fetch in this leader epoch."""
+class Forwarded:
+    """A request that a broker has sent on to the controller, and the answer once that is committed."""
 
-    log_end_offset: int | None = None
-    broker_epoch: int = 0
-    last_fetch_ms: int = 0
-    last_fetch_leader_end: int = 0
-    """The end of the leader's log when the replica fetched last."""
-    last_caught_up_ms: int = 0
-    """The last time at which the replica had everything that the leader had."""
+    request: TopicsRequest
+    has_arrived: bool = False
+    errors: tuple[Error, ...] | None = None
 
 
-@dataclass(slots=True)
 class Broker:
-    """One broker, as far as the partition is concerned."""
+    """One broker. The methods that take `now` last are those of the `BrokerEvent`s."""
 
-    number: int
-    replicas: int
-    min_insync_replicas: int
-    partition: PartitionState
-    """The state of the partition at `partition_epoch`, up to which the broker has read the metadata log."""
-    switches: Switches = NO_BUGS
-    fetch_size: int = 1
-    """So many records fit a fetch response."""
-    fetch_wait_max_ms: int | None = None
-    """So long a leader holds a fetch back when it has no records for it. None: it answers at once."""
-    partition_epoch: int = 0
-    broker_epoch: int = 0
-    log: Log = field(default_factory=MemoryLog)
-    high_watermark: int = 0
-    epoch_start_offset: int = 0
-    """If it leads: the end of its log when it became the leader."""
-    leads: bool = False
-    """Whether the broker believes to be the leader. This may be outdated."""
-    follows: bool = False
-    """Whether the broker knows another broker as the leader."""
-    skips_lookup: bool = False
-    """Whether the next fetch leaves out the epoch of the last record, so that the leader can't tell where logs diverge.
+    def __init__(self, number: int, around: Surroundings, storage: Storage, answers: list[Answer]) -> None:
+        """Create a broker, which does nothing until it is started."""
+        self.number, self.around, self.storage, self.answers = number, around, storage, answers
+        self.settings, self.effects = around.settings, around.effects
+        self.metadata = Metadata([])
+        self.metadata_offset = 0
+        """How many batches of the metadata log it has read."""
+        self.epoch = 0
+        self.producer_ids = 0
+        """How many it has given out."""
+        self.replicas: dict[PartitionId, Replica] = {}
+        self.described: MetadataResponse | None = None
+        self.stop()
 
-    Only bugs cause this.
-    """
-    has_stopped: bool = False
-    """Whether it does nothing until its next start: its disk has failed, or it is not registered yet."""
-    followers: list[FollowerState] = field(default_factory=list)
-    pending: AlterPartitionRequest | None = None
-    """The requested change of the ISR, until the broker reads newer metadata."""
+    # -- the door
 
-    def __post_init__(self) -> None:
-        """Start without knowledge of any follower."""
-        self.forget_followers(0)
+    def handle(self, request_id: RequestId, request: Request, now: int) -> None:
+        """Take a request of a client. A broker that has stopped never answers."""
+        if not self.has_stopped:
+            self.handlers[type(request)](request_id, request, now)
 
-    # -- what it knows
+    def answer(self, request_id: RequestId, response: Response) -> None:
+        """Send a response."""
+        self.answers.append(Answer(self.number, request_id, response))
 
-    def maximal_isr(self) -> frozenset[int]:
-        """The ISR together with the requested one, which the controller may already have accepted (KIP-497)."""
-        if self.pending is None or self.switches.high_watermark_over_current_isr:
-            return self.partition.isr
-        return self.partition.isr | self.pending.isr
+    def tell_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
+        """Tell what the broker has read of topics and brokers."""
+        if self.described is None:
+            states, topics = self.metadata.partitions, list[TopicMetadata]()
+            for name, ids in self.metadata.topics.items():
+                parts = (PartitionMetadata(p, states[p].current_leader, states[p].replicas, states[p].isr) for p in ids)
+                topics.append(TopicMetadata(name, ids[0], tuple(parts)))
+            brokers = tuple(number for number in range(self.settings.brokers) if number not in self.metadata.fenced)
+            self.described = MetadataResponse(Error.NONE, brokers, tuple(topics))
+        self.answer(request_id, self.described)
 
-    def forget_followers(self, now: int) -> None:
-        """Discard everything known about followers. For now, all of them count as caught up."""
-        self.followers = [FollowerState(last_caught_up_ms=now) for _ in range(self.replicas)]
+    def init_producer_id(self, request_id: RequestId, _request: InitProducerIdRequest, _now: int) -> None:
+        """Give out a producer id."""
+        producer_id = self.producer_ids * self.settings.brokers + self.number
+        self.producer_ids += 1
+        self.answer(request_id, InitProducerIdResponse(Error.NONE, producer_id))
 
-    def truncate(self, end_offset: int) -> None:
-        """Remove all records from an offset on."""
-        self.log.truncate(end_offset)
-        self.high_watermark = min(self.high_watermark, self.log.end_offset)
+    def forward(self, request_id: RequestId, request: TopicsRequest, _now: int = 0) -> None:
+        """Send a request on to the controller, unless it is on its way already."""
+        if request_id not in self.forwarded:
+            self.forwarded[request_id] = Forwarded(request)
+            controller, end = self.around.controllers[self.number], events.AnswerForwarded(self.number, *request_id)
+            arrival = events.Forward(self.number, *request_id, controller)
+            self.effects.append(Message(self.number, controller, arrival, end))
+            self.effects.append(Timer(self.number, FORWARDING_SESSIONS * self.settings.broker_session_timeout_ms, end))
+
+    def answer_forwarded(self, client: int, correlation_id: int, _now: int) -> bool:
+        """Tell a client what the controller has answered, or that it has not."""
+        request_id = RequestId(client, correlation_id)
+        forwarded = self.forwarded.pop(request_id, None)
+        if forwarded is not None and client != NOBODY:
+            errors = forwarded.errors or (Error.REQUEST_TIMED_OUT,) * len(forwarded.request.topics)
+            self.answer(request_id, TopicsResponse(Error.NONE, errors))
+        return forwarded is not None
+
+    def expire_requests(self, now: int) -> bool:
+        """Answer the parked requests whose time is up."""
+        return self.records.expire(now)
 
     # -- metadata
 
-    def adopt(self, partition: PartitionState, partition_epoch: int) -> None:
-        """Adopt a state of the partition."""
-        self.partition, self.partition_epoch, self.pending = partition, partition_epoch, None
-        self.leads = partition.leader == self.number
-        self.follows = partition.leader is not None and not self.leads
+    def read_metadata(self, batches: Iterable[Records], now: int) -> None:
+        """Read the next batches of the metadata log. Of several changes of a partition, only the last has an effect."""
+        touched: dict[PartitionId, None] = {}
+        for records in batches:
+            touched |= dict.fromkeys(self.metadata.replay(records))
+            self.metadata_offset += 1
+        self.described = None
+        deleted = [number for number in touched if number not in self.metadata.partitions]
+        for number in deleted:
+            self.remove_replica(number, now)
+        for number in touched:
+            state, partition = self.metadata.partitions.get(number), self.around.partitions.get(number)
+            if state is not None and partition is not None and self.number in state.replicas:
+                replica = self.add_replica(partition)
+                partition.read_metadata(self.number, state, now)
+                self.follow(replica, now)
+        if deleted:
+            self.groups.notice_deletion(now)
 
-    def read_metadata(self, records: Sequence[PartitionState], now: int) -> None:
-        """Read the next records of the metadata log. Only the last of them has an effect."""
-        led, (leader, before, _) = self.leads, self.partition
-        self.adopt(records[-1], self.partition_epoch + len(records))
-        after = self.partition.leader_epoch
-        if after != before:
-            self.skips_lookup = self.switches.no_truncation_for_same_leader and leader == self.partition.leader
-            if self.follows and self.switches.truncate_to_own_high_watermark:
-                self.truncate(self.high_watermark)
-            self.epoch_start_offset = self.log.end_offset if self.leads else 0
-            on_readd = self.switches.follower_state_kept_on_readd and after == before + 1
-            if not (led and self.leads and (on_readd or self.switches.follower_state_kept_by_returning_leader)):
-                self.forget_followers(now)
+    def follow(self, replica: Replica, now: int, *, is_deleted: bool = False) -> None:
+        """Begin or end the coordinator of a replica whose role may have changed."""
+        if replica.state.topic.name == OFFSETS_TOPIC:
+            self.groups.follow(replica, now, is_deleted=is_deleted)
 
-    def stop(self) -> None:
-        """Do nothing more until the next start."""
-        self.has_stopped, self.leads, self.follows = True, False, False
+    def add_replica(self, partition: Partition) -> Replica:
+        """The replica of a partition. Its log is created if the broker does not have it yet."""
+        if partition.id not in self.replicas:
+            replica = self.replicas[partition.id] = partition.replicas[self.number]
+            replica.log.on_failure = partial(self.around.failed.append, self.number)
+            self.storage.create(partition.id, replica.state, replica.log)
+        return self.replicas[partition.id]
 
-    def start(self, partition: PartitionState, partition_epoch: int) -> None:
-        """Restart with what is left of the log, after reading all metadata."""
-        self.has_stopped = False
-        self.high_watermark = min(self.high_watermark, self.log.end_offset)
-        self.adopt(partition, partition_epoch)
-        self.epoch_start_offset = 0
-        self.forget_followers(0)
+    def remove_replica(self, number: PartitionId, now: int) -> None:
+        """Remove the replica of a deleted partition, if the broker has one."""
+        replica = self.replicas.pop(number, None)
+        if replica is not None:
+            replica.stop()
+            replica.wake()
+            self.follow(replica, now, is_deleted=True)
+            self.storage.delete(replica.log)
 
-    # -- as a leader
+    def begin_without_data(self, partition: Partition) -> None:
+        """Begin to follow a partition with an empty log."""
+        replica = self.add_replica(partition)
+        partition.end_parked_fetches(self.number)
+        replica.start_at(0)
+        partition.start_anew(self.number)
+        if self.has_stopped:
+            replica.stop()
+        partition.observer.readd(self.number)
+        replica.wake()
+        self.follow(replica, 0)
 
-    def accepts_acks_all(self) -> bool:
-        """Whether enough replicas are in sync for records with acks=all. Otherwise: NOT_ENOUGH_REPLICAS."""
-        return len(self.partition.isr) >= self.min_insync_replicas
+    # -- logs
 
-    def append(self, value: int) -> None:
-        """Append a record as the leader."""
-        self.log.append(Entry(value, self.partition.leader_epoch))
-
-    def next_high_watermark(self) -> int:
-        """How far a leader's high watermark may rise now: as far as the maximal ISR allows."""
-        if len(self.partition.isr) < self.min_insync_replicas and not self.switches.high_watermark_below_min_isr:
-            return self.high_watermark
-        others = [self.followers[member].log_end_offset or 0 for member in self.maximal_isr() if member != self.number]
-        if not others:
-            return self.log.end_offset
-        reached = max(others) if self.switches.high_watermark_is_furthest else min(others)
-        return max(self.high_watermark, min(reached, self.log.end_offset))
-
-    def handle_fetch(self, request: FetchRequest, now: int) -> FetchResponse | DivergingResponse | ParkedFetch:
-        """Count and answer a fetch of the broker's own leader epoch, or hold it back if there is nothing to send."""
-        log = self.log
-        if request.last_epoch != NO_EPOCH:
-            epoch, end = log.end_of_epoch(request.last_epoch)
-            if end < request.offset or (epoch < request.last_epoch and not self.switches.kip_101_lookup):
-                if self.switches.diverging_fetch_counts:
-                    self.followers[request.follower].log_end_offset = request.offset
-                return DivergingResponse(request, epoch, end, self.high_watermark)
-        known, offset, end = self.followers[request.follower], request.offset, log.end_offset
-        if self.switches.offset_kept_from_earlier_session and known.broker_epoch != request.broker_epoch:
-            offset = max(offset, known.log_end_offset or 0)
-        if offset >= end:
-            known.last_caught_up_ms = now
-        elif offset >= known.last_fetch_leader_end:
-            known.last_caught_up_ms = max(known.last_caught_up_ms, known.last_fetch_ms)
-        known.log_end_offset, known.broker_epoch = offset, request.broker_epoch
-        known.last_fetch_ms, known.last_fetch_leader_end = now, end
-        if offset == end and self.fetch_wait_max_ms is not None:
-            return ParkedFetch(request, self.number, now + self.fetch_wait_max_ms)
-        return self.respond(request)
-
-    def respond(self, request: FetchRequest) -> FetchResponse:
-        """The response to a fetch that the broker has counted: as many records as fit."""
-        offset = request.offset
-        entries = self.log.read(offset, min(offset + self.fetch_size, self.log.end_offset))
-        return FetchResponse(request, entries, self.high_watermark)
-
-    def is_caught_up(self, follower: int, now: int, lag_time_max_ms: int) -> bool:
-        """Whether a follower has everything, or had everything not long ago."""
-        known = self.followers[follower]
-        return known.log_end_offset == self.log.end_offset or now - known.last_caught_up_ms <= lag_time_max_ms
-
-    def shrink_isr(self, follower: int) -> AlterPartitionRequest | None:
-        """Request an ISR without a follower that lacks records. None if this is impossible."""
-        if not self.leads or self.pending is not None or follower == self.number or follower not in self.partition.isr:
-            return None
-        if self.followers[follower].log_end_offset == self.log.end_offset:
-            return None
-        return self.ask_for(self.partition.isr - {follower}, 0)
-
-    def expand_isr(self, follower: int) -> AlterPartitionRequest | None:
-        """Request an ISR with another follower. None if this is impossible.
-
-        The follower must have reached the high watermark and the start of this leader epoch.
-        """
-        if not self.leads or self.pending is not None or follower in self.partition.isr:
-            return None
-        known, start = self.followers[follower], self.epoch_start_offset
-        needed = (
-            self.high_watermark if self.switches.isr_join_at_lagging_high_watermark else max(self.high_watermark, start)
-        )
-        if known.log_end_offset is None or known.log_end_offset < needed:
-            return None
-        return self.ask_for(self.partition.isr | {follower}, known.broker_epoch)
-
-    def ask_for(self, isr: frozenset[int], new_member_epoch: int) -> AlterPartitionRequest:
-        """Create the request for another ISR, based on the metadata that the broker has read."""
-        epoch = self.partition.leader_epoch
-        self.pending = AlterPartitionRequest(self.number, isr, epoch, self.partition_epoch, new_member_epoch)
-        return self.pending
-
-    def give_up_isr_change(self) -> None:
-        """Return to the known ISR, because the controller has refused the request."""
-        self.pending = None
-
-    # -- as a follower
-
-    def fetch(self) -> FetchRequest:
-        """Create a fetch request for what follows the end of the log."""
-        log, epoch = self.log, NO_EPOCH if self.skips_lookup else self.log.last_epoch
-        return FetchRequest(self.number, self.partition.leader_epoch, self.broker_epoch, log.end_offset, epoch)
-
-    def take_response(self, response: FetchResponse | DivergingResponse) -> bool:
-        """Append the fetched records, or truncate the log where it diverges.
-
-        Returns False if the response is outdated.
-        """
-        request, log = response.request, self.log
-        is_current = request.offset == log.end_offset and request.leader_epoch == self.partition.leader_epoch
-        if not self.follows or not (is_current or self.switches.stale_fetch_response):
+    def check_logs(self, now: int) -> bool:
+        """Apply retention and compaction to all logs. The broker does so regularly."""
+        if self.has_stopped:
             return False
-        if isinstance(response, DivergingResponse):
-            self.resolve_divergence(response)
-            return True
-        for entry in response.entries:
-            log.append(entry)
-        self.high_watermark = min(response.high_watermark, log.end_offset)
-        self.skips_lookup = self.switches.last_epoch_lost_after_empty_response and not response.entries
+        self.effects.append(Timer(self.number, self.settings.log_cleanup_interval_ms, events.CheckLogs(self.number)))
+        for replica in self.replicas.values():
+            if replica.state.topic.removes_records:
+                replica.clean(now)
         return True
 
-    def resolve_divergence(self, response: DivergingResponse) -> None:
-        """Truncate the log to where it agrees with the leader's as far as the response tells."""
-        if self.switches.high_watermark_before_truncation:
-            self.high_watermark = max(self.high_watermark, min(response.high_watermark, self.log.end_offset))
-        if self.switches.undefined_epoch_uses_high_watermark and response.epoch < response.request.last_epoch:
-            self.truncate(self.high_watermark)
-            return
-        epoch, end = self.log.end_of_epoch(response.epoch)
-        self.truncate(min(end, response.end_offset) if epoch == response.epoch else end)
-        self.skips_lookup = self.switches.single_round_lookup
+    def clean_log(self, partition: PartitionId, now: int) -> bool:
+        """Apply retention and compaction to one log."""
+        return not self.has_stopped and partition in self.replicas and self.replicas[partition].clean(now)
+
+    def fail_disk(self, fault: int, _now: int) -> bool:
+        """Let the storage fail soon."""
+        return not self.has_stopped and self.storage.fail(fault)
+
+    # -- sessions
+
+    def stop(self) -> None:
+        """Forget everything but the logs, and do nothing more until the next start."""
+        self.has_stopped = True
+        """Its disk has failed, or it is not registered yet."""
+        self.described = None
+        self.forwarded: dict[RequestId, Forwarded] = {}
+        self.records, self.groups = RecordService(self), GroupService(self)
+        self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
+            MetadataRequest: self.tell_metadata,
+            InitProducerIdRequest: self.init_producer_id,
+            ProduceRequest: self.records.produce,
+            FetchRequest: self.records.fetch,
+            ListOffsetsRequest: self.records.list_offsets,
+            OffsetForLeaderEpochRequest: self.records.offset_for_leader_epoch,
+            FindCoordinatorRequest: self.groups.find_coordinator,
+            **dict.fromkeys(GROUP_RESPONSES, self.groups.handle),
+            **dict.fromkeys((CreateTopicsRequest, CreatePartitionsRequest, DeleteTopicsRequest), self.forward),
+        }
+        for replica in self.replicas.values():
+            replica.stop()
+            replica.watchers.clear()
+
+    def start(self, metadata: Metadata, metadata_offset: int) -> list[Partition]:
+        """Start with all that is committed of the metadata. Returns the partitions of which it has replicas."""
+        self.metadata, self.metadata_offset, self.has_stopped = metadata.copy(), metadata_offset, False
+        self.epoch = metadata.broker_epochs[self.number]
+        for number in [number for number in self.replicas if number not in metadata.partitions]:
+            self.remove_replica(number, 0)
+        partitions = [self.around.partitions[number] for number, _ in metadata.partitions_at(self.number)]
+        for partition in partitions:
+            self.add_replica(partition)
+        self.effects.append(Timer(self.number, 0, events.SendHeartbeat(self.number)))
+        self.effects.append(Timer(self.number, self.settings.log_cleanup_interval_ms, events.CheckLogs(self.number)))
+        return partitions
+
+    def restart(self, metadata: Metadata, metadata_offset: int, loss: int | None) -> None:
+        """Begin a new session with what the storage has kept. `loss` is None after a clean shutdown."""
+        self.stop()
+        self.storage.restart({number: replica.log for number, replica in self.replicas.items()}, loss)
+        for partition in self.start(metadata, metadata_offset):
+            replica = self.replicas[partition.id]
+            if loss is None:
+                replica.producers.take_snapshot(replica.log.end_offset)
+            replica.reload_producers()
+            partition.end_parked_fetches(self.number)
+            partition.checks_isr.discard(self.number)
+            partition.checks_parked.discard(self.number)
+            replica.broker_epoch = self.epoch
+            partition.start_anew(self.number)
+            (partition.observer.restart if loss is None else partition.observer.restart_uncleanly)(self.number)

@@ -1,121 +1,344 @@
-"""The cluster: carries out events, and tells which messages and timers follow.
+"""The cluster: brokers, and controllers with one metadata log for all topics.
 
 `perform` carries out an event if it is possible, and returns whether it was. So parts of a run can be repeated, which
-is needed for shrinking. The caller is responsible for randomness, time and faults; `effects` tells it what is on its
-way. The events are the methods that `EVENTS` names, here and in `replication`.
+is needed for shrinking. `handle` takes the request of a client to the door of a broker. The caller is responsible for
+randomness, time and faults; `effects` tells it what is on its way, and `answers` what brokers have answered.
 
-Source: BrokerLifecycleManager, BrokerHeartbeatManager and ClusterControlManager of Apache Kafka.
-Left out: the time that a restart takes.
+An active controller decides, and a change takes effect when it is committed. Brokers read of it later.
+
+Source: QuorumController, BrokerLifecycleManager, BrokerHeartbeatManager, ClusterControlManager and
+AlterPartitionManager of Apache Kafka.
+Left out: a broker that restarts has read all metadata when its registration is committed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Final
+from collections.abc import Callable, Iterator
+from functools import partial
 
-from logproof.model.cluster.controllers.quorum import QUORUM, ControllerQuorum
-from logproof.model.cluster.controllers.single import SoleController
-from logproof.model.cluster.metadata_changes import MetadataChanges
-from logproof.model.cluster.observer import Observer
+from msgspec.structs import astuple
+
+from logproof.model.cluster import events
+from logproof.model.cluster.broker import Broker
+from logproof.model.cluster.events import BrokerEvent, CoordinatorEvent, PartitionEvent
+from logproof.model.cluster.group_service import partition_of_group
+from logproof.model.cluster.observer import Observer, PartitionObserver
+from logproof.model.cluster.partition import Partition, Surroundings
 from logproof.model.cluster.settings import Settings
-from logproof.model.events import CONTROLLER, Event, Message, Timer
+from logproof.model.cluster.storage import MemoryStorage, Storage
+from logproof.model.controller.decisions import Controller
+from logproof.model.controller.metadata import Metadata, PartitionRecord, Records
+from logproof.model.controller.quorum import ControllerQuorum, Controllers, SoleController
+from logproof.model.events import CONTROLLER, Effect, Event, Message, Timer
+from logproof.model.group.coordinator.coordinator import Coordinator
+from logproof.model.protocol import (
+    Answer,
+    CreatePartitionsRequest,
+    CreateTopicsRequest,
+    Error,
+    PartitionId,
+    Request,
+    RequestId,
+    TopicsRequest,
+)
+from logproof.model.quorum.events import QuorumEvent
 
-EVENTS: Final = (
-    "produce", "advance_high_watermark", "fetch", "answer_fetch", "check_parked", "answer_parked_fetch",
-    "take_response", "lose_fetch",
-    "send_metadata", "read_metadata", "check_isr", "shrink_isr", "expand_isr",
-    "send_alter_partition", "alter_partition", "take_answer",
-    "send_heartbeat", "heartbeat", "find_controller", "check_sessions", "elect", "elect_uncleanly", "fence", "unfence",
-    "shut_down", "end_shutdown", "register", "restart", "fail_disk", "repair", "restart_uncleanly", "readd",
-)  # fmt: skip
 
+class Cluster:
+    """Brokers and controllers. The methods that take `now` last are those of the `ClusterEvent`s."""
 
-class Cluster(MetadataChanges):
-    """A partition, its brokers and its controller."""
-
-    clocked: frozenset[str] = frozenset(
-        {"answer_fetch", "check_parked", "read_metadata", "check_isr", "heartbeat", "check_sessions", QUORUM}
-    )
-
-    def __init__(self, settings: Settings, observer: Observer) -> None:
-        """Create a cluster in which no leader is elected yet."""
-        super().__init__(settings, observer)
-        self.events: dict[str | int, Callable[..., bool]] = {name: getattr(self, name) for name in EVENTS}
-        if isinstance(self.controllers, ControllerQuorum):
-            self.events |= {QUORUM: self.controllers.perform, "write_no_op": self.controllers.write_no_op}
+    def __init__(
+        self, settings: Settings, observer: Observer | None = None, storage: Callable[[], Storage] = MemoryStorage
+    ) -> None:
+        """Create a cluster whose partitions have no leaders yet. Raises ValueError for a topic that it can't have."""
+        self.settings, self.observer = settings, observer or Observer()
+        self.effects: list[Effect] = []
+        self.answers: list[Answer] = []
+        """The responses that have left the brokers. The caller removes what it has read."""
+        self.around = Surroundings(settings, self.observer, self.effects)
+        self.partitions = self.around.partitions
+        self.metadata = Metadata([0] * settings.brokers)
+        """What is committed."""
+        self.log: list[Records] = []
+        """The committed batches of the metadata log, without those of the first topics."""
+        self.sent_offsets = [0] * settings.brokers
+        """For each broker, up to where it was sent the metadata log."""
+        self.brokers = [Broker(number, self.around, storage(), self.answers) for number in range(settings.brokers)]
+        for topic in (*settings.topics, *([settings.offsets_topic] if settings.groups else [])):
+            records = Controller(self.metadata, seed=settings.seed).create_topic(topic)
+            if isinstance(records, Error):
+                raise ValueError(f"topic {topic.name!r}: {records.name}")
+            for record in records:
+                if isinstance(record, PartitionRecord):
+                    self.create_partition(record)
+        self.controllers: Controllers
+        if settings.quorum is None:
+            self.use_one_controller()
         else:
-            self.begin_with_one_controller()
-        for number in range(settings.replicas):
-            self.start_timers(number)
+            watcher = self.observer.observe_quorum()
+            self.controllers = ControllerQuorum(settings, self.metadata, self.commit, self.effects, watcher)
+            self.around.controllers = self.controllers.addresses
+        for broker in self.brokers:
+            broker.start(self.metadata, 0)
 
-    def perform(self, event: Event) -> bool:
+    def use_one_controller(self) -> None:
+        """Let a single controller decide from now on. It begins with what is committed."""
+        self.controllers = SoleController(self.settings, self.metadata, self.commit, self.effects)
+        self.around.controllers = self.controllers.addresses
+
+    def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
-        is_possible = self.events[event[0]](*event[1:])
-        if self.settings.disk is not None:
+        is_possible: bool
+        if isinstance(event, PartitionEvent):
+            partition = self.partitions.get(event.partition)
+            is_possible = partition is not None and getattr(partition, event.method)(*astuple(event)[1:], now)
+        elif isinstance(event, QuorumEvent):
+            is_possible = self.controllers.perform(event, now)
+        elif isinstance(event, BrokerEvent):
+            broker = self.brokers[event.broker]
+            owner = broker.groups if isinstance(event, CoordinatorEvent) else broker
+            is_possible = getattr(owner, event.method)(*astuple(event)[1:], now)
+        else:
+            is_possible = getattr(self, event.method)(*astuple(event), now)
+        if self.around.failed:
             self.stop_failed_brokers()
         return is_possible
 
-    def begin_with_one_controller(self) -> None:
-        """Let a single controller decide from now on. It begins with what is committed."""
-        self.controllers = SoleController(self.controller, self.commit)
-        self.events |= dict.fromkeys((QUORUM, "write_no_op"), lambda *_: False)
-        timeout_ms = self.settings.broker_session_timeout_ms
-        self.effects.append(Timer(CONTROLLER, timeout_ms, ("check_sessions", CONTROLLER, 0)))
+    def handle(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Take the request of a client to the door of a broker."""
+        self.brokers[broker].handle(request_id, request, now)
+        if self.around.failed:
+            self.stop_failed_brokers()
 
-    # -- disks
+    # -- what no node knows, for observers and for those who cause faults
 
-    def fail_disk(self, number: int, fault: int) -> bool:
-        """Let the disk of a broker fail soon (see `Log.fail`)."""
-        return self.brokers[number].log.fail(fault)
+    def offsets_partition(self, group_id: str) -> Partition | None:
+        """The partition that has a group, unless `__consumer_offsets` is missing."""
+        number = partition_of_group(self.metadata, group_id)
+        return None if number is None else self.partitions[number]
 
-    def stop_failed_brokers(self) -> None:
-        """Stop the brokers whose disks have failed, as Kafka does if no log directory is left.
+    def active_coordinator(self, group_id: str) -> Coordinator | None:
+        """The coordinator of a group that can commit something."""
+        partition = self.offsets_partition(group_id)
+        found = (broker.groups.coordinator_of(group_id) for broker in self.brokers)
+        return next(
+            (c for c in found if c and c.is_active and partition and c.epoch == partition.committed_epoch), None
+        )
 
-        Their sessions end, and the others go on. After a while, somebody mends the disks and restarts the brokers.
-        """
+    # -- the metadata log
+
+    def decide(self, number: int, cause: Event, decision: Callable[[Controller], Records | None]) -> bool:
+        """Let a controller decide, and write what follows. Returns False if it is not active or refuses."""
+        active = self.controllers.active(number)
+        records = None if active is None else decision(active)
+        if records is not None:
+            self.controllers.append(number, records, cause)
+        return records is not None
+
+    def commit(self, records: Records, cause: Event) -> None:
+        """Let committed records take effect."""
+        self.log.append(records)
+        changed = list[Partition]()
+        for record in records:
+            if isinstance(record, PartitionRecord):
+                self.create_partition(record)
+                continue
+            for number in self.metadata.replay((record,)):
+                partition = self.partitions[number]
+                if number in self.metadata.partitions:
+                    partition.states.append(self.metadata.partitions[number])
+                    changed.append(partition)
+                else:
+                    partition.is_deleted, partition.observer = True, PartitionObserver()
+                    self.observer.delete_partition(partition)
+        self.take_effect(cause, changed)
         for broker in self.brokers:
-            if broker.log.has_failed and not broker.has_stopped:
-                broker.stop()
-                self.effects.append(Timer(broker.number, self.settings.repair_ms, ("repair", broker.number)))
+            if self.sent_offsets[broker.number] <= broker.metadata_offset:
+                self.send_metadata(broker.number)
 
-    def repair(self, number: int) -> bool:
-        """Restart a broker whose disk had failed, as soon as the controller has fenced it."""
-        if not self.brokers[number].has_stopped:
+    def create_partition(self, record: PartitionRecord) -> None:
+        """Let a partition exist."""
+        if self.metadata.replay((record,)):
+            partition = self.partitions[record.partition] = Partition(*record, self.around)
+            for number, replica in partition.replicas.items():
+                replica.broker_epoch = self.metadata.broker_epochs[number]
+            self.observer.create_partition(partition)
+
+    def take_effect(self, cause: Event, changed: list[Partition]) -> None:
+        """Do what follows at once from a committed change, and tell the observers of the partitions."""
+        if isinstance(cause, events.Register):
+            self.brokers[cause.broker].restart(self.metadata, len(self.log), cause.loss)
+            self.forget_deleted()
+        elif isinstance(cause, events.Fence | events.ShutDown | events.Unfence):
+            self.change_session(cause.broker, changed, is_fenced=not isinstance(cause, events.Unfence))
+        else:
+            for partition in changed:
+                leader = partition.state.leader
+                if isinstance(cause, events.AlterPartition):
+                    partition.accept(cause.leader)
+                elif isinstance(cause, events.Readd):
+                    self.brokers[cause.broker].begin_without_data(partition)
+                elif isinstance(cause, events.ElectUncleanly):
+                    partition.observer.elect_uncleanly(cause.leader)
+                    self.observer.elect_uncleanly(partition)
+                elif leader is not None:
+                    partition.observer.elect(leader)
+
+    def change_session(self, broker: int, changed: list[Partition], *, is_fenced: bool) -> None:
+        """Tell observers that a broker was fenced or unfenced. One that shuts down does so when the others know."""
+        successors = {
+            partition.id: partition.state.leader for partition in changed if partition.states[-2].leader == broker
+        }
+        for number, _ in self.metadata.partitions_at(broker):
+            if is_fenced:
+                self.partitions[number].observer.fence(broker, successors.get(number))
+            else:
+                self.partitions[number].observer.unfence(broker)
+        if broker in self.metadata.shutting_down:
+            self.effects.append(Timer(broker, self.settings.broker_heartbeat_interval_ms, events.EndShutdown(broker)))
+
+    def send_metadata(self, broker: int, _now: int = 0) -> bool:
+        """Send a broker all batches of the metadata log that it has not read. What is lost is sent again."""
+        count = len(self.log) - self.brokers[broker].metadata_offset
+        if count:
+            self.sent_offsets[broker] = len(self.log)
+            news, again = events.ReadMetadata(broker, count), events.SendMetadata(broker)
+            self.effects.append(Message(self.controllers.newest, broker, news, again))
+        return count > 0
+
+    def read_metadata(self, broker: int, count: int, now: int = 0) -> bool:
+        """Let a broker read up to `count` more batches of the metadata log at once."""
+        reader = self.brokers[broker]
+        batches = self.log[reader.metadata_offset : reader.metadata_offset + count]
+        if not batches or reader.has_stopped:
             return False
-        if not self.restart_uncleanly(number, 1):
-            self.effects.append(Timer(number, self.settings.repair_ms, ("repair", number)))
+        reader.read_metadata(batches, now)
+        self.forget_deleted()
+        self.send_metadata(broker)
+        return True
+
+    def forget_deleted(self) -> None:
+        """Forget the deleted partitions of which no broker has a replica any more."""
+        if len(self.partitions) > len(self.metadata.partitions):
+            for number in [number for number, partition in self.partitions.items() if partition.is_deleted]:
+                if all(number not in broker.replicas for broker in self.brokers):
+                    del self.partitions[number]
+
+    def write_no_op(self, controller: int, epoch: int, _now: int = 0) -> bool:
+        """Let an active controller write a NoOpRecord, so that brokers learn what is committed before.
+
+        The interval is as long as the leader holds a fetch back, as it is by default.
+        """
+        active, quorum = self.controllers.active(controller), self.settings.quorum
+        if quorum is None or active is None or active.epoch != epoch:
+            return False
+        self.controllers.append(controller, (), events.WriteNoOp(controller, epoch))
+        self.effects.append(Timer(controller, quorum.fetch_wait_max_ms, events.WriteNoOp(controller, epoch)))
+        return True
+
+    # -- topics and leaders
+
+    def forward(self, broker: int, client: int, correlation_id: int, controller: int, _now: int = 0) -> bool:
+        """Deliver a request about topics to a controller. It answers when its decisions are committed."""
+        forwarded = self.brokers[broker].forwarded.get(RequestId(client, correlation_id))
+        if forwarded is None or forwarded.has_arrived:
+            return False
+        forwarded.has_arrived, active, errors = True, self.controllers.active(controller), list[Error]()
+
+        def reply() -> None:
+            forwarded.errors = tuple(errors) or (Error.NOT_CONTROLLER,) * len(forwarded.request.topics)
+            self.effects.append(Message(controller, broker, events.AnswerForwarded(broker, client, correlation_id)))
+
+        if active is None:
+            self.find_controller(broker)
+            reply()
+            return True
+        for decision in decisions_on(forwarded.request, active):
+            errors.append(decision if isinstance(decision, Error) else Error.NONE)
+            if not isinstance(decision, Error):
+                self.controllers.append(
+                    controller, decision, events.Forward(broker, client, correlation_id, controller)
+                )
+        self.controllers.answer(controller, reply)
+        return True
+
+    def elect_first_leaders(self, controller: int, _now: int = 0) -> bool:
+        """Elect the leaders of the partitions that the cluster has begun with."""
+        return self.decide(controller, events.ElectFirstLeaders(controller), Controller.elect_first_leaders)
+
+    def elect(self, partition: PartitionId, leader: int, _now: int = 0) -> bool:
+        """Elect the preferred leader."""
+        cause = events.Elect(partition, leader)
+        return self.decide(self.controllers.newest, cause, lambda active: active.elect(partition, leader))
+
+    def elect_uncleanly(self, partition: PartitionId, leader: int, _now: int = 0) -> bool:
+        """Elect a replica that may lack acknowledged records, because no better one is alive."""
+        cause = events.ElectUncleanly(partition, leader)
+        return self.decide(self.controllers.newest, cause, lambda active: active.elect_uncleanly(partition, leader))
+
+    def readd(self, partition: PartitionId, broker: int, _now: int = 0) -> bool:
+        """Remove a follower from a partition, and add it again without data."""
+        cause, newest = events.Readd(partition, broker), self.controllers.newest
+        return not self.brokers[broker].has_stopped and self.decide(newest, cause, lambda c: c.readd(partition, broker))
+
+    def alter_partition(self, partition: PartitionId, leader: int, controller: int = CONTROLLER, _now: int = 0) -> bool:
+        """Deliver a request to change the ISR to a controller. Without an answer, the leader repeats it."""
+        asking = self.partitions.get(partition)
+        request = None if asking is None else asking.unanswered(leader)
+        if asking is None or request is None:
+            return False
+        if self.controllers.retry_ms is not None:
+            self.effects.append(Timer(leader, self.controllers.retry_ms, events.SendAlterPartition(partition, leader)))
+        asking.attempts[leader] = attempt = asking.attempts[leader] + 1
+        active = self.controllers.active(controller)
+        answer = Error.NOT_CONTROLLER if active is None else active.alter_partition(partition, request)
+
+        def refuse(error: Error) -> None:
+            is_awaited = asking.unanswered(leader) == request and attempt == asking.attempts[leader]
+            if is_awaited and (error is Error.INVALID_UPDATE_VERSION or self.controllers.is_up_to_date(controller)):
+                asking.refuse(request, error, controller)
+
+        if answer is Error.NOT_CONTROLLER:
+            self.find_controller(leader)
+        elif isinstance(answer, Error):
+            self.controllers.answer(controller, partial(refuse, answer))
+        else:
+            self.controllers.append(controller, answer, events.AlterPartition(partition, leader, controller))
         return True
 
     # -- sessions
 
-    def send_heartbeat(self, number: int) -> bool:
+    def send_heartbeat(self, broker: int, _now: int = 0) -> bool:
         """Let a broker tell the controller that it is alive."""
-        if self.brokers[number].has_stopped:
+        if self.brokers[broker].has_stopped:
             return False
-        address = self.controllers.address(number)
-        loss: Event | None = None if self.controllers.retry_ms is None else ("find_controller", number)
-        self.effects.append(Message(number, address, ("heartbeat", number, address), loss))
-        self.effects.append(Timer(number, self.settings.broker_heartbeat_interval_ms, ("send_heartbeat", number)))
+        address = self.controllers.addresses[broker]
+        loss = None if self.controllers.retry_ms is None else events.FindController(broker)
+        self.effects.append(Message(broker, address, events.Heartbeat(broker, address), loss))
+        self.effects.append(Timer(broker, self.settings.broker_heartbeat_interval_ms, events.SendHeartbeat(broker)))
         return True
 
-    def heartbeat(self, number: int, controller: int = CONTROLLER, now: int = 0) -> bool:
+    def heartbeat(self, broker: int, controller: int, now: int = 0) -> bool:
         """Deliver a heartbeat to a controller. One that is not active tells the broker to look for another one."""
         active = self.controllers.active(controller)
         if active is None:
-            self.effects.append(Message(controller, number, ("find_controller", number)))
+            self.effects.append(Message(controller, broker, events.FindController(broker)))
             return True
-        active.heartbeats = active.heartbeats or [now] * self.settings.replicas
-        active.heartbeats[number] = now
-        is_fenced = number in active.fenced and number not in active.metadata.shutting_down
-        if is_fenced and self.controllers.can_unfence(controller, number):
-            self.decide(controller, "unfence", ("unfence", number))
+        self.observer.hear_broker(controller, active.epoch, broker, now)
+        active.heartbeats = active.heartbeats or [now] * self.settings.brokers
+        active.heartbeats[broker] = now
+        is_fenced = broker in active.metadata.fenced and broker not in active.metadata.shutting_down
+        if is_fenced and self.controllers.can_unfence(controller, broker):
+            self.decide(controller, events.Unfence(broker), lambda _: active.unfence(broker))
         return True
 
-    def find_controller(self, number: int) -> bool:
-        """Let a broker look for the active controller. Returns False if it knows no other one."""
-        return self.controllers.find_controller(number)
+    def find_controller(self, broker: int, _now: int = 0) -> bool:
+        """Let a broker turn to the newest active controller. Returns False if it does so already."""
+        addresses, newest = self.controllers.addresses, self.controllers.newest
+        is_new, addresses[broker] = addresses[broker] != newest, newest
+        return is_new
 
-    def check_sessions(self, controller: int = CONTROLLER, epoch: int = 0, now: int = 0) -> bool:
+    def check_sessions(self, controller: int, epoch: int, now: int = 0) -> bool:
         """Let a controller fence the brokers whose heartbeats have not arrived for long.
 
         It does so as long as it is active. It begins without heartbeats, and gives every broker the time of a session.
@@ -123,34 +346,89 @@ class Cluster(MetadataChanges):
         active, timeout = self.controllers.active(controller), self.settings.broker_session_timeout_ms
         if active is None or active.epoch != epoch:
             return False
-        self.effects.append(Timer(controller, timeout // 2, ("check_sessions", controller, epoch)))
-        active.heartbeats = active.heartbeats or [now] * self.settings.replicas
-        expired = [number for number, last in enumerate(active.heartbeats) if now - last > timeout]
-        if self.settings.switches.expired_sessions_forget_each_other:
-            for number, records in [(number, active.fence(number)) for number in expired]:
-                if records is not None:
-                    self.controllers.append(controller, records, ("fence", number))
-        else:
-            for number in expired:
-                self.decide(controller, "fence", ("fence", number))
-        if self.settings.unclean_leader_election_enable and active.partition.leader is None:
-            replicas = range(self.settings.replicas)
-            any(self.decide(controller, "elect_uncleanly", ("elect_uncleanly", number)) for number in replicas)
+        self.effects.append(Timer(controller, timeout // 2, events.CheckSessions(controller, epoch)))
+        self.observer.hear_broker(controller, epoch, None, now)
+        active.heartbeats = active.heartbeats or [now] * self.settings.brokers
+        fences = ((n, active.fence(n)) for n, last in enumerate(active.heartbeats) if now - last > timeout)
+        for number, records in list(fences) if self.settings.switches.expired_sessions_forget_each_other else fences:
+            if records is not None:
+                self.observer.expire_session(controller, epoch, number, now)
+                self.controllers.append(controller, records, events.Fence(number))
+        for partition, state in tuple(active.metadata.partitions.items()):
+            if state.leader is None and state.topic.unclean_leader_election_enable:
+                for replica in state.replicas:
+                    if (records := active.elect_uncleanly(partition, replica)) is not None:
+                        self.controllers.append(controller, records, events.ElectUncleanly(partition, replica))
         return True
 
-    # -- shutdowns
+    def fence(self, broker: int, _now: int = 0) -> bool:
+        """End a broker's session, whatever the reason."""
+        return self.decide(self.controllers.newest, events.Fence(broker), lambda active: active.fence(broker))
 
-    def shut_down(self, number: int) -> bool:
-        """Let a broker ask for a controlled shutdown: the controller moves its leadership away before it stops."""
-        return self.decide(self.controllers.newest, "shut_down", ("fence", number))
+    def unfence(self, broker: int, _now: int = 0) -> bool:
+        """Let a fenced broker send heartbeats again."""
+        return self.decide(self.controllers.newest, events.Unfence(broker), lambda active: active.unfence(broker))
 
-    def end_shutdown(self, number: int) -> bool:
+    def shut_down(self, broker: int, _now: int = 0) -> bool:
+        """Let a broker ask for a controlled shutdown: the controller moves its leaderships away before it stops."""
+        cause = events.ShutDown(broker)
+        return self.decide(self.controllers.newest, cause, lambda active: active.fence(broker, is_shutting_down=True))
+
+    def end_shutdown(self, broker: int, _now: int = 0) -> bool:
         """Stop and restart a broker cleanly, as soon as all others have read that it does not lead."""
-        metadata = self.controller.metadata
-        if number not in metadata.shutting_down:
+        if broker not in self.metadata.shutting_down:
             return False
-        active = [broker for broker in self.brokers if broker.number not in metadata.fenced]
-        if all(broker.partition.leader != number for broker in active):
-            return self.restart(number)
-        self.effects.append(Timer(number, self.settings.broker_heartbeat_interval_ms, ("end_shutdown", number)))
+        others = (other for other in self.brokers if other.number not in self.metadata.fenced)
+        if all(replica.state.leader != broker for other in others for replica in other.replicas.values()):
+            return self.restart(broker)
+        self.effects.append(Timer(broker, self.settings.broker_heartbeat_interval_ms, events.EndShutdown(broker)))
         return True
+
+    def restart(self, broker: int, loss: int | None = None, _now: int = 0) -> bool:
+        """Restart a fenced broker. One that has stopped by itself was not shut down cleanly."""
+        if loss is None and self.brokers[broker].has_stopped:
+            loss = 1
+        return broker in self.metadata.fenced and self.register(broker, self.brokers[broker].epoch, loss)
+
+    def register(self, broker: int, broker_epoch: int, loss: int | None, _now: int = 0) -> bool:
+        """Register a broker that has restarted. It does nothing but repeat this until it has a new broker epoch."""
+        if self.brokers[broker].epoch != broker_epoch:
+            return False
+        self.brokers[broker].stop()
+        cause, newest = events.Register(broker, broker_epoch, loss), self.controllers.newest
+        if self.controllers.retry_ms is not None:
+            self.effects.append(Timer(broker, self.controllers.retry_ms, cause))
+        active = self.controllers.active(newest)
+        if active is not None and active.metadata.broker_epochs[broker] == broker_epoch:
+            self.decide(newest, cause, lambda _: active.register(broker, is_clean=loss is None))
+        return True
+
+    # -- disks
+
+    def stop_failed_brokers(self) -> None:
+        """Stop the brokers whose disks have failed, as Kafka does if no log directory is left.
+
+        Their sessions end, and the others go on. After a while, somebody repairs the disks and restarts the brokers.
+        """
+        for number in self.around.failed:
+            if not self.brokers[number].has_stopped:
+                self.brokers[number].stop()
+                self.effects.append(Timer(number, self.settings.repair_ms, events.Repair(number)))
+        self.around.failed.clear()
+
+    def repair(self, broker: int, _now: int = 0) -> bool:
+        """Restart a broker whose disk had failed, as soon as the controller has fenced it."""
+        if not self.brokers[broker].has_stopped:
+            return False
+        if not self.restart(broker, 1):
+            self.effects.append(Timer(broker, self.settings.repair_ms, events.Repair(broker)))
+        return True
+
+
+def decisions_on(request: TopicsRequest, controller: Controller) -> Iterator[Records | Error]:
+    """The decision on each topic of a request. The caller writes one before it asks for the next."""
+    if isinstance(request, CreateTopicsRequest):
+        return map(controller.create_topic, request.topics)
+    if isinstance(request, CreatePartitionsRequest):
+        return (controller.create_partitions(name, partitions) for name, partitions in request.topics)
+    return map(controller.delete_topic, request.topics)

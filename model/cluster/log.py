@@ -1,95 +1,248 @@
-"""The log of a replica, as far as replication needs it, and the storage of it in memory.
+"""The log of a replica: its batches in memory, and, if the broker has a disk, in the files of the reference log.
+
+Each change is made in memory and then in the files. After anything but an append, the files are read again, so they
+have the last word. If they fail, the current event ends with what is in memory, and then the broker stops.
 
 Source: kafka.log.UnifiedLog and LeaderEpochFileCache of Apache Kafka; KIP-101, KIP-279.
-Left out: batches of several records, and a log start offset.
+Left out: retention.bytes; the removal of tombstones, which needs to know how far the other replicas have cleaned. In
+memory there are no segments, so retention and compaction go batch by batch.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Sequence
-from typing import Protocol
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from logproof.model.cluster.messages import NO_EPOCH, Entry
+from msgspec import Struct
 
-
-class Log(Protocol):
-    """A log that a broker can store its replica in."""
-
-    end_offset: int
-    """The offset of the next record."""
-    last_epoch: int
-    """The leader epoch of the last record."""
-    has_failed: bool
-    """Whether the storage has failed. Then the last changes are only in memory, and the broker must stop."""
-
-    def append(self, entry: Entry) -> None:
-        """Append a record."""
-
-    def read(self, offset: int, end_offset: int) -> Sequence[Entry]:
-        """The records from an offset on, up to an end offset."""
-
-    def truncate(self, end_offset: int) -> None:
-        """Remove all records from an offset on."""
-
-    def end_of_epoch(self, epoch: int) -> tuple[int, int]:
-        """The largest epoch of a record that is not above the given one, and the offset after its last record."""
-
-    def restart(self, loss: int) -> None:
-        """Restart with the broker. Nothing is lost if `loss` is 0; otherwise the storage decides by it what is."""
-
-    def fail(self, fault: int) -> bool:
-        """Let the storage fail soon, in the way that `fault` decides. Returns False if it can't fail."""
+from logproof.model.log.compaction.cleaner import MAP_KEYS_MAX, LogCleaner
+from logproof.model.log.compaction.offset_map import OffsetMap
+from logproof.model.log.compaction.retention_rules import CleaningRound, Compaction
+from logproof.model.log.compaction.transactions import CleanedTransactions
+from logproof.model.log.disk.disk import Disk
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.log.producers.state import ProducerEntry
+from logproof.model.log.records.batch import BatchHeader, read_header, set_offset_and_epoch
+from logproof.model.log.segment import StoredBatch
+from logproof.model.protocol import NO_EPOCH
 
 
-class MemoryLog:
-    """A log in memory."""
+class EncodedBatch(Struct, frozen=True, gc=False):
+    """A record batch as bytes, which all replicas share, and its header, which nobody needs to parse again."""
 
-    __slots__ = ("end_offset", "entries", "epoch_starts", "epochs", "has_failed", "last_epoch")
+    header: BatchHeader
+    data: bytes
+
+    @staticmethod
+    def of(data: bytes) -> EncodedBatch:
+        """The batch with these bytes."""
+        return EncodedBatch(read_header(data), data)
+
+    def at(self, base_offset: int, leader_epoch: int) -> EncodedBatch:
+        """The batch as a leader appends it."""
+        header = BatchHeader._make((base_offset, self.header[1], leader_epoch, *self.header[3:]))
+        return EncodedBatch(header, set_offset_and_epoch(self.data, base_offset, leader_epoch))
+
+
+class Files(Struct):
+    """A log on a disk, which is flushed whenever so many records were appended."""
+
+    disk: Disk
+    log: PartitionLog
+    flush_interval_messages: int
+
+
+class Log:
+    """The log of one replica."""
 
     def __init__(self) -> None:
-        """Create an empty log."""
-        self.entries: list[Entry] = []
-        self.end_offset, self.last_epoch, self.has_failed = 0, NO_EPOCH, False
+        """Create an empty log in memory."""
+        self.batches: list[EncodedBatch] = []
+        self.ends: list[int] = []
+        """The offset after each batch."""
+        self.start_offset = self.end_offset = 0
+        self.intact_offset = 0
+        """From here on, neither retention nor compaction has removed a batch."""
+        self.flushed_offset = 0
+        """A crash loses nothing below this offset, unless the disk is lost."""
         self.epochs: list[int] = []
         """The leader epochs of the records, ascending."""
         self.epoch_starts: list[int] = []
-        """For each of them, the offset of its first record."""
+        self.last_epoch = NO_EPOCH
+        self.files: Files | None = None
+        self.failure: Exception | None = None
+        """Why the files have failed. Then the last change is only in memory, and the broker must stop."""
 
-    def append(self, entry: Entry) -> None:
-        """Append a record."""
-        self.entries.append(entry)
-        if entry.leader_epoch != self.last_epoch:
-            self.last_epoch = entry.leader_epoch
-            self.epochs.append(entry.leader_epoch)
-            self.epoch_starts.append(self.end_offset)
-        self.end_offset += 1
+        self.on_failure: Callable[[], object] = lambda: None
 
-    def read(self, offset: int, end_offset: int) -> Sequence[Entry]:
-        """The records from an offset on, up to an end offset."""
-        return self.entries[offset:end_offset]
+    # -- reading
 
-    def truncate(self, end_offset: int) -> None:
-        """Remove all records from an offset on."""
-        if end_offset >= self.end_offset:
-            return
-        del self.entries[end_offset:]
-        self.end_offset = end_offset
-        while self.epoch_starts and self.epoch_starts[-1] >= end_offset:
-            del self.epochs[-1], self.epoch_starts[-1]
-        self.last_epoch = self.epochs[-1] if self.epochs else NO_EPOCH
+    def read(self, offset: int, count: int, end_offset: int | None = None) -> Sequence[EncodedBatch]:
+        """Up to so many batches, from the one that contains an offset or follows it, which end by `end_offset`."""
+        first = bisect_right(self.ends, offset)
+        last = first + count if end_offset is None else min(first + count, bisect_right(self.ends, end_offset))
+        return self.batches[first:last]
+
+    def serve(self, offset: int, count: int, end_offset: int | None = None) -> Sequence[EncodedBatch]:
+        """The same, for another node. The files must have the same bytes, where their index points."""
+        batches = self.read(offset, count, end_offset)
+        if batches and self.files is not None and self.failure is None:
+            wanted = [batch.data for batch in batches]
+            if self.files.log.read(offset, sum(map(len, wanted))) != wanted:
+                raise ValueError(f"{self.files.log.directory}: the batches from {offset} on are not those appended")
+        return batches
 
     def end_of_epoch(self, epoch: int) -> tuple[int, int]:
-        """The largest epoch of a record that is not above the given one, and the offset after its last record."""
+        """The largest epoch of a record that is not above the given one, and the offset after its last record.
+
+        If retention may have removed the epoch, it ends where the log starts.
+        """
         later = bisect_right(self.epochs, epoch)
         end_offset = self.epoch_starts[later] if later < len(self.epochs) else self.end_offset
-        return self.epochs[later - 1] if later else NO_EPOCH, end_offset
+        return self.epochs[later - 1] if later else epoch if self.start_offset else NO_EPOCH, end_offset
 
-    def restart(self, loss: int) -> None:
-        """Lose so many records, or all if there are fewer."""
-        self.truncate(max(self.end_offset - loss, 0))
+    # -- the end of the log
 
-    def fail(self, fault: int) -> bool:
-        """Memory never fails."""
-        del fault
-        return False
+    def append(self, batch: EncodedBatch) -> None:
+        """Append a batch that has its offset. There may be a gap before it, which compaction has left."""
+        header = batch.header
+        if header.leader_epoch != self.last_epoch:
+            self.last_epoch = header.leader_epoch
+            self.epochs.append(header.leader_epoch)
+            self.epoch_starts.append(self.end_offset)
+        if header.base_offset > self.end_offset:
+            self.intact_offset = header.base_offset
+        self.end_offset = header.base_offset + header.last_offset_delta + 1
+        self.batches.append(batch)
+        self.ends.append(self.end_offset)
+        if self.files is not None:
+            self.change_files(lambda files: self.write(files, batch))
+
+    def write(self, files: Files, batch: EncodedBatch) -> None:
+        """Append a batch to the files. The replica has checked it, so they take it as a follower's would."""
+        files.log.append_as_follower(batch.data, 0)
+        if self.end_offset - self.flushed_offset >= files.flush_interval_messages:
+            files.log.flush()
+            self.flushed_offset = self.end_offset
+
+    def truncate(self, end_offset: int) -> None:
+        """Remove all batches that end after an offset."""
+        if end_offset >= self.end_offset:
+            return
+        if end_offset <= self.start_offset:
+            self.start_at(end_offset)
+            return
+        self.keep(self.batches[: bisect_right(self.ends, end_offset)])
+        self.set_epochs(epoch for epoch in self.all_epochs() if epoch[1] < self.end_offset)
+        self.flushed_offset = min(self.flushed_offset, self.end_offset)
+        self.rewrite_files(lambda files: files.log.truncate_to(end_offset, 0))
+
+    def start_at(self, offset: int) -> None:
+        """Remove all batches, and continue at an offset."""
+        self.start_offset = self.flushed_offset = offset
+        self.keep([])
+        self.set_epochs(())
+        self.rewrite_files(lambda files: files.log.truncate_fully_and_start_at(offset, 0))
+
+    # -- retention and compaction. They only touch what is below the high watermark
+
+    def delete_before(self, offset: int) -> None:
+        """Let the log start at an offset."""
+
+        def delete(files: Files) -> None:
+            files.log.advance_high_watermark(offset)
+            files.log.delete_records_before(offset)
+
+        if offset > self.start_offset:
+            self.forget_before(offset)
+            self.rewrite_files(delete)
+
+    def forget_before(self, offset: int) -> None:
+        """Let the log in memory start at an offset. The epoch of this offset now starts there."""
+        self.start_offset, self.flushed_offset = offset, max(self.flushed_offset, offset)
+        self.keep(self.batches[bisect_right(self.ends, offset) :])
+        first = max(bisect_right(self.epoch_starts, offset) - 1, 0)
+        self.set_epochs((epoch, max(start, offset)) for epoch, start in self.all_epochs()[first:])
+
+    def apply_retention(self, retention_ms: int, high_watermark: int, now: int) -> None:
+        """Remove the first batches while they are too old."""
+
+        def apply(files: Files) -> None:
+            files.log.advance_high_watermark(high_watermark)
+            files.log.apply_retention(now)
+
+        offset = self.start_offset
+        for batch, end in zip(self.batches, self.ends, strict=True):
+            if end > high_watermark or now - batch.header.max_timestamp <= retention_ms:
+                break
+            offset = end
+        if offset > self.start_offset and self.files is None:
+            self.forget_before(offset)
+        elif offset > self.start_offset:
+            self.rewrite_files(apply)
+
+    def compact(self, high_watermark: int, producers: Mapping[int, ProducerEntry], now: int) -> None:
+        """Remove the records that later ones with the same keys replace."""
+
+        def clean(files: Files) -> None:
+            files.log.advance_high_watermark(high_watermark)
+            files.log.roll(now)
+            LogCleaner(files.disk, files.log).clean(now, cleaned_to_elsewhere=0)
+
+        if self.files is not None:
+            self.rewrite_files(clean)
+            return
+        count = bisect_right(self.ends, high_watermark)
+        stored = [StoredBatch(0, batch.header, memoryview(batch.data), "") for batch in self.batches[:count]]
+        offsets = OffsetMap(self.start_offset, MAP_KEYS_MAX)
+        offsets.fill(stored, high_watermark, CleanedTransactions([]))
+        cleaning = Compaction(CleaningRound(offsets, producers, now, 0, removable_before=0), CleanedTransactions([]))
+        self.keep([*(EncodedBatch(b.header, b.data) for b in cleaning.compact(stored)), *self.batches[count:]])
+        self.flushed_offset = max(self.flushed_offset, offsets.end)
+
+    # -- memory and files
+
+    def keep(self, batches: list[EncodedBatch]) -> None:
+        """Have these batches in memory, and no others."""
+        self.batches, self.ends = batches, [batch.header.next_offset for batch in batches]
+        before = (self.start_offset, *self.ends)
+        gaps = (b.header.base_offset for b, end in zip(batches, before, strict=False) if b.header.base_offset > end)
+        self.intact_offset, self.end_offset = max(gaps, default=self.start_offset), before[-1]
+
+    def all_epochs(self) -> list[tuple[int, int]]:
+        """Each leader epoch with its start offset."""
+        return list(zip(self.epochs, self.epoch_starts, strict=True))
+
+    def set_epochs(self, epochs: Iterable[tuple[int, int]]) -> None:
+        """Replace the leader epochs and their start offsets."""
+        given = list(epochs)
+        self.epochs, self.epoch_starts = [epoch for epoch, _ in given], [start for _, start in given]
+        self.last_epoch = self.epochs[-1] if given else NO_EPOCH
+
+    def load(self, files: Files) -> None:
+        """Have what some files have, and write to them from now on."""
+        log, self.files, self.failure = files.log, files, None
+        found = (stored for segment in log.segments for stored in segment.batches())
+        self.start_offset = start = log.log_start_offset
+        self.keep([EncodedBatch(s.header, bytes(s.data)) for s in found if s.header.next_offset > start])
+        self.set_epochs((entry.epoch, entry.start_offset) for entry in log.epochs.entries)
+        self.end_offset = log.log_end_offset
+        self.flushed_offset = min(self.flushed_offset, self.end_offset)
+
+    def change_files(self, change: Callable[[Files], object]) -> None:
+        """Change the files, unless there are none or they have failed."""
+        if self.files is not None and self.failure is None:
+            try:
+                change(self.files)
+            except (OSError, ValueError) as error:
+                self.fail(error)
+
+    def fail(self, error: Exception) -> None:
+        """Write no more to the files, and tell the broker."""
+        self.failure = error
+        self.on_failure()
+
+    def rewrite_files(self, change: Callable[[Files], object]) -> None:
+        """Change the files, and read them again."""
+        self.change_files(change)
+        self.change_files(self.load)

@@ -1,37 +1,20 @@
-"""The messages between brokers and the controller, and the records of the metadata log.
+"""The messages about one partition between its replicas, and from its leader to the controller.
 
-Source: the requests Fetch and AlterPartition of Apache Kafka, and the metadata records PartitionRecord and
-PartitionChangeRecord.
-Left out: log start offsets.
+Source: the requests Fetch and AlterPartition of Apache Kafka.
+Left out: fetch sessions, which carry many partitions in one request.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from enum import Enum, auto
-from typing import Final, NamedTuple
 
-NO_EPOCH: Final = -1
-"""The epoch before the first record of a log, and that of a partition before its first election."""
+from msgspec import Struct
 
-
-class Entry(NamedTuple):
-    """A record in a log, with the leader epoch in which it was written."""
-
-    value: int
-    leader_epoch: int
+from logproof.model.cluster.log import EncodedBatch
 
 
-class PartitionState(NamedTuple):
-    """A record of the metadata log: the state of the partition since a certain partition epoch."""
-
-    leader: int | None
-    leader_epoch: int
-    isr: frozenset[int]
-
-
-class FetchRequest(NamedTuple):
-    """A follower's request for the records from the end of its log on."""
+class FetchRequest(Struct, frozen=True, gc=False):
+    """A follower's request for the batches from the end of its log on."""
 
     follower: int
     leader_epoch: int
@@ -39,9 +22,10 @@ class FetchRequest(NamedTuple):
     offset: int
     last_epoch: int
     """The leader epoch of the record before `offset`."""
+    log_start_offset: int = 0
 
 
-class ParkedFetch(NamedTuple):
+class ParkedFetch(Struct, frozen=True, gc=False):
     """A request that the leader has counted and holds back, until it has records for it or the time is up."""
 
     request: FetchRequest
@@ -49,15 +33,16 @@ class ParkedFetch(NamedTuple):
     deadline_ms: int
 
 
-class FetchResponse(NamedTuple):
-    """The requested records, if there are any, and the leader's high watermark."""
+class FetchResponse(Struct, frozen=True, gc=False):
+    """The requested batches, if there are any, and the leader's offsets."""
 
     request: FetchRequest
-    entries: Sequence[Entry]
+    batches: Sequence[EncodedBatch]
     high_watermark: int
+    log_start_offset: int
 
 
-class DivergingResponse(NamedTuple):
+class DivergingResponse(Struct, frozen=True, gc=False):
     """The logs diverge. `epoch` is the leader's largest epoch up to the requested one, and `end_offset` its end."""
 
     request: FetchRequest
@@ -66,18 +51,17 @@ class DivergingResponse(NamedTuple):
     high_watermark: int
 
 
-class Answer(Enum):
-    """The controller's answer to an AlterPartition request."""
+class OutOfRangeResponse(Struct, frozen=True, gc=False):
+    """The leader's log does not have the offset."""
 
-    ACCEPTED = auto()
-    INELIGIBLE_REPLICA = auto()
-    INVALID_UPDATE_VERSION = auto()
-    """The request was based on outdated metadata. The leader will find the changes in the metadata log."""
-    NOT_CONTROLLER = auto()
-    """The controller knows less than the leader, so another one must be active (KAFKA-14154)."""
+    request: FetchRequest
+    log_start_offset: int
 
 
-class AlterPartitionRequest(NamedTuple):
+FetchAnswer = FetchResponse | DivergingResponse | OutOfRangeResponse
+
+
+class AlterPartitionRequest(Struct, frozen=True, gc=False):
     """A leader's request to change the ISR."""
 
     leader: int

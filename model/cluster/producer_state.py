@@ -7,7 +7,7 @@ Two rules differ from those of Apache Kafka, which the switches `last_batch_only
 snapshot has all five batches of a producer, and a leader that does not know a producer accepts only its first batch.
 
 Source: org.apache.kafka.storage.internals.log.ProducerStateManager and ProducerAppendInfo.
-Left out: producers that expire, and the state of those whose batches are deleted with old segments.
+Left out: producers that expire; snapshots that a crash loses.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Final
 
-from logproof.model.client.messages import Error
 from logproof.model.log.producers.state import (
     InvalidProducerEpoch,
     OutOfOrderSequence,
@@ -25,6 +24,7 @@ from logproof.model.log.producers.state import (
     SentBatch,
 )
 from logproof.model.log.records.batch import BatchHeader
+from logproof.model.protocol import Error
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,8 +56,8 @@ class ProducerStateManager:
         """Create the state of an empty log."""
         self.switches = switches
         self.states = ProducerStates()
-        self.snapshots: list[tuple[int, dict[int, ProducerEntry]]] = [(0, {})]
-        """The end offset of the log at each snapshot, ascending, and the producers at that time."""
+        self.snapshots: dict[int, dict[int, ProducerEntry]] = {0: {}}
+        """The producers at some offsets of the log."""
 
     def find_duplicate(self, header: BatchHeader) -> SentBatch | None:
         """Where a batch was appended earlier, if that is remembered."""
@@ -89,21 +89,32 @@ class ProducerStateManager:
 
     def take_snapshot(self, end_offset: int) -> None:
         """Store the state at the end of the log, as a clean shutdown does."""
-        entries = dict(self.states.entries)
+        self.store(end_offset, self.states)
+
+    def take_earlier_snapshot(self, offset: int, headers: Iterable[BatchHeader]) -> None:
+        """Store the state at an offset of the log, as that of a segment's start is stored."""
+        self.store(offset, self.replay(offset, headers))
+
+    def store(self, offset: int, states: ProducerStates) -> None:
+        """Store the state at an offset."""
+        entries = dict(states.entries)
         if self.switches.last_batch_only or self.switches.old_batch_confirmed_at_once:
             entries = {id_: replace(entry, batches=entry.batches[-1:]) for id_, entry in entries.items()}
-        self.snapshots = [snapshot for snapshot in self.snapshots if snapshot[0] < end_offset]
-        self.snapshots.append((end_offset, entries))
+        self.snapshots[offset] = entries
+
+    def replay(self, end_offset: int, headers: Iterable[BatchHeader]) -> ProducerStates:
+        """The state at an offset, from the latest snapshot up to there and the batches after it.
+
+        `headers` are those of the whole log, or at least of the part after this snapshot.
+        """
+        start = max(offset for offset in self.snapshots if offset <= end_offset)
+        states = ProducerStates.of(self.snapshots[start].values())
+        for header in headers:
+            if start <= header.base_offset < end_offset:
+                states.update(header, None)
+        return states
 
     def reload(self, end_offset: int, headers: Iterable[BatchHeader]) -> None:
-        """Load the latest snapshot up to the end of the log, and read the batches after it.
-
-        `headers` are those of the whole log, or at least of the part after the latest snapshot.
-        """
-        while self.snapshots[-1][0] > end_offset:
-            del self.snapshots[-1]
-        start, entries = self.snapshots[-1]
-        self.states = ProducerStates(dict(entries))
-        for header in headers:
-            if header.base_offset >= start:
-                self.states.update(header, None)
+        """Forget what came after the end of the log, and restore the state there."""
+        self.snapshots = {offset: entries for offset, entries in self.snapshots.items() if offset <= end_offset}
+        self.states = self.replay(end_offset, headers)

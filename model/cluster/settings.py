@@ -5,10 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.switches import NO_BUGS, Switches
+from logproof.model.events import NEVER
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import OFFSETS_TOPIC, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
-
-NEVER: Final = 1 << 62
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,26 +25,53 @@ class DiskSettings:
 class Settings:
     """The size of a cluster, its bugs, and its configuration, by Kafka's names."""
 
-    replicas: int = 3
-    min_insync_replicas: int = 2
-    switches: Switches = NO_BUGS
+    brokers: int = 3
+    topics: tuple[Topic, ...] = (Topic(),)
+    """The topics that the cluster begins with. Their partitions are numbered from 0, in this order."""
+    groups: tuple[GroupSettings, ...] = ()
+    """The configuration of groups. Any other group has the defaults."""
+    offsets_topic: Topic = Topic(OFFSETS_TOPIC, is_compacted=True)  # noqa: RUF009 - it is frozen
+    """It is there from the start if groups are configured, and is created whenever somebody needs it."""
     disk: DiskSettings | None = None
     """None if the logs are in memory."""
     quorum: QuorumSettings | None = None
     """None if there is a single controller."""
+    seed: int = 0
+    """Decides where replicas are placed."""
     replica_lag_time_max_ms: int = 200
     replica_fetch_backoff_ms: int = 10
     replica_fetch_wait_max_ms: int | None = None
     """So long a leader holds a fetch back when it has no records for it. None: it answers at once."""
     fetch_size: int = 1
-    """So many records fit a fetch response."""
-    unclean_leader_election_enable: bool = False
+    """So many batches fit the response to a follower."""
     broker_heartbeat_interval_ms: int = 50
     broker_session_timeout_ms: int = 200
+    log_cleanup_interval_ms: int = 300_000
+    """How often retention and compaction go over the logs."""
+    load_batches: int = 8
+    """How many batches of its log a new coordinator reads at a time."""
     repair_ms: int = 300
-    """So long it takes to mend a broken disk."""
+    """So long it takes to repair a broken disk."""
     one_step_per_event: bool = False
     """Whether a leader raises its high watermark and extends the ISR only in events of their own.
 
     Otherwise it does so while it handles a request, as in Kafka. Schedules that follow a spec need single steps.
     """
+    switches: Switches = NO_BUGS
+    producer_switches: ProducerStateSwitches = ProducerStateSwitches()  # noqa: RUF009 - it is frozen
+
+
+KAFKA: Final = Settings(
+    replica_lag_time_max_ms=30_000,
+    replica_fetch_backoff_ms=1_000,
+    replica_fetch_wait_max_ms=500,
+    fetch_size=1_000,
+    broker_heartbeat_interval_ms=2_000,
+    broker_session_timeout_ms=9_000,
+)
+"""Three brokers with Apache Kafka's time limits."""
+
+
+def one_partition(replicas: int, min_insync_replicas: int, *, is_unclean: bool = False) -> tuple[Topic, ...]:
+    """The topics of a cluster whose brokers all have its only partition."""
+    return (Topic("t", 1, replicas, min_insync_replicas, is_unclean, replicas=tuple(range(replicas))),)

@@ -69,6 +69,8 @@ class Switches:
     """A controller decides as soon as it is elected, though it may lack committed records (KAFKA-15345)."""
     unfenced_only_at_log_end: bool = False
     """A broker must have read the whole metadata log before it is unfenced, while that grows (KAFKA-13959)."""
+    unload_needs_later_epoch: bool = False
+    """A coordinator whose partition is deleted stays, since its leader epoch is still the same (KAFKA-19274)."""
 
 
 NO_BUGS = Switches()

@@ -1,1 +1,1 @@
-"""The controller: how it places replicas on brokers."""
+"""The controllers: the metadata log, what they decide on topics and brokers, and when that takes effect."""

@@ -10,11 +10,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from logproof.model.client.fetcher import Records
+    from logproof.model.client.group_member import GroupMember
     from logproof.model.group.coordinator.consumer_group import ConsumerGroup
-    from logproof.model.group.coordinator.generations import Generations
-    from logproof.model.group.member.consumer import GroupConsumer, Records
-    from logproof.model.group.messages import Asked, GroupError, Request, RequestId, Response
+    from logproof.model.group.coordinator.generations import Asked, Generations
     from logproof.model.group.partitions import PartitionSet
+    from logproof.model.protocol import Error, Request, RequestId, Response
 
 
 class Observer:
@@ -31,7 +32,7 @@ class Observer:
     def fence(self, group: ConsumerGroup, member: int) -> None:
         """A member has left, or its session or its rebalance has timed out, which began a new epoch."""
 
-    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: GroupError) -> None:
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat was carried out or refused."""
 
     def release_member(self, group: ConsumerGroup, member: int) -> None:
@@ -74,7 +75,7 @@ class Observer:
     def undo(self) -> None:
         """What the coordinator has done last has not happened, because its log has refused it."""
 
-    def commit(self, leader_epoch: int) -> None:
+    def commit(self, leader_epoch: int, end_offset: int) -> None:
         """The next batch of the log is committed. A leader of this epoch has written it."""
 
     def accept_commit(self, request_id: RequestId) -> None:
@@ -83,45 +84,45 @@ class Observer:
     def expire(self, before_ms: int) -> None:
         """The coordinator has removed the offsets that were committed before a time."""
 
+    def delete_offsets(self) -> None:
+        """An operator has deleted offsets."""
+
     # -- applications and their consumers
 
-    def start(self, consumer: GroupConsumer) -> None:
+    def start(self, consumer: GroupMember) -> None:
         """The process of a consumer has begun."""
 
-    def produce(self, partition: int, offset: int) -> None:
-        """A record was appended to a partition."""
-
-    def poll(self, consumer: GroupConsumer, records: list[Records]) -> None:
+    def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """An application has received records, and has processed those of its last poll."""
 
-    def take(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns more partitions."""
 
-    def hand_over(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer is about to give up partitions, whose offsets it has tried to commit."""
 
-    def revoke(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns some partitions no longer."""
 
-    def lose(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has heard that others may own its partitions."""
 
-    def join(self, consumer: GroupConsumer) -> None:
+    def join(self, consumer: GroupMember) -> None:
         """A consumer of a classic group begins to join."""
 
-    def take_generation(self, consumer: GroupConsumer) -> None:
+    def take_generation(self, consumer: GroupMember) -> None:
         """A consumer of a classic group is in a new generation."""
 
-    def lose_membership(self, consumer: GroupConsumer) -> None:
+    def lose_membership(self, consumer: GroupMember) -> None:
         """A consumer of a classic group has heard that it is not in the present generation."""
 
-    def leave(self, consumer: GroupConsumer) -> None:
+    def leave(self, consumer: GroupMember) -> None:
         """A consumer has left the group, or its process has ended."""
 
-    def send(self, consumer: GroupConsumer, number: int, request: Request) -> None:
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A consumer has sent a request."""
 
-    def receive(self, consumer: GroupConsumer, number: int, request: Request, response: Response | None) -> None:
+    def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """A consumer has dealt with a response, or has given up waiting for it."""
 
     def ask_former_coordinator(self, request_id: RequestId) -> None:
@@ -130,7 +131,10 @@ class Observer:
         It can't commit anything, but it answers whoever asks for offsets.
         """
 
-    def stop(self, consumer: GroupConsumer) -> None:
+    def ask_in_vain(self, request: Request) -> None:
+        """A request that its consumer has given up is about to reach a coordinator. It is no commit."""
+
+    def stop(self, consumer: GroupMember) -> None:
         """The process of a consumer has ended."""
 
 
@@ -139,13 +143,22 @@ class Audience(Observer):
 
     def __init__(self, *observers: Observer) -> None:
         """They are told in this order."""
+        self._lists = list[list[Callable[..., None]]]()
         for name in vars(Observer):
             if not name.startswith("_"):
-                listeners = [
-                    getattr(o, name) for o in observers if getattr(type(o), name) is not getattr(Observer, name)
-                ]
-                if listeners:
-                    setattr(self, name, listeners[0] if len(listeners) == 1 else partial(tell, listeners))
+                usual = getattr(Observer, name)
+                self._lists.append([getattr(o, name) for o in observers if getattr(type(o), name) is not usual])
+                if self._lists[-1]:
+                    setattr(self, name, partial(tell, self._lists[-1]))
+
+    def dismiss(self, observer: Observer) -> None:
+        """Tell an observer nothing more, not even what the ones before it are being told."""
+        for listeners in self._lists:
+            listeners[:] = [ignore if getattr(it, "__self__", None) is observer else it for it in listeners]
+
+
+def ignore(*_news: Any) -> None:
+    """Do nothing."""
 
 
 def tell(listeners: list[Callable[..., None]], *news: Any) -> None:

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
-from typing import Final
 
-from logproof.model.cluster.settings import Settings as ClusterSettings
+from logproof.model.events import NEVER
 from logproof.model.group.switches import NO_BUGS, Switches
-
-NEVER: Final = 1 << 60
-"""The end of a timer that does not run."""
 
 
 class Protocol(Enum):
@@ -24,34 +20,15 @@ class Protocol(Enum):
     """The coordinator assigns the partitions, and heartbeats carry them (KIP-848)."""
 
 
-BROKERS: Final = ClusterSettings(
-    replica_lag_time_max_ms=30_000,
-    replica_fetch_backoff_ms=1_000,
-    replica_fetch_wait_max_ms=500,
-    fetch_size=8,
-    broker_heartbeat_interval_ms=2_000,
-    broker_session_timeout_ms=9_000,
-)
-"""Three brokers with Apache Kafka's defaults."""
-
-
 @dataclass(frozen=True, slots=True)
 class Settings:
     """A group of consumers."""
 
     protocol: Protocol = Protocol.EAGER
     assignor: str = "range"
-    members: int = 2
-    """How many consumers there may be at a time."""
-    partitions: int = 2
-    topics: int = 1
-    """How many topics have these partitions, by turns. Members of a KIP-848 group learn their names late."""
-    cluster: ClusterSettings = BROKERS
-    """The brokers that have the group's log."""
-    static_members: bool = False
-    """Whether each consumer has a group.instance.id (KIP-345)."""
-    shared_instance: bool = False
-    """Whether the first two static members have the same group.instance.id, by mistake."""
+    group_id: str = "g"
+    topics: tuple[str, ...] = ("t",)
+    """What all members subscribe to."""
     group_max_size: int = 2**31 - 1
     """How many members the group may have. Kafka has a setting for each protocol."""
     session_timeout_ms: int = 45_000
@@ -71,6 +48,4 @@ class Settings:
     group_initial_rebalance_delay_ms: int = 3_000
     offsets_retention_ms: int = 7 * 24 * 3600 * 1000
     offsets_retention_check_interval_ms: int = 600_000
-    load_batches: int = 8
-    """How many batches of the log a new coordinator reads at a time."""
     switches: Switches = NO_BUGS

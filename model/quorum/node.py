@@ -12,13 +12,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Any, Final
+from typing import Any
 
+from logproof.model.events import NEVER
 from logproof.model.quorum.log import QuorumLog
 from logproof.model.quorum.switches import NO_BUGS, Switches
-
-NEVER: Final = 1 << 60
-"""The end of a timer that does not run."""
 
 
 class Role(Enum):

@@ -54,6 +54,9 @@ class Observer:
     def handle_fetch(self, leader: int, follower: int) -> None:
         """A leader has answered a fetch, or has counted it and answers it later."""
 
+    def park_fetch(self, leader: int, follower: int) -> None:
+        """A leader holds a fetch back. This is no step of the spec."""
+
     def take_response(self, follower: int, offset: int) -> None:
         """A follower has appended the entries that it fetched from an offset on, or truncated its log."""
 

@@ -10,7 +10,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from textwrap import wrap
 
-from logproof.checkers.simulation.groups.scenarios import QUESTIONS
+from logproof.checkers.runs.scenarios.rebalances import QUESTIONS
 from logproof.checkers.simulation.world.recipes import RECIPES as FAULTS
 from logproof.reports.cli.simulate.arguments import refuse_unknown
 from logproof.reports.cli.simulate.group_settings import possible_settings

@@ -254,6 +254,22 @@ GROUP_BUGS = (
         (("resubscription", "any_answer_ends_leaving"),),
     ),
     KnownBug(
+        "G20",
+        "A coordinator stays when its partition is deleted",
+        "A coordinator ends only for a later leader epoch, and the deletion of `__consumer_offsets` brings none. "
+        "When the topic is created again, the broker keeps the old coordinator, and its groups never recover.",
+        ("KAFKA-19274",),
+        simulated_by=(("groups", "unload_needs_later_epoch"),),
+    ),
+    KnownBug(
+        "G21",
+        "A static member is fenced by its own request",
+        "A static member gives up a request to join, and joins with another one. Then the first request arrives. The "
+        "coordinator takes it for a new process of the member, and fences the only one that there is.",
+        ("KAFKA-20985",),
+        simulated_by=(("groups", "abandoned_join_replaces_member"),),
+    ),
+    KnownBug(
         "S04",
         "The share coordinator forgets which leader has read a share group's state",
         "A new leader of the partition reads the group's state, which fences the leaders before it. The "

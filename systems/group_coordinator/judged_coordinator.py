@@ -20,17 +20,17 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consumer_oracle
 from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates, instance_id_of
 from logproof.checkers.refinement.oracle import Array
-from logproof.checkers.simulation.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
 from logproof.model.group.coordinator.encoding.messages import StoredRecord, decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind
-from logproof.model.group.messages import JOINS, LEAVES_FOR_A_WHILE
 from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
 from logproof.specs.groups.consumer import state
 from logproof.systems.group_coordinator.committers import Committers
 from logproof.systems.group_coordinator.consumers import GROUP, PARTITIONS, TOPIC
@@ -80,7 +80,7 @@ class JudgedCoordinator(KafkaCoordinator):
         super().begin(now)
         oracle = consumer_oracle(partitions=PARTITIONS)
         self.states = ConsumerGroupStates(oracle)
-        self.judge = SpecJudge("group", self.states, oracle)
+        self.judge = SpecJudge("group", self.states)
         self.spec = self.judge.judgement
         topics, partitions = {topic_id(TOPIC): TOPIC}, [(TOPIC, number) for number in range(PARTITIONS)]
         self.names = GroupNames(GROUP, topics, partitions, [FREE] * MEMBERS, [])

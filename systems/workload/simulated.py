@@ -1,7 +1,7 @@
 """The workload of a recording, for the simulated reference cluster.
 
 The cluster and its clients have the timeouts of those of `logproof record kafka`. If the clients are a consumer group,
-another simulation serves them, in which all brokers together have the topic, and producers need no acknowledgement.
+one broker has the topic, and producers need no acknowledgement.
 
 Left out: what the reference cluster doesn't have, such as transactions. It is refused.
 """
@@ -12,17 +12,19 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.simulation.clients.planned_faults import PlannedFault
-from logproof.checkers.simulation.clients.recording import ClientRecording
-from logproof.checkers.simulation.clients.scenarios import Scenario, record_scenario
-from logproof.checkers.simulation.groups.recording import KINDS as GROUP_FAULTS
-from logproof.checkers.simulation.groups.recording import GroupRecording, GroupWorkload, record_group
+from logproof.checkers.runs.random_runs import names_of
+from logproof.checkers.runs.scenarios.course import Settings
+from logproof.checkers.runs.scenarios.group_recording import KINDS as GROUP_FAULTS
+from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
+from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
+from logproof.checkers.runs.scenarios.recording import ClientRecording, Scenario, record_scenario
 from logproof.checkers.verdict import UserError
-from logproof.model.client.consumer import ConsumerSettings
-from logproof.model.client.settings import ACKS_ALL, ProducerSettings
-from logproof.model.cluster.client_nodes import Clients
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import KAFKA
 from logproof.model.cluster.settings import Settings as ClusterSettings
-from logproof.model.group.settings import BROKERS, Settings
+from logproof.model.deployment import System
+from logproof.model.protocol import ACKS_ALL, Topic
 from logproof.systems.workload.schedule import draw_plan
 from logproof.systems.workload.settings import Workload, check_acks
 
@@ -37,8 +39,7 @@ def missing_parts(settings: Mapping[str, object]) -> list[str]:
         "transactions": settings["transactional_share"],
         "clients that assign partitions beside a consumer group": settings["subscribe_share"] and not is_group,
         "clients that crash outside a consumer group (subscribe_share=1)": settings["crash_share"] and not is_group,
-        "second topic": settings["topics"] != 1,
-        "second partition outside a consumer group (subscribe_share=1)": settings["partitions"] != 1 and not is_group,
+        "second topic for a recorded consumer group": settings["topics"] != 1 and is_group,
     }
     return [missing for missing, is_needed in lacks.items() if is_needed]
 
@@ -59,11 +60,10 @@ def group_workload_of(workload: Workload) -> GroupWorkload:
     for fault in faults:
         if fault.kind not in GROUP_FAULTS:
             raise UserError(f"--set fault_kinds={fault.kind}: simulated groups have only {', '.join(GROUP_FAULTS)}")
-    brokers = replace(BROKERS, broker_heartbeat_interval_ms=500, broker_session_timeout_ms=6000)
+    brokers = replace(KAFKA, broker_heartbeat_interval_ms=500, broker_session_timeout_ms=6000)
     settings = Settings(
         members=workload.clients,
         partitions=workload.partitions,
-        cluster=brokers,
         session_timeout_ms=6000,
         heartbeat_interval_ms=500,
         processing_ms=max(workload.pause_milliseconds_max, 10),
@@ -78,6 +78,7 @@ def group_workload_of(workload: Workload) -> GroupWorkload:
             PlannedFault(fault.kind, round(fault.after_operations * workload.poll_share), round(fault.seconds * 1000))
             for fault in faults
         ),
+        brokers=brokers,
     )
 
 
@@ -91,19 +92,22 @@ def scenario_of(workload: Workload) -> Scenario:
     if workload.retries:
         try_ms = round(workload.timeout_seconds * 1000) // (workload.retries + 1)
         producer = replace(producer, request_timeout_ms=try_ms)
+    names = names_of(workload.topics)
+    topic = Topic(
+        "", workload.partitions, workload.replication, workload.min_insync_replicas, workload.unclean_elections
+    )
+    cluster = ClusterSettings(
+        workload.replication,
+        tuple(replace(topic, name=name) for name in names),
+        replica_lag_time_max_ms=5000,
+        replica_fetch_backoff_ms=1000,
+        replica_fetch_wait_max_ms=500,
+        fetch_size=FETCH_SIZE,
+        broker_heartbeat_interval_ms=500,
+        broker_session_timeout_ms=6000,
+    )
     return Scenario(
-        ClusterSettings(
-            workload.replication,
-            workload.min_insync_replicas,
-            replica_lag_time_max_ms=5000,
-            replica_fetch_backoff_ms=1000,
-            replica_fetch_wait_max_ms=500,
-            fetch_size=FETCH_SIZE,
-            unclean_leader_election_enable=workload.unclean_elections,
-            broker_heartbeat_interval_ms=500,
-            broker_session_timeout_ms=6000,
-        ),
-        Clients((producer,) * producers, (ConsumerSettings("earliest"),) * consumers),
+        System(cluster, (producer,) * producers, (ConsumerSettings("earliest", topics=tuple(names)),) * consumers),
         tuple(
             PlannedFault(fault.kind, round(fault.after_operations * sending), round(fault.seconds * 1000))
             for fault in draw_plan(workload).faults

@@ -11,13 +11,13 @@ import numpy as np
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
-from logproof.model.client.messages import Error, Leader, ProduceResponse
 from logproof.model.client.producer import Producer
 from logproof.model.client.producer_batch import size_of
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.log.records.compression import Compression
 from logproof.model.log.records.header import HEADER_BYTES
 from logproof.model.log.records.record import Record
+from logproof.model.protocol import Error, Leader, Produced
 from logproof.model.theory.entropy import CompressionRow, compression_table
 from logproof.model.theory.performance import records_per_batch
 
@@ -44,7 +44,7 @@ def mean_batch(settings: ProducerSettings, seed: int) -> float:
         nonlocal batches, records
         for request in producer.poll(now, 0):
             batches, records = batches + 1, records + request.batch.header.record_count
-            producer.handle_response(ProduceResponse(request.number, Error.NONE, 0), now, 0)
+            producer.handle_response(request.number, Produced(Error.NONE, 0), now, 0)
 
     for ticket, gap in enumerate(chance.exponential(GAP_MS, RECORDS).tolist()):
         arrival = now + round(gap)

@@ -10,14 +10,14 @@ import numpy as np
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
-from logproof.checkers.simulation.choices import Choices, choices_from_seed
-from logproof.checkers.simulation.clients.timing import (
+from logproof.checkers.runs.experiments.timing import (
     measure_consumer,
     measure_latencies,
     measure_producer,
     producer_settings,
 )
-from logproof.model.client.settings import ACKS_ALL
+from logproof.checkers.simulation.choices import Choices, choices_from_seed
+from logproof.model.protocol import ACKS_ALL
 from logproof.model.theory.performance import (
     Hardware,
     Pipeline,

@@ -15,15 +15,15 @@ from scipy.stats import t as student
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
+from logproof.checkers.runs.known_switches import NO_BUGS
+from logproof.checkers.runs.random_runs import draw_clients
+from logproof.checkers.runs.users import ClusterUsers
 from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulation.clients.bugs import NO_CLIENT_BUGS
-from logproof.checkers.simulation.clients.runs import ClientUsers, Guarantees, draw_clients
 from logproof.checkers.simulation.world.faults import NEVER, draw_faults
 from logproof.checkers.simulation.world.world import World
-from logproof.model.cluster.client_nodes import Delivered, Sent
-from logproof.model.cluster.cluster_with_clients import ClusterWithClients
-from logproof.model.cluster.observer import Observer
+from logproof.model.client.applications import Delivered, Sent
 from logproof.model.cluster.settings import Settings
+from logproof.model.deployment import Deployment
 from logproof.model.theory.queueing import Queue, Visit, customer_time, md1, mg1, mm1k, mmc, serve, tandem, time_spent
 
 REPLICATIONS, CUSTOMERS, WARM_UP = 20, 4_000, 500
@@ -98,22 +98,22 @@ def little_law_holds_in_the_cluster() -> TrialResult:
     records = 0
     for seed in range(RUNS):
         choices = choices_from_seed(seed)
-        cluster = ClusterWithClients(Settings(), Observer(), draw_clients(choices, 3, NO_CLIENT_BUGS, Guarantees()))
+        cluster = Deployment(draw_clients(choices, Settings(), NO_BUGS, acks=-1))
         faults = replace(draw_faults(choices), jump_interval_ms=NEVER)
-        world = World(cluster, ClientUsers(cluster, choices, 1 << 62), faults, choices)
+        world = World(cluster, ClusterUsers(cluster, choices), faults, choices)
         area = before = 0
         while len(world.plan) < EVENTS:
-            pending = sum(node.pending for node in cluster.nodes.values())
+            pending = sum(node.pending for node in cluster.senders)
             world.run(len(world.plan) + 1)
             area, before = area + pending * (world.now - before), world.now
         spent = waiting_time(cluster, world.now)
         if area != spent:
             return TrialResult("", f"seed {seed}: {area} records times ms, but {spent} ms were spent")
-        records += cluster.tickets
+        records += cluster.applications.tickets
     return TrialResult(f"{records:,} records in {RUNS} runs of the reference cluster under faults")
 
 
-def waiting_time(cluster: ClusterWithClients, end: int) -> int:
+def waiting_time(cluster: Deployment, end: int) -> int:
     """How long the applications have waited for the outcomes of all records together."""
     sent = {ticket: item.now for item in cluster.seen if isinstance(item, Sent) for ticket in item.tickets}
     known = {

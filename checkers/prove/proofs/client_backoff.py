@@ -171,7 +171,7 @@ class SleepyProducer(Producer):
         """Forget delivery.timeout.ms."""
         del now
         times = [request.deadline_ms for request in self.requests.values()]
-        return min(times + [queue[0].retry_ms for queue in self.accumulator.queues if queue])
+        return min(times + [queue[0].retry_ms for queue in self.accumulator.queues.values() if queue])
 
 
 def prove_delivery_timeout(*, deep: bool) -> ProofResult:

@@ -15,19 +15,19 @@ INSTANCES: Final = 5
 
 
 @cache
-def oracle_of_both() -> Oracle:
+def oracle_of_both(partitions: int) -> Oracle:
     """The spec with room for every run. What it says of disturbances only limits a search."""
     bounds = {
-        "members": MEMBERS, "partitions": PARTITIONS, "max_generation": GENERATIONS, "max_disturbances": 1_000_000,
+        "members": MEMBERS, "partitions": partitions, "max_generation": GENERATIONS, "max_disturbances": 1_000_000,
         "instances": INSTANCES,
     }  # fmt: skip
     return Oracle(protocol.SPEC, bounds, history=("disturbances",))
 
 
 @cache
-def classic_oracle(*, is_cooperative: bool) -> Oracle:
+def classic_oracle(partitions: int = PARTITIONS, *, is_cooperative: bool) -> Oracle:
     """The spec that judges eager or cooperative groups. Only the initial state differs."""
-    oracle = copy(oracle_of_both())
+    oracle = copy(oracle_of_both(partitions))
     oracle.initial = oracle.initial.copy()
     oracle.initial[oracle.places["is_cooperative",]] = is_cooperative
     return oracle

@@ -10,21 +10,19 @@ This holds names and slices, no decisions: whatever would need one belongs into 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sized
 from typing import Final
 
-from logproof.checkers.refinement.groups.consumer_oracle import PARTITIONS
 from logproof.checkers.refinement.groups.group_states import GroupStates, Part
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.model.group.coordinator.generations import Generations, Member, State
-from logproof.model.group.member.classic import ClassicConsumer, Stage
-from logproof.model.group.member.consumer import GroupConsumer
-from logproof.model.group.messages import NO_MEMBER, Asked, RequestId
+from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.group_member import GroupMember
+from logproof.model.group.coordinator.generations import Asked, Generations, Member, State
 from logproof.model.group.partitions import PartitionSet, set_of
+from logproof.model.protocol import NO_MEMBER, RequestId
 from logproof.specs.groups.classic import state
 from logproof.specs.language import NONE
 
-ALL: Final = (1 << PARTITIONS) - 1
 STATES: Final[Mapping[State, int]] = {
     State.EMPTY: state.EMPTY,
     State.PREPARING_REBALANCE: state.PREPARING_REBALANCE,
@@ -42,7 +40,7 @@ STAGES: Final[Mapping[Stage, int]] = {
 NOBODY: Final = Member(None, 0)
 
 
-def id_of(consumer: GroupConsumer) -> int:
+def id_of(consumer: GroupMember) -> int:
     """The member id of a consumer, or the one that it will get."""
     return consumer.spare_ids[0] if consumer.member_id == NO_MEMBER else consumer.member_id
 
@@ -50,11 +48,12 @@ def id_of(consumer: GroupConsumer) -> int:
 class ClassicGroupStates(GroupStates):
     """Writes the journal of a group."""
 
-    def __init__(self, oracle: Oracle) -> None:
+    def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         """Nothing has happened yet."""
-        super().__init__(oracle)
+        super().__init__(oracle, events)
         place, self.count = oracle.places, oracle.instance.bounds["members"]
         self.head, self.group, self.log = place["state",], place["group", "generation"], place["log", "generation"]
+        self.all = (1 << oracle.instance.bounds["partitions"]) - 1
         self.unassigned = place["unassigned",]
         self.assignments = place["group", "assignment", 0]
         self.consumers = [place["consumers", m, "state"] for m in range(self.count)]
@@ -71,7 +70,7 @@ class ClassicGroupStates(GroupStates):
         return (
             self.head, 7, state.STABLE if group.is_written else STATES[group.state], awaiting_join, 0,
             0 if group.is_written else awaiting_sync, set_of(members) if is_completing else 0,
-            ALL if is_completing else 0, group.last_generation,
+            self.all if is_completing else 0, group.last_generation,
         )  # fmt: skip
 
     def metadata(self, group: Generations) -> Part:
@@ -95,7 +94,7 @@ class ClassicGroupStates(GroupStates):
     def response_parts(self, asked: Asked, kind: int, group: Generations) -> list[Part]:
         """The answers to members whose consumers wait for them."""
         stage = Stage.JOINING if kind == state.JOINED else Stage.SYNCING
-        waiting = {id_of(c.consumer) for c in self.cluster.clients.values() if c.consumer.stage is stage}
+        waiting = {id_of(c) for c in self.consumers_now() if isinstance(c, ClassicMember) and c.stage is stage}
         return [
             (self.responses[m], 3, kind, group.generation, group.members[m].assignment * (kind == state.ASSIGNED))
             for m, request_id in asked
@@ -128,9 +127,9 @@ class ClassicGroupStates(GroupStates):
     def assign_partitions(self, group: Generations) -> None:
         """The leader has assigned the partitions, one after the other."""
         assigned = dict.fromkeys(group.members, 0)
-        for partition in range(PARTITIONS):
+        for partition in range(self.all.bit_length()):
             owner = next((number for number, m in group.members.items() if m.assignment >> partition & 1), NONE)
-            parts = [(self.unassigned, 1, ALL >> partition + 1 << partition + 1)]
+            parts = [(self.unassigned, 1, self.all >> partition + 1 << partition + 1)]
             if owner != NONE:
                 assigned[owner] |= 1 << partition
                 parts.append((self.assignments + owner, 1, assigned[owner]))
@@ -150,17 +149,18 @@ class ClassicGroupStates(GroupStates):
         """A new coordinator has read the log."""
         self.coordinate("coordinator_fail_over", (), *self.group_parts(group))
 
-    def full_row(self) -> Array:
+    def full_row(self, _told: Array) -> Array | None:
         """What the coordinator knows, read anew. It differs from the journal if a write was forgotten."""
-        row = self.oracle.initial.copy()
-        coordinator = self.cluster.active_coordinator()
-        for column, _, *values in self.group_parts(coordinator.group):
+        row, group = self.oracle.initial.copy(), self.group_now()
+        if self.undecided or not isinstance(group, Generations):
+            return None
+        for column, _, *values in self.group_parts(group):
             row[column : column + len(values)] = values
         return row[: self.log]
 
     # -- consumers
 
-    def consumer_part(self, consumer: ClassicConsumer) -> Part:
+    def consumer_part(self, consumer: ClassicMember) -> Part:
         """A consumer as it sees itself. It does not consume the partitions that it gives up."""
         owned: PartitionSet = consumer.owned if consumer.is_closing else consumer.owned & ~consumer.revoking
         instance = 0 if consumer.instance is None else consumer.instance + 1
@@ -169,32 +169,32 @@ class ClassicGroupStates(GroupStates):
             consumer.rejoin_needed, instance,
         )  # fmt: skip
 
-    def write_consumer(self, action: str, consumer: GroupConsumer) -> None:
+    def write_consumer(self, action: str, consumer: GroupMember) -> None:
         """Write down a step that changes a consumer, and after which it waits for no older response."""
-        assert isinstance(consumer, ClassicConsumer)
+        assert isinstance(consumer, ClassicMember)
         member = id_of(consumer)
         self.consume(action, (member,), self.consumer_part(consumer), (self.responses[member], -3))
 
-    def join(self, consumer: GroupConsumer) -> None:
+    def join(self, consumer: GroupMember) -> None:
         """A consumer begins to join."""
         if consumer.member_id == NO_MEMBER and consumer.instance is not None:
             member, instance = id_of(consumer), consumer.instance + 1
             self.consume("consumer_become_static", (member, instance), (self.consumers[member] + 4, 1, instance))
         self.write_consumer("consumer_join", consumer)
 
-    def take_generation(self, consumer: GroupConsumer) -> None:
+    def take_generation(self, consumer: GroupMember) -> None:
         """A consumer is in a new generation."""
         self.write_consumer("consumer_handle_join_response", consumer)
 
-    def take(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has its assignment."""
         self.write_consumer("consumer_handle_sync_response", consumer)
 
-    def lose_membership(self, consumer: GroupConsumer) -> None:
+    def lose_membership(self, consumer: GroupMember) -> None:
         """A consumer has heard that it is not in the present generation."""
         self.write_consumer("consumer_lose_membership", consumer)
 
-    def leave(self, consumer: GroupConsumer) -> None:
+    def leave(self, consumer: GroupMember) -> None:
         """A consumer has left, or has died."""
         member = id_of(consumer)
         self.consume("consumer_leave", (member,), (self.consumers[member], -5), (self.responses[member], -3))

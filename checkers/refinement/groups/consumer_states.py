@@ -7,32 +7,33 @@ This holds names and slices, no decisions: whatever would need one belongs into 
 
 from __future__ import annotations
 
+from collections.abc import Sized
 from typing import Final
 
 from logproof.checkers.refinement.groups.group_states import GroupStates, Part
 from logproof.checkers.refinement.oracle import Array, Oracle
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
+from logproof.model.client.modern_member import ModernMember
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.reconciliation import Member
-from logproof.model.group.member.consumer import OTHER_COORDINATOR, GroupConsumer
-from logproof.model.group.member.modern import ModernConsumer
-from logproof.model.group.messages import (
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.protocol import (
     JOINS,
     LEAVES_FOR_A_WHILE,
-    ConsumerGroupHeartbeat,
+    ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
-    GroupError,
+    Error,
     Request,
     Response,
 )
-from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.specs.groups.consumer import state
 from logproof.specs.language import NONE
 
 NOBODY: Final = Member(None)
 ANSWERS: Final = {
-    GroupError.NONE: state.ASSIGNED,
-    GroupError.UNRELEASED_INSTANCE_ID: state.REFUSED,
-    GroupError.GROUP_MAX_SIZE_REACHED: state.REFUSED,
+    Error.NONE: state.ASSIGNED,
+    Error.UNRELEASED_INSTANCE_ID: state.REFUSED,
+    Error.GROUP_MAX_SIZE_REACHED: state.REFUSED,
 }
 """What the spec calls the answers to heartbeats. All others are `FENCED`."""
 
@@ -45,9 +46,9 @@ def instance_id_of(instance: int | None) -> int:
 class ConsumerGroupStates(GroupStates):
     """Writes the journal of a group."""
 
-    def __init__(self, oracle: Oracle) -> None:
+    def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         """Nothing has happened yet."""
-        super().__init__(oracle)
+        super().__init__(oracle, events)
         self.partitions = oracle.instance.bounds["partitions"]
         place = oracle.places
         self.epoch_column, self.joined, self.target = place["epoch",], place["joined",], place["target", 0]
@@ -105,76 +106,76 @@ class ConsumerGroupStates(GroupStates):
         parts = self.group_part(group), self.member_part(group, old), self.member_part(group, new)
         self.coordinate("coordinator_replace_member", (new, old), *parts)
 
-    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: GroupError) -> None:
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat was answered."""
-        known = group.members.get(member, NOBODY) if error is GroupError.NONE else NOBODY
+        known = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
         answer = ANSWERS.get(error, state.FENCED), known.epoch, known.assigned
         parts = self.member_part(group, member), (self.heartbeats[member], -3), (self.responses[member], 3, *answer)
         self.coordinate("coordinator_handle_heartbeat", (member,), *parts)
 
     # -- consumers
 
-    def consumer_part(self, consumer: GroupConsumer) -> Part:
+    def consumer_part(self, consumer: GroupMember) -> Part:
         """A consumer as it sees itself."""
-        assert isinstance(consumer, ModernConsumer)
+        assert isinstance(consumer, ModernMember)
         column = self.consumers[consumer.member_id]
         return (
             column, 6, 1, consumer.generation, consumer.assignment, consumer.owned, consumer.unnamed,
             instance_id_of(consumer.instance),
         )  # fmt: skip
 
-    def start(self, consumer: GroupConsumer) -> None:
+    def start(self, consumer: GroupMember) -> None:
         """A consumer has started."""
         self.consume(
             "consumer_start", (consumer.member_id, instance_id_of(consumer.instance)), self.consumer_part(consumer)
         )
 
-    def write_consumer(self, action: str, consumer: GroupConsumer, *parts: Part) -> None:
+    def write_consumer(self, action: str, consumer: GroupMember, *parts: Part) -> None:
         """Write down a step that changes a consumer."""
         self.consume(action, (consumer.member_id,), self.consumer_part(consumer), *parts)
 
-    def take(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns what it was assigned."""
         self.consume("consumer_take", (consumer.member_id, partitions), self.consumer_part(consumer))
 
-    def revoke(self, consumer: GroupConsumer, partitions: PartitionSet) -> None:
+    def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has given up partitions."""
         self.write_consumer("consumer_revoke", consumer)
 
-    def send(self, consumer: GroupConsumer, number: int, request: Request) -> None:
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A consumer has sent a heartbeat."""
-        if isinstance(request, ConsumerGroupHeartbeat) and request.epoch >= JOINS:
+        if isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch >= JOINS:
             member = consumer.member_id
-            parts = (self.heartbeats[member], 3, 1, request.epoch, request.owned), (self.responses[member], -3)
+            parts = (self.heartbeats[member], 3, 1, request.member_epoch, request.owned), (self.responses[member], -3)
             self.consume("consumer_send_heartbeat", (member,), *parts)
 
-    def receive(self, consumer: GroupConsumer, number: int, request: Request, response: Response | None) -> None:
+    def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """A consumer has heard of its epoch and its partitions. That it has left must change nothing."""
         if isinstance(response, ConsumerGroupHeartbeatResponse) and response.error not in OTHER_COORDINATOR:
-            assert isinstance(request, ConsumerGroupHeartbeat)
-            assert isinstance(consumer, ModernConsumer)
-            if request.epoch < JOINS and (consumer.has_left or consumer.generation >= JOINS):
+            assert isinstance(request, ConsumerGroupHeartbeatRequest)
+            assert isinstance(consumer, ModernMember)
+            if request.member_epoch < JOINS and (consumer.has_left or consumer.generation >= JOINS):
                 return
             self.write_consumer("consumer_handle_response", consumer, (self.responses[consumer.member_id], -3))
 
-    def leave(self, consumer: GroupConsumer) -> None:
+    def leave(self, consumer: GroupMember) -> None:
         """A consumer has left, or has died."""
         member = consumer.member_id
         parts = (self.consumers[member], -6), (self.heartbeats[member], -3), (self.responses[member], -3)
         self.consume("consumer_leave", (member,), *parts)
 
-    def full_row(self) -> Array:
+    def full_row(self, _told: Array) -> Array | None:
         """The group and its consumers, read anew. It differs from the journal if a write was forgotten.
 
         The messages come last in the state, and are left out.
         """
-        cluster = self.cluster
-        coordinator = cluster.active_coordinator()
-        assert isinstance(coordinator.group, ConsumerGroup)
-        row = self.row_of(coordinator.group)
-        for client in cluster.clients.values():
-            if not client.consumer.has_left:
-                column, _, *values = self.consumer_part(client.consumer)
+        group = self.group_now()
+        if self.undecided or not isinstance(group, ConsumerGroup):
+            return None
+        row = self.row_of(group)
+        for consumer in self.consumers_now():
+            if isinstance(consumer, ModernMember) and not consumer.has_left:
+                column, _, *values = self.consumer_part(consumer)
                 row[column : column + len(values)] = values
         return row[: self.heartbeats[0]]
 

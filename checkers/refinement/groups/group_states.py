@@ -7,37 +7,35 @@ has not committed counts.
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections import deque
-from typing import Any
+from collections.abc import Callable, Iterable, Sized
 
-from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.model.group.cluster import GroupCluster
+from logproof.checkers.refinement.oracle import Oracle
+from logproof.checkers.refinement.spec_judge import Journal
+from logproof.model.client.group_member import GroupMember
+from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.observer import Observer
 
 Part = tuple[int, ...]
 """A column, the number of values, and the values from there on."""
 
 
-class GroupStates(Observer, ABC):
+class GroupStates(Observer, Journal):
     """Writes the journal of a group."""
 
-    def __init__(self, oracle: Oracle) -> None:
-        """The group is given by `begin`, because it needs its observer when it is created."""
-        self.cluster: Any = None  # GroupCluster, from `begin` on
-        self.oracle = oracle
-        self.journal: list[int] = []
+    def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
+        """Nothing has happened yet."""
+        Journal.__init__(self, oracle, events)
+        self.consumers_now: Callable[[], Iterable[GroupMember]] = tuple
+        self.group_now: Callable[[], Group | None] = lambda: None
+        """The group of the coordinator that can commit something."""
         self.undecided = deque[tuple[int, int, list[int]]]()
         """The steps that are yet to be written down. Each has the epoch of the coordinator, and the end offset that
         must be committed before; the steps of consumers have neither."""
         self.new_steps: list[list[int]] = []
         """The steps of a coordinator since it last appended to the log."""
-        self.epochs = [0]
-        """The leader epochs of the batches that are committed, after a 0."""
-
-    def begin(self, cluster: GroupCluster) -> None:
-        """Observe a group that has just been created."""
-        self.cluster = cluster
+        self.epochs, self.end_offset, self.epoch = {0: 0}, 0, 0
+        """The leader epochs of the committed batches by their end offsets, and both for the last one."""
 
     def step(self, action: str, arguments: tuple[int, ...], *parts: Part) -> list[int]:
         """A step as the journal has it."""
@@ -56,20 +54,13 @@ class GroupStates(Observer, ABC):
         if self.undecided:
             self.undecided.append((0, 0, step))
         else:
-            self.journal += step
-
-    @abstractmethod
-    def full_row(self) -> Array:
-        """The beginning of the state, read anew from the group. It differs from the journal if a write was forgotten.
-
-        There must be an active coordinator.
-        """
+            self.add(step)
 
     # -- the log
 
     def append(self, epoch: int, end_offset: int) -> None:
         """Let the steps of the coordinator wait until they are committed."""
-        if epoch >= self.epochs[-1]:
+        if epoch >= self.epoch:
             self.undecided += ((epoch, end_offset, step) for step in self.new_steps)
             self.write_decided()
         self.new_steps.clear()
@@ -78,9 +69,9 @@ class GroupStates(Observer, ABC):
         """Forget the last steps of the coordinator."""
         self.new_steps.clear()
 
-    def commit(self, leader_epoch: int) -> None:
+    def commit(self, leader_epoch: int, end_offset: int) -> None:
         """Another batch is committed."""
-        self.epochs.append(leader_epoch)
+        self.epochs[end_offset], self.end_offset, self.epoch = leader_epoch, end_offset, leader_epoch
         self.write_decided()
 
     def write_decided(self) -> None:
@@ -88,9 +79,9 @@ class GroupStates(Observer, ABC):
         undecided, epochs = self.undecided, self.epochs
         while undecided:
             epoch, end_offset, step = undecided[0]
-            if end_offset < len(epochs):
-                if epochs[end_offset] == epoch:
-                    self.journal += step
-            elif epoch >= epochs[-1]:
+            if end_offset <= self.end_offset:
+                if epochs.get(end_offset) == epoch:
+                    self.add(step)
+            elif epoch >= self.epoch:
                 break
             undecided.popleft()

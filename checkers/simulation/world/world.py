@@ -20,7 +20,7 @@ from typing import Final, Protocol
 from logproof.checkers.simulation.choices import Choices
 from logproof.checkers.simulation.world.faults import FATES, NEVER, REPEATED, Faults
 from logproof.checkers.simulation.world.links import NO_LINKS, SHAPES, Links, draw_order
-from logproof.model.events import Event, Message, Shell
+from logproof.model.events import CLIENT, Event, Message, Shell, TimedEvent
 
 ANY_LIFE: Final = -1
 """The life of a node that can receive a message: any one, if the node runs."""
@@ -57,6 +57,11 @@ class Inhabitants(Protocol):
         """How a node comes back after a crash. The world repeats this event until it is possible."""
 
 
+def noticer(loss: Event) -> int:
+    """The node that must run for a loss to be noticed. Only clients do nothing about it while they are away."""
+    return loss.actor if loss.actor >= CLIENT else NETWORK
+
+
 class World:
     """A heap of events in simulated time."""
 
@@ -66,7 +71,7 @@ class World:
         self.is_calm = False
         self.now = 0
         """The time in ms since the start."""
-        self.plan: list[Event] = []
+        self.plan: list[TimedEvent] = []
         """The events that were performed, with their clock readings. It repeats the run."""
         self.refused = 0
         """How many events turned out to be impossible, and changed nothing."""
@@ -96,7 +101,7 @@ class World:
         heap, plan, away, lives = self._heap, self.plan, self._away, self._lives
         while len(plan) < events:
             self.now, _, node, life, event, loss = heappop(heap)
-            if not isinstance(event, tuple):
+            if not isinstance(event, Event):
                 event()
             elif away and node in away:
                 self.hold_back(node, life, event, loss)
@@ -105,16 +110,12 @@ class World:
 
     def perform(self, event: Event, node: int = NETWORK) -> bool:
         """Perform an event now, if it is possible. A node reads its clock: by default, the one that the event names."""
-        shell = self.shell
-        if event[0] in shell.clocked:
-            now = self.now
-            if self._clocks:
-                reader = next((part for part in event if isinstance(part, int)), node) if node == NETWORK else node
-                now += self._clocks.get(reader, 0)
-            event = (*event, now)
-        is_possible = shell.perform(event)
+        shell, now = self.shell, self.now
+        if self._clocks:
+            now += self._clocks.get(event.actor if node == NETWORK else node, 0)
+        is_possible = shell.perform(event, now)
         if is_possible:
-            self.plan.append(event)
+            self.plan.append((event, now))
         else:
             self.refused += 1
         if shell.effects:
@@ -134,7 +135,7 @@ class World:
                     self._fates = self.draw_fates()
                 latency = latencies[self._fates % FATES]
                 self._fates //= FATES
-                sender, receiver, delivery, loss = effect
+                sender, receiver, delivery, loss = effect.sender, effect.receiver, effect.delivery, effect.loss
                 if latency > 0 and not (cut and (sender, receiver) in cut):
                     heappush(heap, (now + latency, number, receiver, ANY_LIFE, delivery, loss))
                 elif latency == REPEATED and (sender, receiver) not in cut:
@@ -143,17 +144,17 @@ class World:
                 else:
                     self.faults_seen["lost message"] += 1
                     if loss is not None:
-                        heappush(heap, (now + self.faults.timeout_ms, number, NETWORK, ANY_LIFE, loss, None))
+                        heappush(heap, (now + self.faults.timeout_ms, number, noticer(loss), ANY_LIFE, loss, None))
             else:
-                node, delay, event = effect
-                heappush(heap, (now + delay, number, node, self._lives[node], event, None))
+                node = effect.node
+                heappush(heap, (now + effect.delay_ms, number, node, self._lives[node], effect.event, None))
         self._number = number
         self.shell.effects.clear()
 
     def repeat_message(self, number: int, message: Message) -> None:
         """Let a message arrive twice, as it does if its sender gives up too early and sends it again."""
         self.faults_seen["repeated message"] += 1
-        _, receiver, delivery, loss = message
+        receiver, delivery, loss = message.receiver, message.delivery, message.loss
         for at, noticed in ((number - 1, loss), (number, None)):
             latency = self.choices.between(1, self.faults.repetition_ms_max, "latency of a repeated message")
             heappush(self._heap, (self.now + latency, at, receiver, ANY_LIFE, delivery, noticed))
@@ -183,6 +184,11 @@ class World:
         """End all faults, and let the users rest. Nodes that are down come back, and lost messages are noticed."""
         self.is_calm, self.faults, self.cut = True, replace(self.faults, latencies_ms=(1,) * FATES), NO_LINKS
 
+    def aftermath_ms(self) -> int:
+        """For how long faults can still have an effect after their end: on nodes, on messages, and on clocks."""
+        faults, ahead = self.faults, max(map(abs, self._clocks.values()), default=0)
+        return max(faults.pause_ms_max, faults.downtime_ms_max) + faults.repetition_ms_max + faults.timeout_ms + ahead
+
     def request(self) -> None:
         """Let a user do something."""
         event = None if self.is_calm else self.inhabitants.next_request()
@@ -195,7 +201,7 @@ class World:
         if until != DOWN:
             heappush(self._heap, (until, number, node, life, event, loss))
         elif loss is not None:
-            heappush(self._heap, (self.now + self.faults.timeout_ms, number, NETWORK, ANY_LIFE, loss, None))
+            heappush(self._heap, (self.now + self.faults.timeout_ms, number, noticer(loss), ANY_LIFE, loss, None))
         self._number = number
 
     def pause(self) -> None:

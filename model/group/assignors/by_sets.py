@@ -1,40 +1,54 @@
-"""Runs an assignor for a group whose members all read one topic, with partitions as sets of numbers."""
+"""Runs an assignor for a group whose members all read the same topics, with partitions as sets of numbers."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 
 from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS, Assignor
-from logproof.model.group.messages import NO_GENERATION, ClaimingMember
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
+from logproof.model.protocol import NO_GENERATION, ClaimingMember
 
-TOPIC = "t"
+Topics = Mapping[str, Sequence[int]]
+"""The partitions of each topic, by index."""
 
 
-def assign(assignor: str, members: Iterable[ClaimingMember], partitions: int) -> dict[int, PartitionSet]:
+def assign(assignor: str, members: Iterable[ClaimingMember], topics: Topics) -> dict[int, PartitionSet]:
     """The partitions of each member, by its id, as the assignor of a name has it."""
-    return run_assignor(ASSIGNORS[assignor], members, partitions)
+    return run_assignor(ASSIGNORS[assignor], members, topics)
 
 
-def run_assignor(assignor: Assignor, members: Iterable[ClaimingMember], partitions: int) -> dict[int, PartitionSet]:
+def run_assignor(assignor: Assignor, members: Iterable[ClaimingMember], topics: Topics) -> dict[int, PartitionSet]:
     """The partitions of each member, by its id."""
     names = {name_of(member.member): member for member in members}
+    places = {p: TopicPartition(name, index) for name, ids in topics.items() for index, p in enumerate(ids)}
+    if not places:
+        return {member.member: 0 for member in names.values()}
     group = Group(
         tuple(
             Member(
                 name,
-                (TOPIC,),
-                tuple(TopicPartition(TOPIC, partition) for partition in partitions_of(member.owned)),
+                tuple(topics),
+                tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
                 None if member.generation == NO_GENERATION else member.generation,
                 None if member.instance is None else name_of(member.instance),
             )
             for name, member in names.items()
         ),
-        (Topic(TOPIC, partitions),),
+        tuple(Topic(name, len(ids), uuid=ids[0]) for name, ids in topics.items()),
     )
     owned = assignor(group).owned
-    return {names[name].member: set_of(partition.partition for partition in found) for name, found in owned}
+    return {names[name].member: set_of(topics[it.topic][it.partition] for it in found) for name, found in owned}
+
+
+def subscribed(topics: Topics, names: Iterable[str]) -> Topics:
+    """The topics with some names, as far as they exist."""
+    return {name: topics[name] for name in names if name in topics}
+
+
+def all_of(topics: Topics) -> PartitionSet:
+    """The partitions of all topics."""
+    return set_of(partition for ids in topics.values() for partition in ids)
 
 
 def name_of(number: int) -> str:

@@ -12,24 +12,28 @@ from __future__ import annotations
 
 from functools import partial
 
+from msgspec import structs
+
+from logproof.model.events import NEVER
 from logproof.model.group.coordinator.generations import Generations, Member, State
-from logproof.model.group.messages import (
+from logproof.model.group.settings import Protocol
+from logproof.model.protocol import (
     NO_GENERATION,
     NO_MEMBER,
-    GroupError,
-    Heartbeat,
+    Error,
+    HeartbeatRequest,
     HeartbeatResponse,
-    JoinGroup,
-    JoinResponse,
-    LeaveGroup,
-    OffsetCommit,
-    OffsetFetch,
+    JoinGroupRequest,
+    JoinGroupResponse,
+    LeaveGroupRequest,
+    LeaveGroupResponse,
+    OffsetCommitRequest,
+    OffsetFetchRequest,
     Request,
     RequestId,
-    SyncGroup,
-    SyncResponse,
+    SyncGroupRequest,
+    SyncGroupResponse,
 )
-from logproof.model.group.settings import NEVER, Protocol
 
 
 class ClassicGroup(Generations):
@@ -39,31 +43,31 @@ class ClassicGroup(Generations):
 
     def handle(self, request_id: RequestId, request: Request, now: int) -> None:
         """Carry out a request."""
-        if isinstance(request, Heartbeat):
+        if isinstance(request, HeartbeatRequest):
             self.heartbeat(request_id, request, now)
-        elif isinstance(request, JoinGroup):
+        elif isinstance(request, JoinGroupRequest):
             self.join(request_id, request, now)
-        elif isinstance(request, SyncGroup):
+        elif isinstance(request, SyncGroupRequest):
             self.sync(request_id, request, now)
-        elif isinstance(request, LeaveGroup):
+        elif isinstance(request, LeaveGroupRequest):
             self.leave(request_id, request, now)
 
     # -- joining
 
-    def join(self, request_id: RequestId, request: JoinGroup, now: int) -> None:
+    def join(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
         """Let a consumer join, or a member rejoin."""
-        member_id, instance = request.member, request.instance
+        member_id, instance = request.member_id, request.instance_id
         if not self.has_room_for(request):
             self.expected.pop(member_id, None)
             if member_id in self.members:
                 self.remove(member_id, now)
-            self.answer_join(request_id, GroupError.GROUP_MAX_SIZE_REACHED)
+            self.answer_join(request_id, Error.GROUP_MAX_SIZE_REACHED)
         elif member_id == NO_MEMBER:
             if instance is not None:
                 self.join_static(request_id, request, now)
             else:
                 self.expected[request.spare] = now + self.settings.session_timeout_ms
-                self.answer_join(request_id, GroupError.MEMBER_ID_REQUIRED, request.spare)
+                self.answer_join(request_id, Error.MEMBER_ID_REQUIRED, request.spare)
         elif error := self.identity_error(member_id, instance, known=member_id in self.expected):
             self.answer_join(request_id, error)
         elif member_id in self.expected:
@@ -72,15 +76,15 @@ class ClassicGroup(Generations):
         else:
             self.rejoin(request_id, request, now)
 
-    def has_room_for(self, request: JoinGroup) -> bool:
+    def has_room_for(self, request: JoinGroupRequest) -> bool:
         """Whether a consumer may join. A member has its place, and a static one keeps it while it restarts.
 
         While the members rejoin, only those count that have done so. So the last ones find no place.
         """
         limit, switches = self.settings.group_max_size, self.settings.switches
-        number: int | None = request.member
-        if number == NO_MEMBER and request.instance is not None and not switches.returning_member_needs_room:
-            number = self.member_of(request.instance)
+        number: int | None = request.member_id
+        if number == NO_MEMBER and request.instance_id is not None and not switches.returning_member_needs_room:
+            number = self.member_of(request.instance_id)
         if self.state is State.EMPTY or (number in self.expected and switches.member_ids_not_checked):
             return True
         if self.state is State.PREPARING_REBALANCE:
@@ -88,31 +92,35 @@ class ClassicGroup(Generations):
             return number in joined or len(joined) < limit
         return number in self.members or len(self.members) < limit
 
-    def answer_join(self, request_id: RequestId, error: GroupError, member: int = NO_MEMBER) -> None:
+    def answer_join(self, request_id: RequestId, error: Error, member: int = NO_MEMBER) -> None:
         """Refuse a JoinGroup, or name the member id that the consumer must join with."""
-        self.outbox.answers.append((request_id, JoinResponse(error, member)))
+        self.outbox.answers.append((request_id, JoinGroupResponse(error, member)))
 
-    def identity_error(self, member_id: int, instance: int | None, *, known: bool = False) -> GroupError | None:
+    def identity_error(self, member_id: int, instance: int | None, *, known: bool = False) -> Error | None:
         """Why a member id is refused: nobody has it, or another process has taken the place of a static member."""
         if instance is not None:
             current = self.member_of(instance)
             if current is not None and current != member_id:
-                return GroupError.FENCED_INSTANCE_ID
-        return None if member_id in self.members or known else GroupError.UNKNOWN_MEMBER_ID
+                is_ghost = current < member_id and not self.settings.switches.abandoned_join_replaces_member
+                return Error.UNKNOWN_MEMBER_ID if is_ghost else Error.FENCED_INSTANCE_ID
+        return None if member_id in self.members or known else Error.UNKNOWN_MEMBER_ID
 
     def member_of(self, instance: int) -> int | None:
         """The member id of a static member."""
         return next((number for number, member in self.members.items() if member.instance == instance), None)
 
-    def join_static(self, request_id: RequestId, request: JoinGroup, now: int) -> None:
+    def join_static(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
         """Let a static member join. If it was there before, the new process takes the place of the old one."""
-        assert request.instance is not None
-        old, switches = self.member_of(request.instance), self.settings.switches
+        assert request.instance_id is not None
+        old, switches = self.member_of(request.instance_id), self.settings.switches
         if old is None or (switches.instance_joins_twice and self.state is State.PREPARING_REBALANCE):
             self.add(request_id, request.spare, request, now)
             return
         if old == request.spare:  # it has missed the answer to its first request
-            self.rejoin(request_id, request._replace(member=old), now)
+            self.rejoin(request_id, structs.replace(request, member_id=old), now)
+            return
+        if request.spare < old and not switches.abandoned_join_replaces_member:  # a later request has overtaken it
+            self.answer_join(request_id, Error.FENCED_INSTANCE_ID)
             return
         is_stable = self.state is State.STABLE or self.is_written
         member = self.replace(old, request.spare, request_id)
@@ -139,33 +147,33 @@ class ClassicGroup(Generations):
         self.members[new] = member
         if self.leader == old:
             self.leader = new
-        for request_id, response in ((member.join, JoinResponse), (member.sync, SyncResponse)):
+        for request_id, response in ((member.join, JoinGroupResponse), (member.sync, SyncGroupResponse)):
             if request_id not in {None, asked_by}:
-                self.outbox.answers.append((request_id, response(GroupError.FENCED_INSTANCE_ID)))
+                self.outbox.answers.append((request_id, response(Error.FENCED_INSTANCE_ID)))
         member.join = member.sync = None
         return member
 
-    def add(self, request_id: RequestId, member_id: int, request: JoinGroup, now: int) -> None:
+    def add(self, request_id: RequestId, member_id: int, request: JoinGroupRequest, now: int) -> None:
         """Add a member, and begin a rebalance."""
-        self.members[member_id] = Member(request.instance, session_end=now + self.settings.session_timeout_ms)
+        self.members[member_id] = Member(request.instance_id, session_end=now + self.settings.session_timeout_ms)
         if self.initial_end != NEVER:
             self.rebalance_end = min(now + self.settings.group_initial_rebalance_delay_ms, self.initial_end)
         self.await_others(request_id, member_id, request, now)
 
-    def rejoin(self, request_id: RequestId, request: JoinGroup, now: int) -> None:
+    def rejoin(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
         """Let a member rejoin. If nothing has changed, it gets the answer again that it has missed."""
-        member = self.members[request.member]
+        member = self.members[request.member_id]
         member.session_end = now + self.settings.session_timeout_ms
         is_cooperative = self.settings.protocol is Protocol.COOPERATIVE
         is_changed = is_cooperative and (member.generation, member.owned) != (request.generation, request.owned)
         is_stable = self.state is State.STABLE or self.is_written
-        if self.state is State.PREPARING_REBALANCE or is_changed or (is_stable and self.leader == request.member):
-            self.await_others(request_id, request.member, request, now)
+        if self.state is State.PREPARING_REBALANCE or is_changed or (is_stable and self.leader == request.member_id):
+            self.await_others(request_id, request.member_id, request, now)
         else:
-            self.answer_with_generation(request_id, request.member)
-            self.observer.answer_join(self, request.member, request_id)
+            self.answer_with_generation(request_id, request.member_id)
+            self.observer.answer_join(self, request.member_id, request_id)
 
-    def await_others(self, request_id: RequestId, member_id: int, request: JoinGroup, now: int) -> None:
+    def await_others(self, request_id: RequestId, member_id: int, request: JoinGroupRequest, now: int) -> None:
         """Let a member wait for the next generation, which begins when all have joined. Note what it claims to own."""
         if self.state is not State.PREPARING_REBALANCE:
             self.prepare_rebalance(now)
@@ -179,27 +187,27 @@ class ClassicGroup(Generations):
 
     # -- other requests
 
-    def sync(self, request_id: RequestId, request: SyncGroup, now: int) -> None:
+    def sync(self, request_id: RequestId, request: SyncGroupRequest, now: int) -> None:
         """Tell a member its assignment, once the leader's is in the log."""
-        if error := self.member_error(request.member, request.instance, request.generation):
-            self.outbox.answers.append((request_id, SyncResponse(error)))
+        if error := self.member_error(request.member_id, request.instance_id, request.generation):
+            self.outbox.answers.append((request_id, SyncGroupResponse(error)))
             return
-        member = self.members[request.member]
+        member = self.members[request.member_id]
         member.session_end = now + self.settings.session_timeout_ms
         member.must_sync = False
         if self.state is State.PREPARING_REBALANCE:
-            self.outbox.answers.append((request_id, SyncResponse(GroupError.REBALANCE_IN_PROGRESS)))
+            self.outbox.answers.append((request_id, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
         elif self.state is State.STABLE:
-            self.outbox.answers.append((request_id, SyncResponse(GroupError.NONE, member.assignment)))
-            self.observer.handle_sync(self, request.member, [(request.member, request_id)])
+            self.outbox.answers.append((request_id, SyncGroupResponse(Error.NONE, member.assignment)))
+            self.observer.handle_sync(self, request.member_id, [(request.member_id, request_id)])
         else:
             self.park_sync(request_id, request)
 
-    def park_sync(self, request_id: RequestId, request: SyncGroup) -> None:
+    def park_sync(self, request_id: RequestId, request: SyncGroupRequest) -> None:
         """Let a member wait until the leader's assignments are in the log. The leader brings them."""
-        member = self.members[request.member]
+        member = self.members[request.member_id]
         was_waiting, member.sync = member.sync is not None, request_id
-        if request.assignments is not None and request.member == self.leader and not self.is_written:
+        if request.assignments is not None and request.member_id == self.leader and not self.is_written:
             for number, other in self.members.items():
                 other.assignment = request.assignments.get(number, 0)
             self.is_written = True
@@ -207,41 +215,41 @@ class ClassicGroup(Generations):
             self.outbox.continuation = partial(self.take_assignments, self.generation)
             self.observer.assign_partitions(self)
         waiting = [(number, m.sync) for number, m in self.members.items() if m.sync is not None]
-        newest = waiting if request.member == self.leader else [(request.member, request_id)]
+        newest = waiting if request.member_id == self.leader else [(request.member_id, request_id)]
         if self.is_written or not was_waiting:
-            self.observer.handle_sync(self, request.member, newest if self.is_written else [])
+            self.observer.handle_sync(self, request.member_id, newest if self.is_written else [])
 
-    def heartbeat(self, request_id: RequestId, request: Heartbeat, now: int) -> None:
+    def heartbeat(self, request_id: RequestId, request: HeartbeatRequest, now: int) -> None:
         """Note that a member lives, and tell it whether it must rejoin."""
-        error = self.member_error(request.member, request.instance, request.generation)
+        error = self.member_error(request.member_id, request.instance_id, request.generation)
         if error is None:
-            self.members[request.member].session_end = now + self.settings.session_timeout_ms
+            self.members[request.member_id].session_end = now + self.settings.session_timeout_ms
             is_preparing = self.state is State.PREPARING_REBALANCE
-            error = GroupError.REBALANCE_IN_PROGRESS if is_preparing else GroupError.NONE
+            error = Error.REBALANCE_IN_PROGRESS if is_preparing else Error.NONE
         self.outbox.answers.append((request_id, HeartbeatResponse(error)))
 
-    def leave(self, request_id: RequestId, request: LeaveGroup, now: int) -> None:
+    def leave(self, request_id: RequestId, request: LeaveGroupRequest, now: int) -> None:
         """Let a member go."""
-        self.expected.pop(request.member, None)
-        if request.member in self.members:
-            self.remove(request.member, now)
-        self.outbox.answers.append((request_id, HeartbeatResponse(GroupError.NONE)))
+        self.expected.pop(request.member_id, None)
+        if request.member_id in self.members:
+            self.remove(request.member_id, now)
+        self.outbox.answers.append((request_id, LeaveGroupResponse(Error.NONE)))
 
-    def member_error(self, member_id: int, instance: int | None, generation: int) -> GroupError | None:
+    def member_error(self, member_id: int, instance: int | None, generation: int) -> Error | None:
         """Why a request of a member is refused."""
         error = self.identity_error(member_id, instance)
-        return error or (GroupError.ILLEGAL_GENERATION if generation != self.generation else None)
+        return error or (Error.ILLEGAL_GENERATION if generation != self.generation else None)
 
-    def fetch_error(self, request: OffsetFetch) -> GroupError | None:  # noqa: ARG002 - as in `ConsumerGroup`
+    def fetch_error(self, request: OffsetFetchRequest) -> Error | None:  # noqa: ARG002 - as in `ConsumerGroup`
         """Everybody may ask for offsets."""
         return None
 
-    def commit_error(self, request: OffsetCommit, now: int) -> GroupError | None:
+    def commit_error(self, request: OffsetCommitRequest, now: int) -> Error | None:
         """Why a commit is refused. While a rebalance begins, members may still commit in the old generation."""
         if request.generation == NO_GENERATION and self.state is State.EMPTY:
             return None
-        if error := self.member_error(request.member, request.instance, request.generation):
+        if error := self.member_error(request.member_id, request.instance_id, request.generation):
             return error
-        self.members[request.member].session_end = now + self.settings.session_timeout_ms
+        self.members[request.member_id].session_end = now + self.settings.session_timeout_ms
         is_completing = self.state is State.COMPLETING_REBALANCE
-        return GroupError.REBALANCE_IN_PROGRESS if is_completing else None
+        return Error.REBALANCE_IN_PROGRESS if is_completing else None

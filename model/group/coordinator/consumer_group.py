@@ -12,28 +12,29 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from logproof.model.group.assignors.by_sets import assign
+from logproof.model.events import NEVER
+from logproof.model.group.assignors.by_sets import Topics, all_of, assign, subscribed
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.owners_by_epoch import OwnersByEpoch
 from logproof.model.group.coordinator.reconciliation import Member, next_assignment
 from logproof.model.group.coordinator.records import CurrentAssignment, Key, Kind, MemberMetadata, Record
-from logproof.model.group.messages import (
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import PartitionSet
+from logproof.model.group.settings import Settings
+from logproof.model.protocol import (
     JOINS,
     LEAVES,
     LEAVES_FOR_A_WHILE,
     NO_GENERATION,
     ClaimingMember,
-    ConsumerGroupHeartbeat,
+    ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
-    GroupError,
-    OffsetCommit,
-    OffsetFetch,
+    Error,
+    OffsetCommitRequest,
+    OffsetFetchRequest,
     Request,
     RequestId,
 )
-from logproof.model.group.observer import Observer
-from logproof.model.group.partitions import PartitionSet
-from logproof.model.group.settings import NEVER, Settings
 
 
 @dataclass(slots=True)
@@ -43,6 +44,8 @@ class ConsumerGroup:
     settings: Settings
     outbox: Outbox
     observer: Observer
+    topics: Topics = field(default_factory=dict)
+    """All topics, as far as the broker has read of them."""
     epoch: int = 0
     target_epoch: int = 0
     """The epoch of the group for which the assignor has run last."""
@@ -68,60 +71,66 @@ class ConsumerGroup:
 
     def handle(self, request_id: RequestId, request: Request, now: int) -> None:
         """Carry out a heartbeat."""
-        assert isinstance(request, ConsumerGroupHeartbeat)
-        if request.epoch in {LEAVES, LEAVES_FOR_A_WHILE}:
+        assert isinstance(request, ConsumerGroupHeartbeatRequest)
+        if request.member_epoch in {LEAVES, LEAVES_FOR_A_WHILE}:
             error = self.leave(request, now)
         else:
-            error = self.admit(request) if request.epoch == JOINS else self.epoch_error(request)
-        if error is not None or request.epoch < JOINS:
-            if request.epoch >= JOINS:
-                self.observer.handle_heartbeat(self, request.member, error or GroupError.NONE)
-            response = ConsumerGroupHeartbeatResponse(error or GroupError.NONE, request.epoch)
+            error = self.admit(request) if request.member_epoch == JOINS else self.epoch_error(request)
+        if error is not None or request.member_epoch < JOINS:
+            if request.member_epoch >= JOINS:
+                self.observer.handle_heartbeat(self, request.member_id, error or Error.NONE)
+            response = ConsumerGroupHeartbeatResponse(error or Error.NONE, request.member_epoch)
             self.outbox.answers.append((request_id, response))
             return
+        if self.target_epoch == self.epoch and self.is_outdated():
+            self.begin_epoch()
         if self.target_epoch < self.epoch:
             self.run_assignor()
-        member = self.members[request.member]
-        self.advance(request.member, member, request.owned, now)
+        member = self.members[request.member_id]
+        self.advance(request.member_id, member, request.owned, now)
         member.session_end = now + self.settings.session_timeout_ms
-        self.observer.handle_heartbeat(self, request.member, GroupError.NONE)
-        response = ConsumerGroupHeartbeatResponse(GroupError.NONE, member.epoch, member.assigned)
+        self.observer.handle_heartbeat(self, request.member_id, Error.NONE)
+        response = ConsumerGroupHeartbeatResponse(Error.NONE, member.epoch, member.assigned)
         self.outbox.answers.append((request_id, response))
 
-    def epoch_error(self, request: ConsumerGroupHeartbeat) -> GroupError | None:
+    def is_outdated(self) -> bool:
+        """Whether the topics have other partitions than those that the assignor has assigned."""
+        return sum(self.target.values()) != all_of(subscribed(self.topics, self.settings.topics))
+
+    def epoch_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Why a heartbeat is refused. One of the previous epoch is not, since the last answer may have been lost."""
         error = self.identity_error(request)
         if error is not None:
             return error
-        member = self.members[request.member]
-        is_late = request.epoch == member.previous_epoch < member.epoch and not request.owned & ~member.assigned
+        member = self.members[request.member_id]
+        is_late = request.member_epoch == member.previous_epoch < member.epoch and not request.owned & ~member.assigned
         is_late = is_late and not self.settings.switches.previous_epoch_refused
-        return None if request.epoch == member.epoch or is_late else GroupError.FENCED_MEMBER_EPOCH
+        return None if request.member_epoch == member.epoch or is_late else Error.FENCED_MEMBER_EPOCH
 
-    def identity_error(self, request: ConsumerGroupHeartbeat) -> GroupError | None:
+    def identity_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Why a consumer is not the member that it says it is. Another process may be the static member by now."""
-        known = request.member if request.instance is None else self.member_of(request.instance)
+        known = request.member_id if request.instance_id is None else self.member_of(request.instance_id)
         if known not in self.members:
-            return GroupError.UNKNOWN_MEMBER_ID
-        return None if known == request.member else GroupError.FENCED_INSTANCE_ID
+            return Error.UNKNOWN_MEMBER_ID
+        return None if known == request.member_id else Error.FENCED_INSTANCE_ID
 
-    def admit(self, request: ConsumerGroupHeartbeat) -> GroupError | None:
+    def admit(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Let a consumer join. A static member takes the place of the process before it, if that has stopped."""
-        if request.member in self.members:
+        if request.member_id in self.members:
             return None
-        old = None if request.instance is None else self.member_of(request.instance)
+        old = None if request.instance_id is None else self.member_of(request.instance_id)
         needs_room = old is None or self.settings.switches.returning_member_needs_room
         if needs_room and len(self.members) >= self.settings.group_max_size:
-            return GroupError.GROUP_MAX_SIZE_REACHED
+            return Error.GROUP_MAX_SIZE_REACHED
         if old is None:
-            self.members[request.member] = Member(request.instance)
-            self.outbox.records.append(Record(Key(Kind.MEMBER, request.member), MemberMetadata(request.instance)))
+            self.members[request.member_id] = Member(request.instance_id)
+            self.outbox.records.append(Record(Key(Kind.MEMBER, request.member_id), MemberMetadata(request.instance_id)))
             self.begin_epoch()
-            self.observer.add_member(self, request.member)
+            self.observer.add_member(self, request.member_id)
         elif self.members[old].epoch == LEAVES_FOR_A_WHILE:
-            self.replace(old, request.member)
+            self.replace(old, request.member_id)
         else:
-            return GroupError.UNRELEASED_INSTANCE_ID
+            return Error.UNRELEASED_INSTANCE_ID
         return None
 
     def member_of(self, instance: int) -> int | None:
@@ -129,7 +138,7 @@ class ConsumerGroup:
         return next((number for number, member in self.members.items() if member.instance == instance), None)
 
     def begin_epoch(self) -> None:
-        """The members have changed, so the assignor must run before anybody gets a new assignment."""
+        """The members or the topics have changed, so the assignor must run before anybody gets a new assignment."""
         self.epoch += 1
         self.outbox.records.append(Record(Key(Kind.GROUP_EPOCH), self.epoch))
 
@@ -139,7 +148,7 @@ class ConsumerGroup:
             ClaimingMember(number, member.instance, NO_GENERATION, self.target.get(number, 0))
             for number, member in sorted(self.members.items())
         ]
-        target = assign(self.settings.assignor, claims, self.settings.partitions)
+        target = assign(self.settings.assignor, claims, subscribed(self.topics, self.settings.topics))
         for number, partitions in target.items():
             if self.target.get(number) != partitions:
                 self.outbox.records.append(Record(Key(Kind.TARGET, number), partitions))
@@ -169,20 +178,20 @@ class ConsumerGroup:
 
     # -- leaving
 
-    def leave(self, request: ConsumerGroupHeartbeat, now: int) -> GroupError | None:
+    def leave(self, request: ConsumerGroupHeartbeatRequest, now: int) -> Error | None:
         """Let a member go. A static one may keep its partitions for a while."""
         error = self.identity_error(request)
         if error is not None:
             return error
-        if request.epoch == LEAVES_FOR_A_WHILE:
-            member = self.members[request.member]
+        if request.member_epoch == LEAVES_FOR_A_WHILE:
+            member = self.members[request.member_id]
             member.epoch, member.pending_revocation = LEAVES_FOR_A_WHILE, 0
             member.since = dict.fromkeys(member.since, 0)
             member.revocation_end = NEVER
-            self.write_assignment(request.member, member)
-            self.observer.release_member(self, request.member)
+            self.write_assignment(request.member_id, member)
+            self.observer.release_member(self, request.member_id)
         else:
-            self.remove(request.member, now)
+            self.remove(request.member_id, now)
         return None
 
     def remove(self, number: int, now: int) -> None:
@@ -215,30 +224,26 @@ class ConsumerGroup:
 
     # -- offsets
 
-    def fetch_error(self, request: OffsetFetch) -> GroupError | None:
+    def fetch_error(self, request: OffsetFetchRequest) -> Error | None:
         """Why a member does not get committed offsets. Its epoch must be the present one."""
-        member = self.members.get(request.member)
+        member = self.members.get(request.member_id)
         if member is None:
-            return GroupError.UNKNOWN_MEMBER_ID
-        return None if request.generation == member.epoch else GroupError.STALE_MEMBER_EPOCH
+            return Error.UNKNOWN_MEMBER_ID
+        return None if request.generation == member.epoch else Error.STALE_MEMBER_EPOCH
 
-    def commit_error(self, request: OffsetCommit, now: int) -> GroupError | None:  # noqa: ARG002 - as in `ClassicGroup`
+    def commit_error(self, request: OffsetCommitRequest, now: int) -> Error | None:  # noqa: ARG002 - as in `ClassicGroup`
         """Why a commit is refused. A member may commit at an older epoch what it already had then (KIP-1251)."""
         epoch = request.generation
         if epoch < 0 and self.is_empty:
             return None
-        member = self.members.get(request.member)
-        if member is None or member.instance != request.instance:
-            return GroupError.UNKNOWN_MEMBER_ID
+        member = self.members.get(request.member_id)
+        if member is None or member.instance != request.instance_id:
+            return Error.UNKNOWN_MEMBER_ID
         held, switches = member.assigned | member.pending_revocation, self.settings.switches
         since = {} if switches.assignment_epoch_ignored else member.since
         is_current = epoch == member.epoch or (epoch < member.epoch and not switches.commit_needs_current_epoch)
-        is_allowed = is_current and all(held >> p & 1 and since.get(p, 0) <= epoch for p, _ in request.offsets)
-        return None if is_allowed else GroupError.STALE_MEMBER_EPOCH
-
-    def unanswered(self) -> list[RequestId]:
-        """The requests that wait for other members: none."""
-        return []
+        is_allowed = is_current and all(held >> p & 1 and since.get(p, 0) <= epoch for p, _, _ in request.offsets)
+        return None if is_allowed else Error.STALE_MEMBER_EPOCH
 
     # -- time
 

@@ -1,4 +1,4 @@
-"""A broker as the coordinator of a group, from the moment when it leads the group's log until it hears of another one.
+"""The coordinator of the groups in one partition of `__consumer_offsets`, for as long as its broker leads it.
 
 It reads the log first, and refuses all requests until all of that is committed. Otherwise, it would not know how much
 of it the coordinator before it had acknowledged. Then it answers requests. An answer waits until the followers have all
@@ -7,119 +7,66 @@ that the coordinator had written before, since a new coordinator might not know 
 While the log accepts no writes, the coordinator refuses each request that would need one, and nothing has changed.
 
 Source: CoordinatorRuntime.CoordinatorContext, CoordinatorLoaderImpl and GroupCoordinatorShard of Apache Kafka.
-Left out: several groups in one log.
+Left out: groups that change their protocol; the removal of groups.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from copy import deepcopy
 from dataclasses import fields
 from typing import Final
 
+from logproof.model.controller.metadata import Metadata
+from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.log import GroupLog
 from logproof.model.group.coordinator.offsets import Offsets, commit_records
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind, Record
-from logproof.model.group.messages import (
-    CommitResponse,
-    ConsumerGroupHeartbeat,
-    ConsumerGroupHeartbeatResponse,
-    GroupError,
-    Heartbeat,
-    HeartbeatResponse,
-    JoinGroup,
-    JoinResponse,
-    LeaveGroup,
-    OffsetCommit,
-    OffsetFetch,
-    OffsetFetchResponse,
-    Request,
-    RequestId,
-    Response,
-    SyncGroup,
-    SyncResponse,
-)
 from logproof.model.group.observer import Observer
 from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import (
+    GROUP_RESPONSES,
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    GroupRequest,
+    OffsetCommitRequest,
+    OffsetCommitResponse,
+    OffsetDeleteRequest,
+    OffsetDeleteResponse,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    RequestId,
+    Response,
+)
 
-REFUSALS: dict[type, Callable[[GroupError], Response]] = {
-    JoinGroup: JoinResponse,
-    SyncGroup: SyncResponse,
-    Heartbeat: HeartbeatResponse,
-    LeaveGroup: HeartbeatResponse,
-    ConsumerGroupHeartbeat: ConsumerGroupHeartbeatResponse,
-    OffsetCommit: CommitResponse,
-    OffsetFetch: OffsetFetchResponse,
-}
-"""The response with which each request is refused."""
 RETRY_MS: Final = 500
 """After so long, a coordinator tries again what the log has refused. Nobody else may ask for it."""
-
 
 Group = ClassicGroup | ConsumerGroup
 
 
-class Coordinator:
-    """The state of one group, for one epoch of its log."""
+class HostedGroup:
+    """A group with its offsets."""
 
-    def __init__(self, epoch: int, log: GroupLog, settings: Settings, observer: Observer) -> None:
-        """Begin to read the log."""
-        self.epoch, self.log, self.settings, self.observer = epoch, log, settings, observer
-        self.outbox = Outbox()
-        is_classic = settings.protocol is not Protocol.CONSUMER
+    def __init__(self, settings: Settings, metadata: Metadata, observer: Observer) -> None:
+        """Nothing is known of the group yet."""
+        self.settings, self.observer, self.outbox, self.offsets = settings, observer, Outbox(), Offsets()
         self.group: Group = (
-            ClassicGroup(settings, self.outbox, observer)
-            if is_classic
-            else ConsumerGroup(settings, self.outbox, observer)
+            ConsumerGroup(settings, self.outbox, observer, metadata.topics)
+            if settings.protocol is Protocol.CONSUMER
+            else ClassicGroup(settings, self.outbox, observer)
         )
-        self.offsets = Offsets()
-        self.position = 0
-        """The offset up to which the log was read."""
-        self.end_offset = log.end_offset
-        """The end of what the coordinator must read, and then of what it has written. Only it writes to the log now."""
-        self.high_watermark = 0
-        """The offset up to which the coordinator knows the log as committed."""
-        self.is_active = False
         self.retry_ms = 0
-        """Before this, it does not try again what the log has refused."""
+        """Before this, the coordinator does not try again what the log has refused."""
         self.expiry_check_ms = 0
         """When old offsets are removed next."""
-        self.waiting = deque[tuple[int, RequestId, Response] | tuple[int, None, Callable[[int], None]]]()
-        """Answers, and what else happens when the log is committed up to an offset."""
-        self.sent: list[tuple[RequestId, Response]] = []
-        """The answers that are ready. The caller sends them."""
-
-    # -- loading
-
-    def load(self, now: int) -> None:
-        """Read the next batches of the log."""
-        end = min(self.position + self.settings.load_batches, self.end_offset)
-        for batch in self.log.read(self.position, end):
-            self.position += 1
-            for record in batch:
-                self.replay(record, self.position)
-        self.commit(now)
-
-    @property
-    def is_loaded(self) -> bool:
-        """Whether the coordinator has read the whole log."""
-        return self.position >= self.end_offset
-
-    def activate(self, now: int) -> None:
-        """Begin to answer requests."""
-        self.is_active = True
-        self.expiry_check_ms = now + self.settings.offsets_retention_check_interval_ms
-        self.group.start(now)
-        if isinstance(self.group, ClassicGroup):
-            self.observer.fail_over(self.group)
-            self.observer.append(self.epoch, self.end_offset)
 
     def replay(self, record: Record, end_offset: int) -> None:
-        """Apply a record of the log, which ends at an offset."""
+        """Apply a record of the log, whose batch ends at an offset."""
         if record.key.kind is Kind.OFFSET:
             self.offsets.replay(record, end_offset)
             return
@@ -127,34 +74,18 @@ class Coordinator:
             self.group.is_unloadable |= self.group.is_unknown and bool(self.offsets.latest)
         self.group.replay(record)
 
-    # -- requests
+    def handle(self, request_id: RequestId, request: GroupRequest, now: int) -> None:
+        """Carry out a request that may write to the log."""
+        if isinstance(request, OffsetCommitRequest):
+            self.commit_offsets(request_id, request, now)
+        elif isinstance(request, OffsetDeleteRequest):
+            self.delete_offsets(request_id, request)
+        elif isinstance(request, ConsumerGroupHeartbeatRequest) == isinstance(self.group, ConsumerGroup):
+            self.group.handle(request_id, request, now)
+        else:
+            self.outbox.answers.append((request_id, GROUP_RESPONSES[type(request)](Error.INCONSISTENT_GROUP_PROTOCOL)))
 
-    def handle(self, request_id: RequestId, request: Request, now: int) -> None:
-        """Carry out a request, or refuse it."""
-        if isinstance(request, OffsetFetch) and self.knows_offsets:
-            refusal = self.group.fetch_error(request)
-            offsets = self.offsets.fetch(request.partitions) if refusal is None else ()
-            self.sent.append((request_id, OffsetFetchResponse(refusal or GroupError.NONE, offsets)))
-            return
-        error = GroupError.COORDINATOR_LOAD_IN_PROGRESS
-        if self.is_active:
-            before = self.copy_group()
-            if isinstance(request, OffsetCommit):
-                self.commit_offsets(request_id, request, now)
-            else:
-                self.group.handle(request_id, request, now)
-            if self.flush(before):
-                return
-            error = GroupError.COORDINATOR_NOT_AVAILABLE
-        self.sent.append((request_id, REFUSALS[type(request)](error)))
-
-    @property
-    def knows_offsets(self) -> bool:
-        """Whether the coordinator may tell the committed offsets: it knows all that any other one has acknowledged."""
-        is_too_early = self.settings.switches.offsets_of_lagging_high_watermark and self.is_loaded
-        return self.is_active or is_too_early
-
-    def commit_offsets(self, request_id: RequestId, request: OffsetCommit, now: int) -> None:
+    def commit_offsets(self, request_id: RequestId, request: OffsetCommitRequest, now: int) -> None:
         """Write offsets to the log, if the consumer may commit them."""
         error = self.group.commit_error(request, now)
         if self.settings.switches.unfenced_commit:
@@ -162,22 +93,19 @@ class Coordinator:
         if error is None:
             self.outbox.records += commit_records(request.offsets, now)
             self.observer.accept_commit(request_id)
-        self.outbox.answers.append((request_id, CommitResponse(error or GroupError.NONE)))
+        self.outbox.answers.append((request_id, OffsetCommitResponse(error or Error.NONE)))
 
-    def check_time(self, now: int) -> None:
-        """Do what is due. If the log refuses that, try again later."""
-        before = self.copy_group()
-        self.group.check_time(now)
-        is_expiry_due = now >= self.expiry_check_ms
-        if is_expiry_due:
-            self.expire_offsets(now - self.settings.offsets_retention_ms)
-        if not self.flush(before):
-            self.retry_ms = now + RETRY_MS
-        elif is_expiry_due:
-            self.expiry_check_ms = now + self.settings.offsets_retention_check_interval_ms
+    def delete_offsets(self, request_id: RequestId, request: OffsetDeleteRequest) -> None:
+        """Delete offsets, unless the group has members."""
+        error = Error.NONE if self.group.is_empty else Error.GROUP_SUBSCRIBED_TO_TOPIC
+        if not error:
+            self.outbox.records += self.offsets.tombstones(lambda partition: request.partitions >> partition & 1)
+            self.observer.delete_offsets()
+        self.outbox.answers.append((request_id, OffsetDeleteResponse(error)))
 
-    def expire_offsets(self, before_ms: int) -> None:
-        """Remove old offsets, if the group has been empty for as long."""
+    def expire_offsets(self, before_ms: int, metadata: Metadata) -> None:
+        """Remove the offsets of deleted partitions, and old ones if the group has been empty for as long."""
+        self.outbox.records += self.offsets.tombstones(metadata.is_deleted)
         is_unused = self.group.is_empty and self.group.empty_ms < before_ms
         if is_unused or self.settings.switches.expiry_while_rebalancing:
             tombstones = self.offsets.expired(before_ms)
@@ -186,50 +114,8 @@ class Coordinator:
                 self.observer.expire(before_ms)
 
     def next_deadline(self) -> int:
-        """When `check_time` has something to do next, while the coordinator is active."""
+        """When there is something to do next."""
         return max(min(self.group.next_deadline(), self.expiry_check_ms), self.retry_ms)
-
-    def unanswered(self) -> list[RequestId]:
-        """The requests that wait for an answer, which they won't get when the coordinator ends."""
-        return self.group.unanswered() + [request_id for _, request_id, _ in self.waiting if request_id]
-
-    # -- the log
-
-    def copy_group(self) -> Group | None:
-        """The group as it is before a change, if the log might refuse that."""
-        if self.log.is_writable:
-            return None
-        shared = (self.settings, self.outbox, self.observer)
-        return deepcopy(self.group, {id(part): part for part in shared})
-
-    def flush(self, before: Group | None = None) -> bool:
-        """Append what the group has written, and send its answers once all before them is committed.
-
-        If the log accepts no writes, the group returns to what it was before. Returns False then.
-        """
-        outbox = self.outbox
-        if outbox.records:
-            if before is not None:
-                self.undo(before)
-                return False
-            self.end_offset = end = self.log.append(tuple(outbox.records))
-            for record in outbox.records:
-                if record.key.kind is Kind.OFFSET:
-                    self.offsets.replay(record, end)
-            outbox.records.clear()
-        self.observer.append(self.epoch, self.end_offset)
-        if outbox.answers:
-            is_committed = self.end_offset <= self.high_watermark or self.settings.switches.answered_before_commit
-            for request_id, response in outbox.answers:
-                if is_committed:
-                    self.sent.append((request_id, response))
-                else:
-                    self.waiting.append((self.end_offset, request_id, response))
-            outbox.answers.clear()
-        if outbox.continuation is not None:
-            self.waiting.append((self.end_offset, None, outbox.continuation))
-            outbox.continuation = None
-        return True
 
     def undo(self, before: Group) -> None:
         """Let the group be what it was before its last change."""
@@ -240,19 +126,177 @@ class Coordinator:
         self.outbox.continuation = None
         self.observer.undo()
 
+
+class Coordinator:
+    """The state of some groups, for one leader epoch of their log."""
+
+    def __init__(
+        self,
+        epoch: int,
+        log: GroupLog,
+        metadata: Metadata,
+        groups: Iterable[Settings],
+        observe: Callable[[str], Observer],
+    ) -> None:
+        """Begin to read the log. Groups that are not configured have the default settings."""
+        self.epoch, self.log, self.metadata, self.observe = epoch, log, metadata, observe
+        self.groups = {it.group_id: HostedGroup(it, metadata, observe(it.group_id)) for it in groups}
+        self.position = 0
+        """The offset up to which the log was read."""
+        self.end_offset = log.end_offset
+        """The end of what the coordinator must read, and then of what it has written. Only it writes to the log now."""
+        self.high_watermark = 0
+        """The offset up to which the coordinator knows the log as committed."""
+        self.is_active = False
+        self.waiting = deque[tuple[int, RequestId | HostedGroup, Response | Callable[[int], None]]]()
+        """Answers, and what else groups do when the log is committed up to an offset."""
+        self.unanswered: dict[RequestId, type[Response]] = {}
+        self.sent: list[tuple[RequestId, Response]] = []
+        """The answers that are ready."""
+
+    def group_of(self, group_id: str, *, is_modern: bool) -> HostedGroup:
+        """A group. A new one has the protocol of its first request or record."""
+        if group_id not in self.groups:
+            settings = (
+                Settings(Protocol.CONSUMER, "server-uniform", group_id) if is_modern else Settings(group_id=group_id)
+            )
+            self.groups[group_id] = HostedGroup(settings, self.metadata, self.observe(group_id))
+        return self.groups[group_id]
+
+    # -- loading
+
+    def load(self, count: int, now: int) -> None:
+        """Read so many more batches of the log."""
+        batches = self.log.read(self.position, count)
+        for self.position, group_id, records in batches:
+            for record in records:
+                if (kind := record.key.kind) is not Kind.LEADER_EPOCH:
+                    is_modern = Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
+                    self.group_of(group_id, is_modern=is_modern).replay(record, self.position)
+        self.commit(now)
+
+    @property
+    def is_loaded(self) -> bool:
+        """Whether the coordinator has read the whole log."""
+        return self.position >= self.end_offset
+
+    def activate(self, now: int) -> None:
+        """Begin to answer requests."""
+        self.is_active = True
+        for hosted in self.groups.values():
+            hosted.expiry_check_ms = now + hosted.settings.offsets_retention_check_interval_ms
+            hosted.group.start(now)
+            if isinstance(hosted.group, ClassicGroup):
+                hosted.observer.fail_over(hosted.group)
+                hosted.observer.append(self.epoch, self.end_offset)
+
+    # -- requests
+
+    def handle(self, request_id: RequestId, request: GroupRequest, now: int) -> None:
+        """Carry out a request, or refuse it. Offsets are told once all are known that any coordinator has accepted."""
+        kind = self.unanswered[request_id] = GROUP_RESPONSES[type(request)]
+        hosted = self.groups.get(request.group_id)
+        is_too_early = hosted and hosted.settings.switches.offsets_of_lagging_high_watermark and self.is_loaded
+        if not (self.is_active or (is_too_early and isinstance(request, OffsetFetchRequest))):
+            self.sent.append((request_id, kind(Error.COORDINATOR_LOAD_IN_PROGRESS)))
+            return
+        hosted = self.group_of(request.group_id, is_modern=isinstance(request, ConsumerGroupHeartbeatRequest))
+        if isinstance(request, OffsetFetchRequest):
+            refusal = hosted.group.fetch_error(request)
+            offsets = hosted.offsets.fetch(request.partitions) if refusal is None else ()
+            self.sent.append((request_id, OffsetFetchResponse(refusal or Error.NONE, offsets)))
+            return
+        before = self.copy_group(hosted)
+        hosted.handle(request_id, request, now)
+        if not self.flush(hosted, now, before):
+            self.sent.append((request_id, kind(Error.COORDINATOR_NOT_AVAILABLE)))
+
+    def take_answers(self) -> list[tuple[RequestId, Response]]:
+        """The answers that are ready. The caller sends them."""
+        sent, self.sent = self.sent, []
+        for request_id, _ in sent:
+            self.unanswered.pop(request_id, None)
+        return sent
+
+    def refuse_unanswered(self) -> list[tuple[RequestId, Response]]:
+        """The answers to the requests that still wait when the coordinator ends."""
+        self.sent += ((request_id, kind(Error.NOT_COORDINATOR)) for request_id, kind in self.unanswered.items())
+        return self.take_answers()
+
+    # -- time
+
+    def check_time(self, now: int) -> None:
+        """Do what is due. If the log refuses that, try again later."""
+        for hosted in self.groups.values():
+            if hosted.next_deadline() > now:
+                continue
+            before, is_expiry_due = self.copy_group(hosted), now >= hosted.expiry_check_ms
+            hosted.group.check_time(now)
+            if is_expiry_due:
+                hosted.expire_offsets(now - hosted.settings.offsets_retention_ms, self.metadata)
+            if not self.flush(hosted, now, before):
+                hosted.retry_ms = now + RETRY_MS
+            elif is_expiry_due:
+                hosted.expiry_check_ms = now + hosted.settings.offsets_retention_check_interval_ms
+
+    def check_offsets_soon(self) -> None:
+        """Look for offsets to remove as soon as possible, since partitions were deleted."""
+        for hosted in self.groups.values():
+            hosted.expiry_check_ms = 0
+
+    def next_deadline(self) -> int:
+        """When `check_time` has something to do next, while the coordinator is active."""
+        return min((hosted.next_deadline() for hosted in self.groups.values()), default=NEVER)
+
+    # -- the log
+
+    def copy_group(self, hosted: HostedGroup) -> Group | None:
+        """A group as it is before a change, if the log might refuse that."""
+        if self.log.is_writable:
+            return None
+        shared = (hosted.settings, hosted.outbox, hosted.observer, self.metadata.topics)
+        return deepcopy(hosted.group, {id(part): part for part in shared})
+
+    def flush(self, hosted: HostedGroup, now: int, before: Group | None = None) -> bool:
+        """Append what a group has written, and send its answers once all before them is committed.
+
+        If the log accepts no writes, the group returns to what it was before. Returns False then.
+        """
+        outbox = hosted.outbox
+        if outbox.records:
+            if before is not None:
+                hosted.undo(before)
+                return False
+            self.end_offset = end = self.log.append(hosted.settings.group_id, tuple(outbox.records), now)
+            for record in outbox.records:
+                if record.key.kind is Kind.OFFSET:
+                    hosted.offsets.replay(record, end)
+            outbox.records.clear()
+        hosted.observer.append(self.epoch, self.end_offset)
+        if self.end_offset <= self.high_watermark or hosted.settings.switches.answered_before_commit:
+            self.sent += outbox.answers
+        else:
+            self.waiting += ((self.end_offset, *answer) for answer in outbox.answers)
+        outbox.answers.clear()
+        if outbox.continuation is not None:
+            self.waiting.append((self.end_offset, hosted, outbox.continuation))
+            outbox.continuation = None
+        return True
+
     def commit(self, now: int) -> None:
         """Go on with what has waited until the log is committed: the first of it is the coordinator itself."""
         self.high_watermark = high_watermark = self.log.high_watermark
-        waiting = self.waiting
-        self.offsets.commit(high_watermark)
-        if not self.is_active and self.is_loaded and self.end_offset <= high_watermark and not self.group.is_unloadable:
+        for hosted in self.groups.values():
+            hosted.offsets.commit(high_watermark)
+        is_ready = not self.is_active and self.is_loaded and self.end_offset <= high_watermark
+        if is_ready and not any(hosted.group.is_unloadable for hosted in self.groups.values()):
             self.activate(now)
-        while waiting and waiting[0][0] <= high_watermark:
-            _, request_id, what = waiting.popleft()
-            if request_id is None:
+        while self.waiting and self.waiting[0][0] <= high_watermark:
+            _, who, what = self.waiting.popleft()
+            if isinstance(who, HostedGroup):
                 assert callable(what)
                 what(now)
-                self.flush()
+                self.flush(who, now)
             else:
-                assert not callable(what)
-                self.sent.append((request_id, what))
+                assert isinstance(what, Response)
+                self.sent.append((who, what))

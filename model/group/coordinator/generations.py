@@ -9,24 +9,29 @@ Left out: protocols to vote for; groups without subscriptions.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from logproof.model.events import NEVER
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, ClassicMemberMetadata, Key, Kind, Record
-from logproof.model.group.messages import (
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import PartitionSet
+from logproof.model.group.settings import Settings
+from logproof.model.protocol import (
     NO_GENERATION,
     NO_USER_DATA,
     ClaimingMember,
-    GroupError,
-    JoinResponse,
+    Error,
+    JoinGroupResponse,
     RequestId,
-    SyncResponse,
+    SyncGroupResponse,
     UserData,
 )
-from logproof.model.group.observer import Observer
-from logproof.model.group.partitions import PartitionSet
-from logproof.model.group.settings import NEVER, Settings
+
+Asked = Sequence[tuple[int, RequestId | None]]
+"""Members that have sent a request, and these requests."""
 
 
 class State(Enum):
@@ -102,7 +107,7 @@ class Generations:
         self.state, self.is_written = State.PREPARING_REBALANCE, False
         for member in self.members.values():
             if member.sync is not None:
-                self.outbox.answers.append((member.sync, SyncResponse(GroupError.REBALANCE_IN_PROGRESS)))
+                self.outbox.answers.append((member.sync, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
             member.sync, member.assignment, member.must_sync = None, 0, False
 
     def complete_if_all_joined(self, now: int) -> None:
@@ -150,7 +155,7 @@ class Generations:
                 ClaimingMember(number, m.instance, m.generation, m.owned, m.user_data)
                 for number, m in sorted(self.members.items())
             )
-        answer = JoinResponse(GroupError.NONE, member_id, self.generation, members)
+        answer = JoinGroupResponse(Error.NONE, member_id, self.generation, members)
         self.outbox.answers.append((request_id, answer))
 
     def take_assignments(self, generation: int, now: int) -> None:
@@ -160,7 +165,7 @@ class Generations:
         self.state, self.is_written = State.STABLE, False
         for member in self.members.values():
             if member.sync is not None:
-                self.outbox.answers.append((member.sync, SyncResponse(GroupError.NONE, member.assignment)))
+                self.outbox.answers.append((member.sync, SyncGroupResponse(Error.NONE, member.assignment)))
                 member.sync, member.session_end = None, now + self.settings.session_timeout_ms
 
     def write(self) -> None:
@@ -175,9 +180,9 @@ class Generations:
     def remove(self, member_id: int, now: int) -> None:
         """Remove a member. The others rebalance."""
         member = self.members.pop(member_id)
-        for request_id, response in ((member.join, JoinResponse), (member.sync, SyncResponse)):
+        for request_id, response in ((member.join, JoinGroupResponse), (member.sync, SyncGroupResponse)):
             if request_id is not None:
-                self.outbox.answers.append((request_id, response(GroupError.UNKNOWN_MEMBER_ID)))
+                self.outbox.answers.append((request_id, response(Error.UNKNOWN_MEMBER_ID)))
         if self.state is not State.PREPARING_REBALANCE:
             self.prepare_rebalance(now)
         self.observer.expel(self, member_id)
@@ -212,10 +217,6 @@ class Generations:
             self.remove(number, now)
 
     # -- loading
-
-    def unanswered(self) -> list[RequestId]:
-        """The requests that wait for other members."""
-        return [request_id for m in self.members.values() for request_id in (m.join, m.sync) if request_id]
 
     def replay(self, record: Record) -> None:
         """Take over what the log says."""

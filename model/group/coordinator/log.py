@@ -1,32 +1,56 @@
-"""The log of a group, as its coordinator sees it: a partition of `__consumer_offsets`.
+"""A partition of `__consumer_offsets` as its coordinator sees it, and the bytes of its batches.
 
 The coordinator reads and writes the replica of its own broker. So it needs to know three things: what is there, up to
-where that is committed, and whether it may write now. See `model.group.replica`.
+where that is committed, and whether it may write now. Compaction works on the bytes, as in any other topic.
 
-Compaction may go over any stretch of a replica. So it leaves what a broker has that was down for a while: old records
-in front, and compacted ones behind.
-
-Source: org.apache.kafka.storage.internals.log.Cleaner, and PartitionWriter of Apache Kafka's coordinators.
-Left out: offsets within a batch.
+Source: PartitionWriter of Apache Kafka's coordinators.
+Left out: Apache Kafka's format of keys and values, which `encoding` translates to. Here they are JSON.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Protocol
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple, Protocol
 
-from logproof.model.group.coordinator.records import Key, Record
+from msgspec import json
+
+from logproof.model.group.coordinator.records import (
+    ClassicGroupMetadata,
+    CommittedOffset,
+    CurrentAssignment,
+    Key,
+    Kind,
+    MemberMetadata,
+    Record,
+)
+from logproof.model.log.records import batch, record
 
 Records = tuple[Record, ...]
 """What one batch has."""
+KEYS: Final = json.Decoder(tuple[str, Kind, int])
+VALUES: Final[Mapping[Kind, json.Decoder[Any]]] = {
+    **dict.fromkeys(Kind, json.Decoder(int)),
+    Kind.OFFSET: json.Decoder(CommittedOffset),
+    Kind.CLASSIC_GROUP: json.Decoder(ClassicGroupMetadata),
+    Kind.MEMBER: json.Decoder(MemberMetadata),
+    Kind.CURRENT: json.Decoder(CurrentAssignment),
+}
+
+
+class GroupBatch(NamedTuple):
+    """What compaction has left of a batch. All its records are of one group."""
+
+    end_offset: int
+    group_id: str
+    records: Records
 
 
 class GroupLog(Protocol):
-    """A replica of the log, as its broker has it now. Each batch has one offset."""
+    """A replica of the log, as its broker has it now."""
 
     @property
     def end_offset(self) -> int:
-        """The offset of the next batch."""
+        """The offset of the next record."""
 
     @property
     def high_watermark(self) -> int:
@@ -36,18 +60,26 @@ class GroupLog(Protocol):
     def is_writable(self) -> bool:
         """Whether a batch would be accepted now: the broker leads, and enough replicas are in sync."""
 
-    def read(self, start: int, end: int) -> Sequence[Records]:
-        """The batches from an offset on, up to an end offset."""
+    def read(self, offset: int, count: int) -> Sequence[GroupBatch]:
+        """Up to so many batches from an offset on."""
 
-    def append(self, records: Records) -> int:
+    def append(self, group_id: str, records: Records, now: int) -> int:
         """Append a batch to a writable log. Returns its end offset."""
 
 
-def compacted(batches: Sequence[Records]) -> list[Records]:
-    """A stretch of a log without the records that later ones in it replace. Empty batches stay."""
-    seen, kept = set[Key](), list[Records]()
-    for batch in reversed(batches):
-        last = {record.key: number for number, record in enumerate(batch)}
-        kept.append(tuple(r for number, r in enumerate(batch) if last[r.key] == number and r.key not in seen))
-        seen.update(last)
-    return kept[::-1]
+def encode_batch(group_id: str, records: Records, now: int) -> bytes:
+    """Records of a group as a batch."""
+    stored = [
+        record.Record(offset, max(now, 0), json.encode((group_id, *key)), None if value is None else json.encode(value))
+        for offset, (key, value) in enumerate(records)
+    ]
+    return batch.encode(batch.Batch(0, stored))
+
+
+def decode_batch(data: bytes) -> GroupBatch:
+    """The records of a batch."""
+    group_id, found = "", list[Record]()
+    for stored in batch.records(data):
+        group_id, kind, item = KEYS.decode(stored.key or b"")
+        found.append(Record(Key(kind, item), None if stored.value is None else VALUES[kind].decode(stored.value)))
+    return GroupBatch(batch.read_header(data).next_offset, group_id, tuple(found))

@@ -4,16 +4,17 @@ A commit is in memory at once, and is answered when it is in the log. Whoever as
 committed in the log.
 
 Source: OffsetMetadataManager of Apache Kafka; KIP-211 for expiry.
-Left out: leader epochs and metadata of offsets; transactions.
+Left out: metadata of offsets; transactions.
 """
 
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 
 from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind, Record
-from logproof.model.group.messages import NO_OFFSET
 from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.protocol import NO_OFFSET, PartitionOffset
 
 
 class Offsets:
@@ -23,10 +24,10 @@ class Offsets:
         """There are no offsets yet."""
         self.latest: dict[int, CommittedOffset] = {}
         """All that was appended."""
-        self.committed: dict[int, int] = {}
+        self.committed: dict[int, PartitionOffset] = {}
         """What the followers have, too."""
-        self._pending = deque[tuple[int, int, int]]()
-        """The end offset in the log, the partition and the offset of each commit that is yet to be copied."""
+        self._pending = deque[tuple[int, PartitionOffset]]()
+        """The end offset in the log, and the offset of each commit that is yet to be copied."""
 
     def replay(self, record: Record, end_offset: int) -> None:
         """Apply a record of the log."""
@@ -35,28 +36,29 @@ class Offsets:
             self.latest.pop(partition, None)
         else:
             self.latest[partition] = value
-        self._pending.append((end_offset, partition, NO_OFFSET if value is None else value.offset))
+        position = (NO_OFFSET,) if value is None else (value.offset, value.leader_epoch)
+        self._pending.append((end_offset, PartitionOffset(partition, *position)))
 
     def commit(self, high_watermark: int) -> None:
         """Learn that the followers have the log up to an offset."""
         pending = self._pending
         while pending and pending[0][0] <= high_watermark:
-            _, partition, offset = pending.popleft()
-            self.committed[partition] = offset
+            _, offset = pending.popleft()
+            self.committed[offset.partition] = offset
 
-    def fetch(self, partitions: PartitionSet) -> tuple[tuple[int, int], ...]:
+    def fetch(self, partitions: PartitionSet) -> tuple[PartitionOffset, ...]:
         """The committed offset of each partition, or `NO_OFFSET`."""
-        return tuple((partition, self.committed.get(partition, NO_OFFSET)) for partition in partitions_of(partitions))
+        return tuple(self.committed.get(p) or PartitionOffset(p, NO_OFFSET) for p in partitions_of(partitions))
 
     def expired(self, before_ms: int) -> tuple[Record, ...]:
         """The tombstones of the offsets that were committed before a time."""
-        return tuple(
-            Record(Key(Kind.OFFSET, partition), None)
-            for partition, value in sorted(self.latest.items())
-            if value.committed_ms < before_ms
-        )
+        return self.tombstones(lambda partition: self.latest[partition].committed_ms < before_ms)
+
+    def tombstones(self, is_gone: Callable[[int], object]) -> tuple[Record, ...]:
+        """The tombstones of the offsets of some partitions."""
+        return tuple(Record(Key(Kind.OFFSET, p), None) for p in sorted(self.latest) if is_gone(p))
 
 
-def commit_records(offsets: tuple[tuple[int, int], ...], now: int) -> list[Record]:
+def commit_records(offsets: tuple[PartitionOffset, ...], now: int) -> list[Record]:
     """The records of a commit."""
-    return [Record(Key(Kind.OFFSET, partition), CommittedOffset(offset, now)) for partition, offset in offsets]
+    return [Record(Key(Kind.OFFSET, p), CommittedOffset(offset, now, epoch)) for p, offset, epoch in offsets]

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from logproof.model.group.coordinator.records import Record
-from logproof.model.group.messages import RequestId, Response
+from logproof.model.protocol import RequestId, Response
 
 
 @dataclass(slots=True)

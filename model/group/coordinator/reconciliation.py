@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet, partitions_of
-from logproof.model.group.settings import NEVER
 
 
 @dataclass(slots=True)

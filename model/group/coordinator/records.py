@@ -3,7 +3,7 @@
 A record replaces all earlier ones with its key. Without a value, it is a tombstone.
 
 Source: GroupCoordinatorRecordHelpers of Apache Kafka.
-Left out: the names of the group and of its topic, since there is one of each; `encoding` adds them.
+Left out: the names of topics, since partitions are numbers; `encoding` adds them.
 """
 
 from __future__ import annotations
@@ -26,6 +26,8 @@ class Kind(IntEnum):
     CURRENT = 8
     GENERATION = 100
     """The last generation that has begun. Apache Kafka has no such record."""
+    LEADER_EPOCH = 101
+    """The first record of a coordinator, which belongs to no group. Apache Kafka has none."""
 
 
 class Key(NamedTuple):
@@ -47,6 +49,7 @@ class CommittedOffset(NamedTuple):
 
     offset: int
     committed_ms: int
+    leader_epoch: int = -1
 
 
 class ClassicMemberMetadata(NamedTuple):

@@ -9,15 +9,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.simulation.clients.planned_faults import PlannedFault
-from logproof.checkers.simulation.groups.course import PROTOCOLS
-from logproof.checkers.simulation.groups.recording import GroupRecording, GroupWorkload, record_group
+from logproof.checkers.runs.known_switches import PARTS, bugs_of
+from logproof.checkers.runs.scenarios.course import PROTOCOLS, Settings
+from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
+from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
 from logproof.checkers.verdict import UserError
-from logproof.model.group.settings import Settings
-from logproof.model.group.switches import Switches
-from logproof.reports.cli.simulate.arguments import GROUP_MUTANTS
 from logproof.reports.cli.simulate.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
 
+GROUP_MUTANTS: Final = tuple(name for name, part in PARTS.items() if part == "group")
 POLLS_PER_CRASH: Final = 50
 FAULT_MS: Final = 15_000
 """It is longer than the session of a broker, so another one takes over."""
@@ -37,7 +36,7 @@ def record_requested_group(given: Mapping[str, str], operations: int, seed: int)
     if "mutant" in given:
         if given["mutant"] not in GROUP_MUTANTS:
             raise UserError(f"--set mutant={given['mutant']}: for a group, choose from {', '.join(GROUP_MUTANTS)}")
-        settings = replace(settings, switches=Switches(**{given["mutant"]: True}))
+        settings = replace(settings, switches=bugs_of(given["mutant"]).group)
     faults = PlannedFault("kill", operations // 3, FAULT_MS), PlannedFault("pause", 2 * operations // 3, FAULT_MS)
     return record_group(GroupWorkload(settings, operations, operations // POLLS_PER_CRASH, faults), seed)
 

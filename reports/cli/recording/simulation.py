@@ -18,18 +18,18 @@ from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomic
 from logproof.checkers.history.formats.json_lines_writer import Event, line_of
 from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
-from logproof.checkers.simulation.clients.bugs import NO_CLIENT_BUGS, ClientBugs, client_bug, client_mutants
-from logproof.checkers.simulation.clients.planned_faults import KINDS
-from logproof.checkers.simulation.clients.recording import ClientRecording, record_clients
-from logproof.checkers.simulation.clients.runs import Guarantees
-from logproof.checkers.simulation.groups.recording import GroupRecording
+from logproof.checkers.runs.known_switches import Bugs, bugs_of, mutants_of
+from logproof.checkers.runs.scenarios.group_recording import GroupRecording
+from logproof.checkers.runs.scenarios.planned_faults import KINDS
+from logproof.checkers.runs.scenarios.recording import ClientRecording, record_clients
 from logproof.checkers.verdict import UserError
-from logproof.model.client.consumer import ConsumerSettings
-from logproof.model.client.settings import ACKS_ALL, ProducerSettings
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings
+from logproof.model.protocol import ACKS_ALL
 from logproof.reports.cli.recording import SIMULATION
-from logproof.reports.cli.recording.group import asks_for_group, describe_group, record_requested_group
-from logproof.reports.cli.simulate.arguments import GROUP_MUTANTS, refuse_below_one
+from logproof.reports.cli.recording.group import GROUP_MUTANTS, asks_for_group, describe_group, record_requested_group
+from logproof.reports.cli.simulate.arguments import refuse_below_one
 from logproof.reports.cli.simulate.group_settings import NAMES
 from logproof.systems.workload.record import Recording
 from logproof.systems.workload.settings import draw_workload
@@ -58,8 +58,8 @@ def record_simulation(arguments: Namespace, given: dict[str, str]) -> tuple[Reco
     if unknown:
         names = f"acks and mutant, and for a consumer group {', '.join(NAMES)}"
         raise UserError(f"--set {unknown[0]}={given[unknown[0]]}: the simulated cluster has only {names}")
-    bugs, guarantees, started = requested_bugs(given), requested_guarantees(given), now()
-    recorded = record_clients(arguments.seed, arguments.operations, bugs, guarantees)
+    bugs, acks, started = requested_bugs(given), requested_acks(given), now()
+    recorded = record_clients(arguments.seed, arguments.operations, bugs, acks)
     write_atomically(arguments.out, b"".join(lines_of(recorded)))
     return figures_of(recorded, now() - started), configuration_of(recorded)
 
@@ -86,22 +86,21 @@ def record_recipe(arguments: Namespace, given: Mapping[str, object]) -> Recordin
     return figures_of(recorded, now() - started)
 
 
-def requested_bugs(given: dict[str, str]) -> ClientBugs:
+def requested_bugs(given: dict[str, str]) -> Bugs:
     """The bug that --set mutant=NAME gives the cluster."""
-    if "mutant" not in given:
-        return NO_CLIENT_BUGS
-    bugs = client_bug(given["mutant"])
-    if bugs is None:
-        raise UserError(f"--set mutant={given['mutant']}: choose from {', '.join((*client_mutants(), *GROUP_MUTANTS))}")
-    return bugs
+    if given.get("mutant") not in (None, *mutants_of("cluster")):
+        raise UserError(
+            f"--set mutant={given['mutant']}: choose from {', '.join((*mutants_of('cluster'), *GROUP_MUTANTS))}"
+        )
+    return bugs_of(given.get("mutant"))
 
 
-def requested_guarantees(given: dict[str, str]) -> Guarantees:
+def requested_acks(given: dict[str, str]) -> int:
     """What --set acks=... asks for. Only with acks=all can producers be idempotent."""
     acks = given.get("acks", "all")
     if acks not in ACKS:
         raise UserError(f"--set acks={acks}: must be {', '.join(ACKS)}")
-    return Guarantees(ACKS[acks], enable_idempotence=acks == "all")
+    return ACKS[acks]
 
 
 def lines_of(recorded: ClientRecording | GroupRecording) -> Iterator[bytes]:
@@ -127,13 +126,13 @@ def figures_of(recorded: ClientRecording | GroupRecording, seconds: float) -> Re
 
 def configuration_of(recorded: ClientRecording) -> list[str]:
     """What was drawn from the seed."""
-    clients = recorded.clients
+    clients = recorded.system
     parts: dict[str, Settings | ProducerSettings | ConsumerSettings] = {
-        "cluster": recorded.settings,
+        "cluster": clients.cluster,
         f"{len(clients.producers)} x producer": clients.producers[0],
         f"{len(clients.consumers)} x consumer": clients.consumers[0],
     }
-    hidden = {"switches", "one_step_per_event"}
+    hidden = {"switches", "producer_switches", "one_step_per_event", "groups", "offsets_topic"}
     return [
         f"  {name}: {', '.join(f'{f.name}={getattr(part, f.name)}' for f in fields(part) if f.name not in hidden)}"
         for name, part in parts.items()

@@ -19,10 +19,10 @@ def add(parser: ArgumentParser) -> None:
 def run(arguments: Namespace) -> int:
     """Run the system that is named in place of a spec, or else walk through the spec.
 
-    Each system has a module, which is imported only when it runs.
+    What runs systems is imported only then.
     """
     refuse_unused(arguments, add)
     if arguments.subject not in RUNS:
         return random_walks.run(arguments)
-    code: int = import_module(f"{__name__}.{arguments.subject}").run(arguments)
+    code: int = import_module(f"{__name__}.runs").run(arguments)
     return code

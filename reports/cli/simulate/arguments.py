@@ -7,29 +7,24 @@ from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
-from dataclasses import fields
 from difflib import get_close_matches
 from pathlib import Path
 
-from logproof.checkers.simulation.clients.bugs import client_mutants
+from logproof.checkers.runs.known_switches import mutants_of
 from logproof.checkers.simulation.world.faults import EVENTS
 from logproof.checkers.simulation.world.recipes import RECIPES
 from logproof.checkers.verdict import UserError
-from logproof.model.cluster.switches import Switches
-from logproof.model.group import switches as group_switches
-from logproof.model.quorum import switches as quorum_switches
 
-REPLICATION_MUTANTS = tuple(switch.name for switch in fields(Switches))
-GROUP_MUTANTS = tuple(switch.name for switch in fields(group_switches.Switches))
-CONTROLLER_MUTANTS = tuple(switch.name for switch in fields(quorum_switches.Switches))
-MUTANTS = (*REPLICATION_MUTANTS, *client_mutants(), *CONTROLLER_MUTANTS)
+GROUP_MUTANTS = mutants_of("groups")
+CONTROLLER_MUTANTS = mutants_of("controllers")
+MUTANTS = mutants_of("replication", "cluster", "controllers")
 ALL = "all"
 """In place of a bug: compare what the judges find of each bug of the replication."""
 
 
 def add_cluster(parser: ArgumentParser) -> None:
     """Declare the arguments of runs of the cluster."""
-    group = parser.add_argument_group("the reference cluster (logproof simulate cluster)")
+    group = parser.add_argument_group("the reference cluster (logproof simulate cluster, controllers or groups)")
     group.add_argument("--seeds", type=int, default=1, metavar="N", help="run N seeds, from --seed on (1)")
     group.add_argument("--keep-going", action="store_true", help="run all seeds, and group those that go wrong")
     group.add_argument(

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.simulation.cluster.runs import Result
+from logproof.checkers.runs.judged_run import Result
 
 
 class Bucket(NamedTuple):
@@ -17,14 +17,14 @@ class Bucket(NamedTuple):
     event: str
 
 
-def bucket_of(result: Result, complaint: str | None) -> Bucket | None:
+def bucket_of(result: Result) -> Bucket | None:
     """The bucket of a run; None if nothing is wrong with it."""
     wrong = result.wrong
     if wrong is None:
-        return None if complaint is None else Bucket("clients", complaint, "")
-    if wrong.judge == "convergence":
+        return None
+    if not wrong.step:
         return Bucket(wrong.judge, wrong.problem, "")
-    return Bucket(wrong.judge, wrong.step.partition("(")[0], str(result.plan.events[-1][0]))
+    return Bucket(wrong.judge, wrong.step.partition("(")[0], result.plan.events[-1][0].method)
 
 
 def fill_buckets(found: Iterable[tuple[int, Bucket | None]]) -> Mapping[Bucket, list[int]]:

@@ -15,8 +15,8 @@ from textwrap import wrap
 from typing import Final
 
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.simulation.groups.course import PROTOCOLS, SECOND, Cost, Course, cost_of, window_of
-from logproof.checkers.simulation.groups.scenarios import COMPARISON, QUESTIONS, SCENARIOS, Scenario, play
+from logproof.checkers.runs.scenarios.course import PROTOCOLS, SECOND, Cost, Course, cost_of, window_of
+from logproof.checkers.runs.scenarios.rebalances import COMPARISON, QUESTIONS, SCENARIOS, Scenario, play
 from logproof.checkers.verdict import UserError
 from logproof.reports.cli.simulate.group_drawing import LETTERS, draw, happenings_of, legend
 from logproof.reports.cli.simulate.group_settings import settings_of

@@ -10,10 +10,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.simulation.groups.course import PROTOCOLS as PEOPLE_CALL
-from logproof.checkers.simulation.groups.scenarios import DEFAULTS
+from logproof.checkers.runs.scenarios.course import PROTOCOLS as PEOPLE_CALL
+from logproof.checkers.runs.scenarios.course import Settings
+from logproof.checkers.runs.scenarios.rebalances import DEFAULTS
 from logproof.checkers.verdict import UserError
-from logproof.model.group.settings import Protocol, Settings
+from logproof.model.group.settings import Protocol
 
 NUMBERS: Final[Mapping[str, tuple[str, int, int]]] = {
     "members": ("members", 2, 100),

@@ -8,10 +8,10 @@ from __future__ import annotations
 import json
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
-from dataclasses import fields
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.simulation.schedules.judges import compare_judges
+from logproof.checkers.runs.known_switches import mutants_of
+from logproof.checkers.runs.schedules.judges import compare_judges
 from logproof.model.cluster.switches import Switches
 from logproof.reports.cli.simulate.schedules import WIDTH, judge_counterexamples
 from logproof.reports.text_table import Row, lines_of, widths_of
@@ -22,7 +22,7 @@ NOTHING = "nothing"
 def run(arguments: Namespace) -> int:
     """Print the table. Returns 1 if some bug is found by neither judge."""
     seeds = range(arguments.seed, arguments.seed + arguments.seeds)
-    rows = [judge_mutant(switch.name, seeds) for switch in fields(Switches)]
+    rows = [judge_mutant(mutant, seeds) for mutant in mutants_of("replication")]
     if arguments.json:
         print(json.dumps([dict(zip(("mutant", "spec", "clients"), row, strict=True)) for row in rows]))
     else:

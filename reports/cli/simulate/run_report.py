@@ -8,12 +8,13 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.simulation.cluster.convergence import IDLE
-from logproof.checkers.simulation.judged_run import Result
-from logproof.checkers.verdict import Trace, UserError, Violated
-from logproof.model.events import Event
+from logproof.checkers.runs.judged_run import Result
+from logproof.checkers.runs.judges.convergence import IDLE
+from logproof.checkers.runs.saved.saved_events import event_as_json
+from logproof.checkers.runs.shrinking import repeat
+from logproof.checkers.verdict import UserError, Violated
+from logproof.model.events import TimedEvent
 from logproof.reports.counterexample import draw, terminal_look
-from logproof.specs.language.instance import Instance
 
 
 def totals(results: Sequence[Result], system: str, judges: str, seconds: float) -> Iterator[str]:
@@ -21,7 +22,7 @@ def totals(results: Sequence[Result], system: str, judges: str, seconds: float) 
     events, steps = sum(len(result.plan) for result in results), sum(result.steps for result in results)
     counts = f"{quantity(events, 'event')}, {quantity(steps, 'step')} of the spec"
     yield f"{quantity(len(results), 'run')} of {system}, {counts}"
-    yield f"{seconds:.2f} s, {events / max(seconds, 1e-9):,.0f} events/s, every step judged by {judges}"
+    yield f"{seconds:.2f} s, {events / max(seconds, 1e-9):,.0f} events/s, judged by {judges}"
 
 
 def so_far(arguments: Namespace, results: Sequence[Result], seconds: float) -> str:
@@ -41,48 +42,50 @@ def refuse_idle(arguments: Namespace, results: Sequence[Result]) -> None:
 
 
 def excuses(results: Sequence[Result]) -> Iterator[str]:
-    """Why some runs could not converge."""
+    """Why some runs could not converge, or were not judged by specs to their end."""
     for excuse, count in Counter(result.excuse for result in results if result.excuse).items():
         yield f"{quantity(count, 'run')} could not converge: {excuse}"
+    for reason, count in Counter(reason for result in results for reason in result.unjudged).items():
+        yield f"in {quantity(count, 'run')}, a part was not judged by its spec from here on: {reason}"
 
 
-def enough(events: Sequence[Event]) -> str:
+def enough(events: Sequence[TimedEvent]) -> str:
     """The events that suffice for a failure."""
     verb = "suffices" if len(events) == 1 else "suffice"
     return f"{quantity(len(events), 'event')} {verb}: {'; '.join(map(describe, events))}"
 
 
-def explain(small: Result, instance: Instance, trace: Trace, *, full: bool) -> Iterator[str]:
+def explain(small: Result, *, full: bool) -> Iterator[str]:
     """The events of a shrunk run, and a drawing of it as a trace of the spec that judges it."""
     wrong = small.wrong
     assert wrong is not None
     yield enough(small.plan.events)
-    yield ""
-    yield draw(instance, Violated(wrong.step, trace, wrong.problem), terminal_look(full=full))
+    if wrong.step:
+        instance, trace = repeat(small.plan).explain()
+        yield ""
+        yield draw(instance, Violated(wrong.step, trace, wrong.problem), terminal_look(full=full))
 
 
-def describe(event: Event) -> str:
+def describe(event: TimedEvent) -> str:
     """An event as people read it."""
-    name, *numbers = event
-    return f"{name}({', '.join(map(str, numbers))})"
+    return str(event[0])
 
 
-def as_json(
-    arguments: Namespace, results: Sequence[Result], complaint: str | None, small: Result | None
-) -> dict[str, object]:
+def as_json(arguments: Namespace, results: Sequence[Result], small: Result | None) -> dict[str, object]:
     """The object that --json prints."""
     last = results[-1]
     wrong = last.wrong
     return {
-        "verdict": "violated" if wrong or complaint else "holds",
+        "verdict": "violated" if wrong else "holds",
         "seeds": [arguments.seed, arguments.seed + len(results) - 1],
         "events": sum(len(result.plan) for result in results),
         "steps": sum(result.steps for result in results),
         "mutant": arguments.mutant,
-        "judge": wrong.judge if wrong else "clients" if complaint else None,
+        "judge": wrong.judge if wrong else None,
         "step": wrong.step if wrong else None,
-        "problem": wrong.problem if wrong else complaint,
+        "problem": wrong.problem if wrong else None,
         "event": wrong.events if wrong else None,
-        "shrunk": [list(event) for event in small.plan.events] if small else None,
+        "shrunk": [event_as_json(*event) for event in small.plan.events] if small else None,
+        "not_judged_to_the_end": sum(bool(result.unjudged) for result in results),
         "not_converged": sum(bool(result.excuse) for result in results),
     }

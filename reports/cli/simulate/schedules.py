@@ -14,12 +14,12 @@ from logproof.checkers.clock import now
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.quantity import quantity
-from logproof.checkers.simulation.cluster.runs import Plan, Result, trace_of
-from logproof.checkers.simulation.cluster.shrinking import shrink
-from logproof.checkers.simulation.schedules.client_judgement import Complaint, complaint_after
-from logproof.checkers.simulation.schedules.counterexamples import Followed, follow
-from logproof.checkers.simulation.schedules.state_cover import SMALL, explore_and_cover
-from logproof.checkers.simulation.spec_judge import Wrong
+from logproof.checkers.refinement.spec_judge import Wrong
+from logproof.checkers.runs.judged_run import Plan, Result
+from logproof.checkers.runs.schedules.client_judgement import Complaint, complaint_after
+from logproof.checkers.runs.schedules.counterexamples import Followed, follow
+from logproof.checkers.runs.schedules.state_cover import SMALL, explore_and_cover
+from logproof.checkers.runs.shrinking import shrink
 from logproof.checkers.verdict import UserError
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.cli.simulate import run_report
@@ -154,4 +154,4 @@ def explain(plan: Plan, wrong: Wrong, *, full: bool) -> Iterator[str]:
         yield f"then {wrong.step}: {wrong.problem}"
         return
     small = shrink(Result(plan, 0, wrong))
-    yield from run_report.explain(small, *trace_of(small.plan), full=full)
+    yield from run_report.explain(small, full=full)

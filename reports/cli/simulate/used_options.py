@@ -19,16 +19,12 @@ RUNS: Final[Mapping[str, str]] = {
     "controllers": "runs of the controllers",
     "groups": "runs of groups",
 }
+OF_RUNS: Final = frozenset({"seed", "seeds", "events", "workers", "executor", "mutant", "keep_going", "save", "full"})
 USED: Final[Mapping[str, frozenset[str]]] = {
     SPECS: frozenset({"variant", "ablate", "set", "properties", "refine", "seed", "walks", "depth", "save", "full"}),
-    RUNS["cluster"]: frozenset(
-        {
-            "seed", "seeds", "events", "workers", "executor", "mutant", "recipe", "keep_going", "schedule", "save",
-            "full",
-        }
-    ),
-    RUNS["controllers"]: frozenset({"seed", "seeds", "events", "mutant", "full"}),
-    RUNS["groups"]: frozenset({"seed", "seeds", "events", "workers", "executor", "mutant", "full"}),
+    RUNS["cluster"]: OF_RUNS | {"set", "recipe", "schedule"},
+    RUNS["controllers"]: OF_RUNS,
+    RUNS["groups"]: OF_RUNS | {"set"},
     RECIPES: frozenset({"set", "html"}),
 }  # fmt: skip
 """The options of each kind of subject. All have --json, too."""
@@ -43,7 +39,7 @@ def refuse_unused(arguments: Namespace, add: Callable[[ArgumentParser], None]) -
     parser, kind, used = ArgumentParser(), RUNS.get(arguments.subject, SPECS), {"subject", "json"}
     add(parser)
     if arguments.subject == "cluster" and arguments.recipe not in {None, *FAULTS}:
-        from logproof.checkers.simulation.groups.scenarios import QUESTIONS  # noqa: PLC0415 - specs start without
+        from logproof.checkers.runs.scenarios.rebalances import QUESTIONS  # noqa: PLC0415 - specs start without
 
         if arguments.recipe in QUESTIONS:
             kind, used = RECIPES, {*used, "recipe"}

@@ -10,13 +10,14 @@ from collections import Counter
 from dataclasses import dataclass, field
 
 from logproof.checkers.simulation.choices import Choices
-from logproof.model.client.messages import EncodedBatch, Error, Leader, ProduceRequest, ProduceResponse
-from logproof.model.client.producer import Producer
+from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.producer_state import ProducerStateManager, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader, records
 from logproof.model.log.records.record import Record
+from logproof.model.protocol import Error, Leader, Produced
 
 EVENTS = {
     "send": 12, "wait": 10, "request": 12, "response": 10, "copy": 14,
@@ -63,10 +64,10 @@ class Partition:
         self.producer = Producer(7, settings)
         self.replicas = [Replica(ProducerStateManager(switches)) for _ in range(replicas)]
         self.leader, self.epoch, self.now, self.tickets = 0, 0, 0, 0
-        self.requests: list[ProduceRequest] = []
+        self.requests: list[Sending] = []
         self.waiting: list[tuple[int, int, int, int]] = []
         """Requests that are answered once their batch is replicated: leader epoch, request, base offset, batches."""
-        self.responses: list[ProduceResponse] = []
+        self.responses: list[tuple[int, Produced]] = []
 
     def step(self) -> None:
         """One event."""
@@ -91,17 +92,17 @@ class Partition:
         if self.requests:
             self.handle_produce(self.requests.pop(self.choices.choose(len(self.requests), "request")))
 
-    def handle_produce(self, request: ProduceRequest) -> None:
+    def handle_produce(self, request: Sending) -> None:
         """A broker handles a request."""
         leader, header = self.replicas[self.leader], request.batch.header
         if request.broker != self.leader:
             current = Leader(self.leader, self.epoch)
-            self.responses.append(ProduceResponse(request.number, Error.NOT_LEADER_OR_FOLLOWER, leader=current))
+            self.responses.append((request.number, Produced(Error.NOT_LEADER_OR_FOLLOWER, current_leader=current)))
             return
         duplicate = leader.producers.find_duplicate(header)
         error = Error.NONE if duplicate else leader.producers.check(header)
         if error is not Error.NONE:
-            self.responses.append(ProduceResponse(request.number, error))
+            self.responses.append((request.number, Produced(error)))
             return
         if duplicate:
             offset = duplicate.first_offset
@@ -117,7 +118,7 @@ class Partition:
         replicated = min(len(replica.log) for replica in self.replicas)
         for item in [item for item in self.waiting if item[3] <= replicated]:
             self.waiting.remove(item)
-            self.responses.append(ProduceResponse(item[1], Error.NONE, item[2]))
+            self.responses.append((item[1], Produced(Error.NONE, item[2])))
 
     def copy(self) -> None:
         """A follower copies the next batch."""
@@ -129,7 +130,7 @@ class Partition:
     def response(self) -> None:
         """The oldest response arrives."""
         if self.responses:
-            self.producer.handle_response(self.responses.pop(0), self.now, self.choices.choose(1024, "jitter"))
+            self.producer.handle_response(*self.responses.pop(0), self.now, self.choices.choose(1024, "jitter"))
 
     def lose_request(self) -> None:
         """A request is lost."""
@@ -148,7 +149,7 @@ class Partition:
         for replica in self.replicas:
             replica.truncate(len(self.replicas[self.leader].log))
         for _, number, _, _ in self.waiting:
-            self.responses.append(ProduceResponse(number, Error.NOT_LEADER_OR_FOLLOWER))
+            self.responses.append((number, Produced(Error.NOT_LEADER_OR_FOLLOWER)))
         self.waiting.clear()
 
     def restart(self) -> None:

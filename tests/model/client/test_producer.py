@@ -10,15 +10,15 @@ from hypothesis import strategies as st
 
 from logproof.checkers.simulation.choices import choices_from_seed, first_alternatives
 from logproof.model.client.backoff import DRAWS, backoff_ms
-from logproof.model.client.messages import Error, Leader, ProduceRequest, ProduceResponse
 from logproof.model.client.partitioner import partition_of
-from logproof.model.client.producer import Producer
+from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings, ProducerSwitches
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.log.records.batch import check_batch, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.records.varint import INT32_MAX
+from logproof.model.protocol import Error, Leader, Produced
 from tests.hypothesis_choices import drawn
 from tests.model.client.partition import Partition
 
@@ -28,13 +28,13 @@ ONE_BY_ONE = replace(SHORT, linger_ms=0, batch_size=1)
 
 
 def connected(given_settings: ProducerSettings, partitions: int = 1) -> Producer:
-    producer = Producer(7, given_settings, partitions)
+    producer = Producer(7, given_settings)
     for partition in range(partitions):
         producer.update_leader(partition, Leader(0, 0))
     return producer
 
 
-def send(producer: Producer, ticket: int, now: int = 0, partition: int = 0) -> list[ProduceRequest]:
+def send(producer: Producer, ticket: int, now: int = 0, partition: int = 0) -> list[Sending]:
     assert producer.send(partition, ticket, Record(0, now, None, b"%d" % ticket))
     return producer.poll(now, 0)
 
@@ -65,7 +65,7 @@ def test_a_full_buffer_blocks_the_application_until_memory_is_free_or_max_block_
     assert producer.accumulator.available_bytes == 0
     assert producer.send(0, 2, Record(0, 0, None, b"2"))
     assert not producer.send(0, 3, Record(0, 0, None, b"3"))
-    producer.handle_response(ProduceResponse(first.number, Error.NONE, 0), 100, 0)
+    producer.handle_response(first.number, Produced(Error.NONE, 0), 100, 0)
     assert [records(request.batch.data)[0].value for request in producer.poll(100, 0)] == [b"2"]
     assert producer.send(0, 3, Record(0, 100, None, b"3"))
     assert producer.next_poll_ms(100) == 400
@@ -76,9 +76,9 @@ def test_a_full_buffer_blocks_the_application_until_memory_is_free_or_max_block_
 def test_records_go_where_their_key_belongs_and_without_one_to_the_same_partition_for_a_batch() -> None:
     producer = connected(replace(SHORT, linger_ms=100), partitions=3)
     for ticket in range(10):
-        producer.send(None, ticket, Record(0, 0, None, bytes(9)), draw=2)
-    producer.send(None, 10, Record(0, 0, b"key", None))
-    tickets = [[ticket for batch in queue for ticket in batch.tickets] for queue in producer.accumulator.queues]
+        producer.send(range(3), ticket, Record(0, 0, None, bytes(9)), draw=2)
+    producer.send(range(3), 10, Record(0, 0, b"key", None))
+    tickets = [[ticket for batch in producer.accumulator.queues[p] for ticket in batch.tickets] for p in range(3)]
     assert tickets[partition_of(b"key", 3)].pop() == 10
     assert tickets == [[0, 1, 2, 3, 4, 5, 6, 7], [], [8, 9]]
 
@@ -124,22 +124,22 @@ def test_a_lost_batch_is_sent_again_as_the_same_bytes_until_its_time_is_up() -> 
 def test_a_batch_that_was_surely_refused_has_failed() -> None:
     producer = connected(ONE_BY_ONE)
     (request,) = send(producer, 0)
-    producer.handle_response(ProduceResponse(request.number, Error.NOT_ENOUGH_REPLICAS), 4000, 0)
+    producer.handle_response(request.number, Produced(Error.NOT_ENOUGH_REPLICAS), 4000, 0)
     assert outcomes(producer) == [(0, Outcome.FAILED)]
 
 
 def test_a_deposed_leader_may_have_replicated_the_batch_that_it_refuses() -> None:
     producer = connected(ONE_BY_ONE)
     (request,) = send(producer, 0)
-    producer.handle_response(ProduceResponse(request.number, Error.NOT_LEADER_OR_FOLLOWER), 4000, 0)
+    producer.handle_response(request.number, Produced(Error.NOT_LEADER_OR_FOLLOWER), 4000, 0)
     assert outcomes(producer) == [(0, Outcome.UNKNOWN)]
 
 
 def test_a_new_leader_gets_the_batch_without_waiting() -> None:
     producer = connected(ONE_BY_ONE)
     (request,) = send(producer, 0)
-    refusal = ProduceResponse(request.number, Error.NOT_LEADER_OR_FOLLOWER, leader=Leader(1, 1))
-    producer.handle_response(refusal, 1, 0)
+    refusal = Produced(Error.NOT_LEADER_OR_FOLLOWER, current_leader=Leader(1, 1))
+    producer.handle_response(request.number, refusal, 1, 0)
     assert producer.poll(1, 0) == []
     producer.update_leader(0, Leader(2, 2))
     assert [again.broker for again in producer.poll(1, 0)] == [2]
@@ -159,9 +159,9 @@ def test_after_a_gap_all_unfinished_batches_start_again_in_a_new_epoch() -> None
     producer = connected(ONE_BY_ONE)
     requests = [request for ticket in range(3) for request in send(producer, ticket)]
     assert [request.batch.header.base_sequence for request in requests] == [0, 1, 2]
-    producer.handle_response(ProduceResponse(1, Error.NONE, 0), 0, 0)
+    producer.handle_response(1, Produced(Error.NONE, 0), 0, 0)
     for number in (3, 2):
-        producer.handle_response(ProduceResponse(number, Error.OUT_OF_ORDER_SEQUENCE_NUMBER), 0, 0)
+        producer.handle_response(number, Produced(Error.OUT_OF_ORDER_SEQUENCE_NUMBER), 0, 0)
     (again,) = producer.poll(80, 0)
     header = check_batch(again.batch.data)
     assert (header.producer_id, header.producer_epoch, header.base_sequence) == (7, 1, 0)
@@ -175,7 +175,7 @@ def test_sequence_numbers_go_on_with_0_after_the_largest() -> None:
     numbers = [request.batch.header.base_sequence for ticket in range(2) for request in send(producer, ticket)]
     assert numbers == [INT32_MAX, 0]
     for number in (1, 2):
-        producer.handle_response(ProduceResponse(number, Error.NONE, number), 0, 0)
+        producer.handle_response(number, Produced(Error.NONE, number), 0, 0)
     assert producer.sequences[0].last_acked_sequence == 0
 
 
@@ -184,9 +184,9 @@ def test_a_new_epoch_restarts_the_other_partitions_as_well() -> None:
     for switches, right in ((ProducerSwitches(), 0), (ProducerSwitches(other_partitions_keep_sequences=True), 1)):
         producer = connected(replace(ONE_BY_ONE, switches=switches), partitions=2)
         (other,) = send(producer, 0, partition=1)
-        producer.handle_response(ProduceResponse(other.number, Error.NONE, 0), 0, 0)
+        producer.handle_response(other.number, Produced(Error.NONE, 0), 0, 0)
         (first,) = send(producer, 1)
-        producer.handle_response(ProduceResponse(first.number, Error.OUT_OF_ORDER_SEQUENCE_NUMBER), 0, 0)
+        producer.handle_response(first.number, Produced(Error.OUT_OF_ORDER_SEQUENCE_NUMBER), 0, 0)
         (later,) = send(producer, 2, partition=1)
         assert (later.batch.header.producer_epoch, later.batch.header.base_sequence) == (1, right)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from heapq import heappop, heappush
 
 from logproof.model.events import Event, Message
+from logproof.model.quorum import events
 from logproof.model.quorum.node import Node, Settings
 from logproof.model.quorum.observer import Observer
 from logproof.model.quorum.quorum import Quorum
@@ -36,9 +37,9 @@ class Network:
                 heappush(self.heap, (self.now + 100, self.number, effect.loss))
         self.quorum.effects.clear()
 
-    def perform(self, *event: str | int) -> bool:
+    def perform(self, event: Event) -> bool:
         """Do something now."""
-        is_possible = self.quorum.perform((*event, self.now) if event[0] in self.quorum.clocked else event)
+        is_possible = self.quorum.perform(event, self.now)
         self.schedule()
         return is_possible
 
@@ -47,7 +48,7 @@ class Network:
         until = self.now + duration_ms
         while self.heap[0][0] <= until:
             self.now, _, event = heappop(self.heap)
-            self.perform(*event)
+            self.perform(event)
         self.now = until
 
     def isolate(self, *numbers: int) -> None:
@@ -64,7 +65,7 @@ class Network:
         node = self.quorum.nodes[number]
         while not node.leads:
             node.timer = self.now
-            self.perform("poll", number, 0)
+            self.perform(events.Poll(number, 0))
             self.run(10)
         self.run(50)
         return node

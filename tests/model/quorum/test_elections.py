@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from logproof.model.quorum import events
 from logproof.model.quorum.node import Role, Settings
 from logproof.model.quorum.switches import Switches
 from tests.model.quorum.network import A, B, C, Network
@@ -50,7 +51,7 @@ def test_a_follower_grants_pre_votes_only_until_it_has_fetched_from_its_leader(*
     network.isolate(A)
     network.quorum.nodes[B].has_fetched = has_fetched
     network.quorum.nodes[C].timer = network.now
-    network.perform("poll", C, 0)
+    network.perform(events.Poll(C, 0))
     network.run(5)
     assert network.quorum.nodes[C].leads != has_fetched
 
@@ -60,14 +61,14 @@ def test_a_vote_survives_a_restart() -> None:
     network.isolate(C)
     nodes = network.quorum.nodes
     nodes[A].timer = 0
-    network.perform("poll", A, 0)
-    network.perform("handle_vote", B, A)
-    network.perform("restart", B, 0)
+    network.perform(events.Poll(A, 0))
+    network.perform(events.HandleVote(B, A))
+    network.perform(events.Restart(B, 0))
     assert (nodes[B].voted, nodes[B].epoch) == (A, 1)
     network.cut.clear()
     nodes[C].timer = 0
-    network.perform("poll", C, 0)
-    network.perform("handle_vote", B, C)
+    network.perform(events.Poll(C, 0))
+    network.perform(events.HandleVote(B, C))
     assert (nodes[C].epoch, network.quorum.ballots[C].answers) == (1, {B: False})
 
 
@@ -75,7 +76,7 @@ def test_a_leader_that_restarts_does_not_lead_or_vote_in_its_epoch() -> None:
     network = Network(Settings())
     leader = network.elect(A)
     epoch = leader.epoch
-    network.perform("restart", A, 0)
+    network.perform(events.Restart(A, 0))
     assert (leader.role, leader.epoch, leader.leader) == (Role.RESIGNED, epoch, A)
     network.run(10_000)
     assert network.leader().epoch > epoch
@@ -85,10 +86,10 @@ def test_the_most_advanced_voter_succeeds_a_leader_that_resigns() -> None:
     network = Network(Settings())
     network.elect(A)
     network.isolate(B)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     network.run(50)
     network.cut.clear()
-    network.perform("resign", A)
+    network.perform(events.Resign(A))
     network.run(100)
     assert network.leader().number == C
 
@@ -97,13 +98,13 @@ def test_a_candidate_with_an_outdated_log_is_not_elected() -> None:
     network = Network(Settings())
     network.elect(A)
     network.isolate(C)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     network.run(50)
     network.isolate(A)
     for number in (B, C):
         network.quorum.nodes[number].has_fetched = False
     network.quorum.nodes[C].timer = network.now
-    network.perform("poll", C, 0)
+    network.perform(events.Poll(C, 0))
     network.run(20)
     assert not network.quorum.nodes[C].leads
     network.run(10_000)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from logproof.model.quorum import events
 from logproof.model.quorum.messages import LEADER_CHANGE, Entry
 from logproof.model.quorum.node import Settings
 from logproof.model.quorum.switches import Switches
@@ -14,7 +15,7 @@ def test_an_entry_is_committed_once_a_majority_has_it_on_disk() -> None:
     network = Network(Settings())
     leader = network.elect(A)
     network.isolate(A)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     network.run(50)
     assert (leader.high_watermark, leader.log.end_offset) == (1, 2)
     network.isolate(B)
@@ -25,9 +26,9 @@ def test_an_entry_is_committed_once_a_majority_has_it_on_disk() -> None:
 def test_a_leader_counts_only_what_it_has_flushed() -> None:
     network = Network(Settings(nodes=1, voters=1))
     leader = network.elect(A)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     assert (leader.high_watermark, leader.log.end_offset) == (1, 2)
-    network.perform("flush", A)
+    network.perform(events.Flush(A))
     assert leader.high_watermark == 2
 
 
@@ -35,11 +36,11 @@ def test_an_entry_of_an_earlier_epoch_is_committed_only_with_one_of_the_leaders_
     network = Network(Settings())
     network.elect(A)
     network.isolate(A)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     network.run(5)
     network.isolate(C)
     network.run(100)
-    network.perform("restart", A, 0)
+    network.perform(events.Restart(A, 0))
     leader = network.elect(B)
     assert leader.log.entries[1:] == [Entry(1, 0), Entry(leader.epoch, LEADER_CHANGE)]
     assert leader.high_watermark == leader.epoch_start_offset + 1 == 3
@@ -50,10 +51,10 @@ def test_a_follower_truncates_what_its_leader_does_not_have() -> None:
     old = network.elect(A)
     network.isolate(A)
     for _ in range(3):
-        network.perform("append", A)
+        network.perform(events.Append(A))
     network.run(10_000)
     new = network.leader()
-    network.perform("append", new.number)
+    network.perform(events.Append(new.number))
     network.cut.clear()
     network.run(10_000)
     assert old.log.entries == new.log.entries
@@ -68,10 +69,10 @@ def test_a_follower_keeps_committed_entries_whatever_its_leader_asks_for(truncat
     network = Network(Settings(switches=switches))
     first = network.elect(A)
     network.isolate(C)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     network.run(100)
     assert first.high_watermark == 2
-    network.perform("lose_disk", B)
+    network.perform(events.LoseDisk(B))
     network.isolate(A)
     network.run(10_000)
     assert network.leader().number in (B, C)
@@ -83,11 +84,11 @@ def test_a_follower_keeps_committed_entries_whatever_its_leader_asks_for(truncat
 def test_a_crash_loses_only_what_was_not_flushed() -> None:
     network = Network(Settings())
     leader = network.elect(A)
-    network.perform("append", A)
-    network.perform("flush", A)
-    network.perform("append", A)
-    network.perform("append", A)
-    network.perform("restart", A, 5)
+    network.perform(events.Append(A))
+    network.perform(events.Flush(A))
+    network.perform(events.Append(A))
+    network.perform(events.Append(A))
+    network.perform(events.Restart(A, 5))
     assert [entry.value for entry in leader.log.entries] == [LEADER_CHANGE, 0]
 
 
@@ -95,7 +96,7 @@ def test_a_fetch_waits_for_entries_and_is_answered_when_there_are_some() -> None
     network = Network(Settings())
     network.elect(A)
     assert network.quorum.parked[A] == {B, C}
-    network.perform("append", A)
+    network.perform(events.Append(A))
     assert network.quorum.parked[A] == set()
     network.run(1)
     assert network.quorum.nodes[B].log.end_offset == 2

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from logproof.model.quorum import events
 from logproof.model.quorum.node import Settings
 from tests.model.quorum.network import A, B, C, Network
 
@@ -9,14 +10,14 @@ from tests.model.quorum.network import A, B, C, Network
 def test_a_snapshot_replaces_the_committed_entries() -> None:
     network = Network(Settings())
     leader = network.elect(A)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     network.run(50)
     network.isolate(A)
-    network.perform("append", A)
+    network.perform(events.Append(A))
     state = leader.state
-    assert network.perform("take_snapshot", A)
+    assert network.perform(events.TakeSnapshot(A))
     assert (leader.log.start_offset, leader.log.end_offset, leader.log.snapshot.state) == (2, 3, state)
-    assert not network.perform("take_snapshot", A), "nothing was committed since"
+    assert not network.perform(events.TakeSnapshot(A)), "nothing was committed since"
 
 
 def test_a_voter_that_is_far_behind_loads_the_snapshot() -> None:
@@ -24,10 +25,10 @@ def test_a_voter_that_is_far_behind_loads_the_snapshot() -> None:
     leader = network.elect(A)
     network.isolate(C)
     for _ in range(20):
-        network.perform("append", A)
+        network.perform(events.Append(A))
     network.run(100)
-    network.perform("take_snapshot", A)
-    network.perform("append", A)
+    network.perform(events.TakeSnapshot(A))
+    network.perform(events.Append(A))
     network.cut.clear()
     network.run(5_000)
     late = network.quorum.nodes[C]
@@ -40,10 +41,10 @@ def test_a_restarted_node_begins_with_its_snapshot() -> None:
     network = Network(Settings())
     network.elect(A)
     for _ in range(5):
-        network.perform("append", A)
+        network.perform(events.Append(A))
     network.run(600)
     node = network.quorum.nodes[B]
     state = node.state
-    network.perform("take_snapshot", B)
-    network.perform("restart", B, 0)
+    network.perform(events.TakeSnapshot(B))
+    network.perform(events.Restart(B, 0))
     assert (node.applied, node.state) == (node.log.snapshot.offset, state)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from logproof.model.quorum import events
 from logproof.model.quorum.node import Role, Settings
 from logproof.model.quorum.switches import Switches
 from tests.model.quorum.network import A, B, C, D, Network
@@ -12,9 +13,9 @@ from tests.model.quorum.network import A, B, C, D, Network
 def test_an_observer_becomes_a_voter_once_it_has_caught_up() -> None:
     network = Network(Settings(nodes=4))
     network.elect(A)
-    assert not network.perform("add_voter", A, D), "it has not fetched yet"
+    assert not network.perform(events.AddVoter(A, D)), "it has not fetched yet"
     network.run(2_000)
-    assert network.perform("add_voter", A, D)
+    assert network.perform(events.AddVoter(A, D))
     network.run(100)
     assert all(node.log.voters == {A, B, C, D} for node in network.quorum.nodes.values())
 
@@ -23,11 +24,11 @@ def test_a_change_waits_until_the_one_before_it_is_committed() -> None:
     network = Network(Settings(nodes=4))
     network.elect(A)
     network.run(2_000)
-    assert network.perform("remove_voter", A, C)
-    assert not network.perform("add_voter", A, D)
-    assert not network.perform("remove_voter", A, B)
+    assert network.perform(events.RemoveVoter(A, C))
+    assert not network.perform(events.AddVoter(A, D))
+    assert not network.perform(events.RemoveVoter(A, B))
     network.run(100)
-    assert network.perform("add_voter", A, D)
+    assert network.perform(events.AddVoter(A, D))
 
 
 def test_a_new_leader_changes_no_voters_before_it_has_committed_in_its_epoch() -> None:
@@ -37,7 +38,7 @@ def test_a_new_leader_changes_no_voters_before_it_has_committed_in_its_epoch() -
     network.run(10_000)
     new = network.leader()
     new.high_watermark = new.epoch_start_offset
-    assert not network.perform("remove_voter", new.number, A)
+    assert not network.perform(events.RemoveVoter(new.number, A))
     assert leader.log.voters == {A, B, C}
 
 
@@ -45,7 +46,7 @@ def test_an_uncommitted_change_counts_at_once_and_no_more_when_it_is_truncated()
     network = Network(Settings())
     old = network.elect(A)
     network.isolate(A)
-    assert network.perform("remove_voter", A, C)
+    assert network.perform(events.RemoveVoter(A, C))
     assert old.log.voters == {A, B}
     network.run(10_000)
     assert network.leader().log.voters == {A, B, C}
@@ -58,7 +59,7 @@ def test_a_leader_that_is_removed_leads_until_this_is_committed_and_does_not_cou
     network = Network(Settings())
     leader = network.elect(A)
     network.isolate(A)
-    assert network.perform("remove_voter", A, A)
+    assert network.perform(events.RemoveVoter(A, A))
     network.run(50)
     assert leader.leads
     network.isolate(C)
@@ -78,7 +79,7 @@ def test_an_observer_that_has_become_a_voter_without_knowing_it_must_not_refuse_
     network.elect(A)
     network.run(2_000)
     network.cut = {(A, C), (A, D)}
-    assert network.perform("add_voter", A, D)
+    assert network.perform(events.AddVoter(A, D))
     network.run(2)
     assert [node.log.voters == {A, B, C, D} for node in network.quorum.nodes.values()] == [True, True, False, False]
     network.isolate(A)
@@ -91,9 +92,9 @@ def test_a_leader_that_removes_itself_and_restarts_too_early_leaves_no_one_to_le
     network = Network(Settings(nodes=2, voters=2))
     network.elect(A)
     network.isolate(A)
-    assert network.perform("remove_voter", A, A)
-    network.perform("flush", A)
-    network.perform("restart", A, 0)
+    assert network.perform(events.RemoveVoter(A, A))
+    network.perform(events.Flush(A))
+    network.perform(events.Restart(A, 0))
     network.cut.clear()
     network.run(60_000)
     assert not any(node.leads for node in network.quorum.nodes.values())

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from logproof.reports.cli.simulate.arguments import CONTROLLER_MUTANTS, REPLICATION_MUTANTS
+from logproof.reports.cli.simulate.arguments import CONTROLLER_MUTANTS, GROUP_MUTANTS, MUTANTS
 from logproof.specs.catalogue import all_specs, find_spec, properties
 from logproof.specs.known_bugs import KNOWN_BUGS
 from logproof.specs.language.instance import variants
@@ -62,9 +62,9 @@ def test_a_bug_that_ends_no_election_is_shown_as_liveness() -> None:
 
 def test_a_bug_that_no_spec_shows_is_found_by_random_runs() -> None:
     simulated = [shown_by for bug in KNOWN_BUGS for shown_by in bug.simulated_by]
-    assert len(simulated) == 4
+    assert len(simulated) == 6
     for system, mutant in simulated:
-        assert mutant in {"cluster": REPLICATION_MUTANTS, "controllers": CONTROLLER_MUTANTS}[system]
+        assert mutant in {"cluster": MUTANTS, "groups": GROUP_MUTANTS, "controllers": CONTROLLER_MUTANTS}[system]
     command = run_command("bugs", "K17")[1].splitlines()[-1]
     assert command == "  logproof simulate cluster --mutant unfenced_only_at_log_end --seeds 100"
     code, text = run_command(*command.split()[1:], "--events", "200")

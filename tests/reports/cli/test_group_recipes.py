@@ -111,8 +111,8 @@ def test_the_page_has_a_lane_for_each_partition(tmp_path: Path) -> None:
 def test_a_recorded_group_loses_nothing_unless_it_has_a_bug(tmp_path: Path) -> None:
     sizes = "--operations", 150, "--set", "session.timeout.ms=5000"
     for setting, code, verdict in (
-        ("members=3", 0, "no acknowledged message is gone"),
-        ("mutant=commit_of_prefetched_records", 1, "acknowledged messages are gone"),
+        ("members=3", 0, "holds"),
+        ("mutant=commit_of_prefetched_records", 1, "violated"),
     ):
         file = tmp_path / "group.jsonl"
         assert logproof("record", "cluster", "--out", file, *sizes, "--set", setting)[0] == 0

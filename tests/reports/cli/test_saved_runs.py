@@ -31,14 +31,19 @@ def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
     assert code == 1
     assert lines[0] == f"violated: {run['property']}, after {len(run['events'])} events"
     assert run["property"].startswith("follower_take_response(")
-    assert [name for name, is_on in run["settings"]["switches"].items() if is_on] == ["stale_fetch_response"]
+    assert [name for name, is_on in run["settings"]["cluster"]["switches"].items() if is_on] == ["stale_fetch_response"]
 
 
 def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Path, tmp_path: Path) -> None:
     run, again = json.loads(saved.read_bytes()), tmp_path / "again.json"
     assert (run["format"], run["version"]) == ("logproof-run", 2)
-    assert list(run["settings"]) == [field.name for field in fields(Settings)]
-    options = [word for name, value in run["origin"].items() if value is not None for word in (f"--{name}", value)]
+    assert list(run["settings"]["cluster"]) == [field.name for field in fields(Settings)]
+    options = [
+        word
+        for name, value in run["origin"].items()
+        if value not in (None, [], "cluster")
+        for word in (f"--{name}", value)
+    ]
     assert logproof("simulate", "cluster", *options, "--save", again)[0] == 1
     assert again.read_bytes() == saved.read_bytes()
 
@@ -101,17 +106,17 @@ def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
     command = "simulate", "cluster", "--events", 200, "--mutant", "unfenced_only_at_log_end", "--seeds", 20
     assert logproof(*command, "--save", file)[0] == 1
     run = json.loads(file.read_bytes())
-    assert run["judge"] == "convergence"
+    assert run["judge"] in ("convergence", "time")
     assert len(run["events"]) < 30
     assert logproof("replay", file)[1][0] == f"violated: {run['property']}, after {len(run['events'])} events"
-    del run["settings"]["switches"]
+    del run["settings"]["cluster"]["switches"]
     file.write_text(json.dumps(run))
     assert logproof("replay", file)[0] == 2
 
 
 def test_a_run_without_its_bug_no_longer_applies(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
-    del run["settings"]["switches"]
+    del run["settings"]["cluster"]["switches"]
     other.write_text(json.dumps(run))
     code, lines = logproof("replay", other)
     assert code == 2
@@ -132,14 +137,15 @@ def set_at(*path: str | int, to: object) -> Callable[[Any], None]:
 @pytest.mark.parametrize(
     ("damage", "message"),
     [
-        (set_at("events", 0, to=["elect", 99]), 'events[0] = ["elect", 99]: this event is impossible here'),
-        (set_at("events", 0, to=["vote", 1]), 'events[0] = ["vote", 1]: this event is impossible here'),
-        (set_at("events", 0, to=["elect"]), 'events[0] = ["elect"]: this event is impossible here'),
-        (set_at("events", 0, 1, to="x"), 'events[0][1] = "x": must be an integer'),
-        (set_at("settings", "replicas", to=1000), "replicas must be from 1 to 7"),
+        (set_at("events", 0, to={"event": "fence", "broker": 0, "at": 0}), "this event is impossible here"),
+        (set_at("events", 0, to={"event": "fetch", "partition": 0, "follower": 99, "at": 0}), "is impossible here"),
+        (set_at("events", 0, "event", to="vote"), 'events[0].event = "vote": is no event of the cluster'),
+        (set_at("events", 0, to={"event": "elect", "at": 0}), "missing required field `partition`"),
+        (set_at("events", 0, "at", to="x"), 'events[0].at = "x": must be an integer'),
+        (set_at("settings", "cluster", "brokers", to=1000), "brokers must be from 1 to 8"),
         (set_at("settings", "fetch_sise", to=1), "settings.fetch_sise = 1: unknown field; the fields are "),
-        (set_at("settings", "switches", "stale_fetch_response", to=1), "= 1: must be true or false"),
-        (set_at("judge", to="nobody"), 'judge = "nobody": must be "spec", "quorum", "clients" or "convergence"'),
+        (set_at("settings", "cluster", "switches", "stale_fetch_response", to=1), "= 1: must be true or false"),
+        (set_at("judge", to="nobody"), 'judge = "nobody": must be one of spec, quorum'),
         (set_at("verdict", to="holds"), 'verdict = "holds": must be "violated"'),
     ],
 )  # fmt: skip

@@ -40,11 +40,10 @@ def test_the_kinds_of_faults_are_told_with_their_sizes() -> None:
     ("command", "error"),
     [
         ("group --seeds 3", "group: did you mean groups?"),
-        ("controllers --save run.json", "--save: only specs and runs of the cluster have this option"),
         ("controllers --recipe none", "--recipe: only runs of the cluster have this option"),
-        ("controllers --workers 2", "--workers: only runs of the cluster and runs of groups have this option"),
         ("cluster --ablate stale_fetch_response", "--ablate: only specs have this option"),
-        ("groups --set members=4", "--set: only specs and recipes about consumer groups have this option"),
+        ("groups --set members=4", "--set members=4: must be NAME=VALUE, with one of these names: topics, "),
+        ("cluster --set topics=0", "--set topics=0: must be a number from 1 to 20"),
         (
             "consumer_group --mutant revocation_forgotten",
             "--mutant: only runs of the cluster, runs of the controllers and runs of groups have this option",
@@ -60,7 +59,7 @@ def test_an_option_without_an_effect_is_refused(command: str, error: str, capsys
 @pytest.mark.parametrize("system", ["cluster", "groups"])
 def test_a_run_in_which_nothing_happens_has_no_verdict(system: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof("simulate", system, "--events", 1, "--seeds", 3) == (2, [])
-    assert "--events 1: too few, since nobody has asked for a leader yet" in capsys.readouterr().err
+    assert "--events 1: too few, since no broker has heard of a leader yet" in capsys.readouterr().err
 
 
 def test_a_cluster_without_a_leader_may_have_had_too_little_time() -> None:

@@ -3,7 +3,7 @@
 The logs are those that the brokers have after a run under faults: each broker has compacted its own, and some have
 missed batches or copied compacted ones.
 
-Source: `checkers.simulation.groups`; GroupCoordinatorShard of Apache Kafka.
+Source: `checkers.runs`; GroupCoordinatorShard of Apache Kafka.
 Left out: what only Apache Kafka has, such as subscriptions; the generation of a classic group that is empty.
 """
 
@@ -12,15 +12,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from logproof.checkers.simulation.groups.runs import GroupRun, simulate
-from logproof.checkers.simulation.judged_run import repeat
-from logproof.model.group.cluster import MEMBER_IDS
+from logproof.checkers.runs.cluster import ClusterRun
+from logproof.checkers.runs.random_runs import Order, Shape, simulate
+from logproof.checkers.runs.shrinking import repeat
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, encode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames, id_text, simulated_names
 from logproof.model.group.coordinator.encoding.translation import GroupLogWriter
-from logproof.model.group.coordinator.log import Records
+from logproof.model.group.coordinator.log import Records, decode_batch
 from logproof.model.group.coordinator.offsets import Offsets
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind
@@ -43,13 +43,12 @@ class SimulatedLog(NamedTuple):
 
 def simulated_logs(seed: int, events: int) -> Iterator[SimulatedLog]:
     """Yield the logs of all brokers that have one after the run of a seed."""
-    run = repeat(simulate(seed, events=events).plan, GroupRun)
-    settings: Settings = run.settings
-    for number, office in enumerate(run.cluster.offices):
-        batches = office.replica.read(0, office.replica.end_offset)
-        names = simulated_names(
-            GROUP, TOPIC, topic_id(TOPIC), settings.partitions, members=settings.members * (MEMBER_IDS + 1)
-        )
+    run = repeat(simulate(seed, Order("groups", events=events, shape=Shape(topics=1))).plan, has_specs=False)
+    assert isinstance(run, ClusterRun)
+    (settings,), log = run.settings.cluster.groups, run.cluster.offsets_partition("g")
+    for number, replica in log.replicas.items() if log else ():
+        batches = [it.records for it in map(decode_batch, (batch.data for batch in replica.log.batches)) if it.group_id]
+        names = simulated_names(GROUP, TOPIC, topic_id(TOPIC), run.cluster.metadata.next_partition, members=1000)
         writer = GroupLogWriter(names, settings)
         stored = [[writer.translate(record) for record in batch] for batch in batches]
         encoded = [[encode_record(record) for record in batch if record is not None] for batch in stored]

@@ -9,9 +9,9 @@ import pytest
 
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Event
-from logproof.checkers.simulation.clients.planned_faults import KINDS
-from logproof.checkers.simulation.clients.recording import ClientRecording
-from logproof.checkers.simulation.groups.recording import GroupRecording
+from logproof.checkers.runs.scenarios.group_recording import GroupRecording
+from logproof.checkers.runs.scenarios.planned_faults import KINDS
+from logproof.checkers.runs.scenarios.recording import ClientRecording
 from logproof.checkers.verdict import UserError
 from logproof.reports.cli.recording.recipe_outcome import Outcome, judge_recording
 from logproof.reports.cli.recording.simulation import lines_of

@@ -53,7 +53,7 @@ class GroupLogReader:
     def value(self, kind: Kind, value: Message) -> Any:
         """What the simulation keeps of a value."""
         if kind is Kind.OFFSET:
-            return CommittedOffset(value["offset"], value["commit_timestamp"])
+            return CommittedOffset(value["offset"], value["commit_timestamp"], value.get("leader_epoch", -1))
         if kind is Kind.CLASSIC_GROUP:
             return self.classic_group(value)
         if kind is Kind.MEMBER:

@@ -45,7 +45,7 @@ class GroupLogWriter:
     def translate(self, record: Record) -> StoredRecord | None:
         """The record that Apache Kafka would write. Returns None if it would write none."""
         (kind, item), value = record
-        if kind is Kind.GENERATION:
+        if kind in {Kind.GENERATION, Kind.LEADER_EPOCH}:
             return None
         if kind is Kind.TARGET:
             self._targets[item] = value or 0
@@ -60,7 +60,8 @@ class GroupLogWriter:
         """The fields of a value."""
         if kind is Kind.OFFSET:
             topic_id = self.names.topic_id(self.names.partitions[item][0])
-            return {"offset": value.offset, "commit_timestamp": value.committed_ms, "topic_id": topic_id}
+            position = {"offset": value.offset, "leader_epoch": value.leader_epoch}
+            return position | {"commit_timestamp": value.committed_ms, "topic_id": topic_id}
         if kind is Kind.CLASSIC_GROUP:
             return self.classic_group(value)
         if kind is Kind.MEMBER:

@@ -7,7 +7,7 @@ import z3
 
 from logproof.checkers.evidence.theory.cap import answers_of, is_linearizable, linearizable_protocols
 from logproof.checkers.prove.proofs.theory.cap import INITIAL, ONE, OTHER, PROOFS, UNKNOWN, protocol_exists
-from logproof.checkers.simulation.clients.cut_off import CONFIGURATIONS, PARTITIONS, Outcomes, Side, cut_off
+from logproof.checkers.runs.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Outcomes, Side, cut_off
 from logproof.model.theory.cap import Replicas, every_run
 
 
@@ -40,7 +40,7 @@ def test_small_protocols_are_right_only_with_a_message(messages: int, right: tup
 
 def test_acks_1_loses_what_a_leader_that_is_cut_off_has_acknowledged() -> None:
     safe, fast = (cut_off(PARTITIONS[0], configuration) for configuration in (CONFIGURATIONS[0], CONFIGURATIONS[2]))
-    assert Outcomes(Side(0, 1), Side(0.85, 0.9), lost=0, outdated=32, is_linearizable=False) == safe
+    assert Outcomes(Side(0, 1), Side(0.9, 0.9), lost=0, outdated=41, is_linearizable=False) == safe
     assert (1, 200, False) == (fast.small.writes, fast.lost, fast.is_linearizable)
 
 

@@ -3,8 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
-from logproof.model.group.coordinator.log import Records, compacted
+from logproof.model.controller.metadata import Metadata
+from logproof.model.group.coordinator.coordinator import Coordinator
+from logproof.model.group.coordinator.log import GroupBatch, Records
+from logproof.model.group.coordinator.records import Key
+from logproof.model.group.observer import Observer
+from logproof.model.group.settings import Settings
 
 
 class MemoryLog:
@@ -26,15 +32,28 @@ class MemoryLog:
         """Everything is committed."""
         return len(self.batches)
 
-    def read(self, start: int, end: int) -> Sequence[Records]:
-        """The batches from an offset on, up to an end offset."""
-        return self.batches[start:end]
+    def read(self, offset: int, count: int) -> Sequence[GroupBatch]:
+        """Up to so many batches from an offset on. Each has one offset."""
+        return [
+            GroupBatch(end, "", batch) for end, batch in enumerate(self.batches[offset : offset + count], offset + 1)
+        ]
 
-    def append(self, records: Records) -> int:
+    def append(self, _group_id: str, records: Records, _now: int) -> int:
         """Append a batch. Returns its end offset."""
         self.batches.append(records)
         return len(self.batches)
 
     def compact(self, start: int, end: int) -> None:
         """Compact a stretch of the log."""
-        self.batches[start:end] = compacted(self.batches[start:end])
+        seen = set[Key]()
+        for place in reversed(range(len(self.batches))[start:end]):
+            last = {record.key: number for number, record in enumerate(self.batches[place])}
+            self.batches[place] = tuple(
+                r for n, r in enumerate(self.batches[place]) if last[r.key] == n and r.key not in seen
+            )
+            seen.update(last)
+
+
+def new_coordinator(log: MemoryLog, settings: Settings) -> Coordinator:
+    """The coordinator of the group without a name, whose topic has two partitions."""
+    return Coordinator(1, log, Metadata([], {"t": (0, 1)}), [replace(settings, group_id="")], lambda _: Observer())

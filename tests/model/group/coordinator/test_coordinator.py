@@ -8,36 +8,37 @@ import pytest
 
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Coordinator
-from logproof.model.group.messages import (
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import (
     JOINS,
     LEAVES,
     LEAVES_FOR_A_WHILE,
     NO_GENERATION,
     NO_MEMBER,
-    ConsumerGroupHeartbeat,
-    GroupError,
-    Heartbeat,
-    JoinGroup,
-    LeaveGroup,
-    OffsetCommit,
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    HeartbeatRequest,
+    JoinGroupRequest,
+    LeaveGroupRequest,
+    OffsetCommitRequest,
+    PartitionOffset,
     Request,
     RequestId,
-    SyncGroup,
+    SyncGroupRequest,
 )
-from logproof.model.group.observer import Observer
-from logproof.model.group.settings import Protocol, Settings
-from tests.model.group.coordinator.memory_log import MemoryLog
+from tests.model.group.coordinator.memory_log import MemoryLog, new_coordinator
 
 SESSION_MS, REBALANCE_MS = 45_000, 10_000
 CLASSIC = Settings(session_timeout_ms=SESSION_MS, max_poll_interval_ms=REBALANCE_MS, group_initial_rebalance_delay_ms=0)
 MODERN = Settings(Protocol.CONSUMER, "server-uniform", session_timeout_ms=SESSION_MS, max_poll_interval_ms=REBALANCE_MS)
 REQUESTS: dict[Protocol, tuple[Request, ...]] = {
     Protocol.EAGER: (
-        JoinGroup(NO_MEMBER, 0, 0, NO_GENERATION, 0), SyncGroup(0, 0, 1, {0: 0b11}), Heartbeat(0, 0, 1),
+        JoinGroupRequest(NO_MEMBER, 0, 0, NO_GENERATION, 0), SyncGroupRequest(0, 0, 1, {0: 0b11}),
+        HeartbeatRequest(0, 0, 1),
     ),
     Protocol.CONSUMER: (
-        ConsumerGroupHeartbeat(0, 0, JOINS, 0), ConsumerGroupHeartbeat(0, 0, 1, 0b11),
-        ConsumerGroupHeartbeat(0, 0, 1, 0b11),
+        ConsumerGroupHeartbeatRequest(0, 0, JOINS, 0), ConsumerGroupHeartbeatRequest(0, 0, 1, 0b11),
+        ConsumerGroupHeartbeatRequest(0, 0, 1, 0b11),
     ),
 }  # fmt: skip
 """A static member joins, gets both partitions, and lives on."""
@@ -45,12 +46,12 @@ REQUESTS: dict[Protocol, tuple[Request, ...]] = {
 
 def coordinator_of(log: MemoryLog, settings: Settings, now: int) -> Coordinator:
     """A coordinator that has read a log."""
-    coordinator = Coordinator(1, log, settings, Observer())
-    coordinator.load(now)
+    coordinator = new_coordinator(log, settings)
+    coordinator.load(1000, now)
     return coordinator
 
 
-def send(coordinator: Coordinator, request: Request, now: int) -> GroupError:
+def send(coordinator: Coordinator, request: Request, now: int) -> Error:
     """Let a coordinator handle a request, and do what is due then. Returns the error of its only answer."""
     coordinator.handle(RequestId(0, now), request, now)
     coordinator.check_time(now)
@@ -65,14 +66,14 @@ def group_of_one(log: MemoryLog, settings: Settings) -> Coordinator:
     """Member 0 has both partitions. It has sent its last request in the second second."""
     coordinator = coordinator_of(log, settings, 0)
     for now, request in enumerate(REQUESTS[settings.protocol]):
-        assert send(coordinator, request, now * 1000) is GroupError.NONE
+        assert send(coordinator, request, now * 1000) is Error.NONE
     return coordinator
 
 
 def time_of_removal(coordinator: Coordinator, member: int) -> int:
     """When a coordinator removes a member that sends nothing more."""
     now = 0
-    while member in coordinator.group.members and now < 100_000:
+    while member in coordinator.groups[""].group.members and now < 100_000:
         now = coordinator.next_deadline()
         coordinator.check_time(now)
     return now
@@ -89,16 +90,16 @@ def test_a_silent_member_is_removed_when_its_session_ends(settings: Settings) ->
 def group_of_two(log: MemoryLog) -> Coordinator:
     """Member 0 has both partitions. It has heard in the third second that member 1 gets one of them."""
     coordinator = coordinator_of(log, MODERN, 0)
-    send(coordinator, ConsumerGroupHeartbeat(0, None, JOINS, 0), 1000)
-    send(coordinator, ConsumerGroupHeartbeat(1, None, JOINS, 0), 2000)
-    send(coordinator, ConsumerGroupHeartbeat(0, None, 1, 0b11), 3000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, JOINS, 0), 1000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(1, None, JOINS, 0), 2000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 1, 0b11), 3000)
     return coordinator
 
 
 def test_a_member_that_keeps_a_partition_of_another_one_is_removed() -> None:
     log = MemoryLog()
     coordinator = group_of_two(log)
-    send(coordinator, ConsumerGroupHeartbeat(0, None, 1, 0b11), 4000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 1, 0b11), 4000)
     assert time_of_removal(coordinator_of(MemoryLog(log.batches), MODERN, 7000), 0) == 7000 + REBALANCE_MS
     assert time_of_removal(coordinator, 0) == 3000 + REBALANCE_MS
 
@@ -106,55 +107,53 @@ def test_a_member_that_keeps_a_partition_of_another_one_is_removed() -> None:
 @pytest.mark.parametrize(
     ("epoch", "owned", "error"),
     [
-        (2, 0b01, GroupError.NONE),
-        (1, 0b01, GroupError.NONE),
-        (1, 0b11, GroupError.FENCED_MEMBER_EPOCH),
-        (3, 0b01, GroupError.FENCED_MEMBER_EPOCH),
+        (2, 0b01, Error.NONE),
+        (1, 0b01, Error.NONE),
+        (1, 0b11, Error.FENCED_MEMBER_EPOCH),
+        (3, 0b01, Error.FENCED_MEMBER_EPOCH),
     ],
     ids=["present epoch", "missed answer", "missed answer, but more partitions", "later epoch"],
 )
-def test_only_a_member_that_has_missed_an_answer_may_name_another_epoch(
-    epoch: int, owned: int, error: GroupError
-) -> None:
+def test_only_a_member_that_has_missed_an_answer_may_name_another_epoch(epoch: int, owned: int, error: Error) -> None:
     coordinator = group_of_two(MemoryLog())
-    assert send(coordinator, ConsumerGroupHeartbeat(0, None, 1, 0b01), 4000) is GroupError.NONE
-    group = coordinator.group
+    assert send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 1, 0b01), 4000) is Error.NONE
+    group = coordinator.groups[""].group
     assert isinstance(group, ConsumerGroup)
     assert (group.members[0].epoch, group.members[0].assigned) == (2, 0b01)
-    assert send(coordinator, ConsumerGroupHeartbeat(0, None, epoch, owned), 5000) is error
+    assert send(coordinator, ConsumerGroupHeartbeatRequest(0, None, epoch, owned), 5000) is error
 
 
 @pytest.mark.parametrize(
     ("settings", "request_"),
     [
-        (CLASSIC, LeaveGroup(0)),
-        (CLASSIC, OffsetCommit(0, 0, 1, ((0, 7),))),
-        (MODERN, ConsumerGroupHeartbeat(0, 0, LEAVES, 0)),
-        (MODERN, OffsetCommit(0, 0, 1, ((0, 7),))),
+        (CLASSIC, LeaveGroupRequest(0)),
+        (CLASSIC, OffsetCommitRequest(0, 0, 1, (PartitionOffset(0, 7),))),
+        (MODERN, ConsumerGroupHeartbeatRequest(0, 0, LEAVES, 0)),
+        (MODERN, OffsetCommitRequest(0, 0, 1, (PartitionOffset(0, 7),))),
     ],
     ids=lambda value: value.protocol.value if isinstance(value, Settings) else type(value).__name__,
 )
 def test_nothing_changes_while_the_log_is_read_only(settings: Settings, request_: Request) -> None:
     log = MemoryLog()
     coordinator = group_of_one(log, settings)
-    batches, members = list(log.batches), repr(coordinator.group.members)
+    batches, members = list(log.batches), repr(coordinator.groups[""].group.members)
     log.is_writable = False
-    assert send(coordinator, request_, 3000) is GroupError.COORDINATOR_NOT_AVAILABLE
+    assert send(coordinator, request_, 3000) is Error.COORDINATOR_NOT_AVAILABLE
     log.is_writable = True
     coordinator.check_time(4000)
-    assert (batches, members) == (log.batches, repr(coordinator.group.members))
-    assert send(coordinator, request_, 5000) is GroupError.NONE
+    assert (batches, members) == (log.batches, repr(coordinator.groups[""].group.members))
+    assert send(coordinator, request_, 5000) is Error.NONE
     assert len(log.batches) == len(batches) + 1
 
 
 @pytest.mark.parametrize(
     ("settings", "returning", "late"),
     [
-        (CLASSIC, (JoinGroup(NO_MEMBER, 1, 0, NO_GENERATION, 0),), Heartbeat(0, 0, 1)),
+        (CLASSIC, (JoinGroupRequest(NO_MEMBER, 1, 0, NO_GENERATION, 0),), HeartbeatRequest(0, 0, 1)),
         (
             MODERN,
-            (ConsumerGroupHeartbeat(0, 0, LEAVES_FOR_A_WHILE, 0), ConsumerGroupHeartbeat(1, 0, JOINS, 0)),
-            ConsumerGroupHeartbeat(0, 0, LEAVES, 0),
+            (ConsumerGroupHeartbeatRequest(0, 0, LEAVES_FOR_A_WHILE, 0), ConsumerGroupHeartbeatRequest(1, 0, JOINS, 0)),
+            ConsumerGroupHeartbeatRequest(0, 0, LEAVES, 0),
         ),
     ],
     ids=["classic", "consumer"],
@@ -164,9 +163,9 @@ def test_a_process_hears_that_another_one_has_taken_its_place(
 ) -> None:
     coordinator = group_of_one(MemoryLog(), settings)
     for now, request in enumerate(returning, 3000):
-        assert send(coordinator, request, now) is GroupError.NONE
-    assert send(coordinator, late, 4000) is GroupError.FENCED_INSTANCE_ID
-    assert [1] == list(coordinator.group.members)
+        assert send(coordinator, request, now) is Error.NONE
+    assert send(coordinator, late, 4000) is Error.FENCED_INSTANCE_ID
+    assert [1] == list(coordinator.groups[""].group.members)
     assert time_of_removal(coordinator, 1) == now + SESSION_MS
 
 
@@ -175,13 +174,13 @@ def test_a_process_hears_that_another_one_has_taken_its_place(
     [
         (
             CLASSIC,
-            JoinGroup(NO_MEMBER, 1, 1, NO_GENERATION, 0),
-            (JoinGroup(NO_MEMBER, 2, 0, NO_GENERATION, 0),),
+            JoinGroupRequest(NO_MEMBER, 1, 1, NO_GENERATION, 0),
+            (JoinGroupRequest(NO_MEMBER, 2, 0, NO_GENERATION, 0),),
         ),
         (
             MODERN,
-            ConsumerGroupHeartbeat(1, 1, JOINS, 0),
-            (ConsumerGroupHeartbeat(0, 0, LEAVES_FOR_A_WHILE, 0), ConsumerGroupHeartbeat(2, 0, JOINS, 0)),
+            ConsumerGroupHeartbeatRequest(1, 1, JOINS, 0),
+            (ConsumerGroupHeartbeatRequest(0, 0, LEAVES_FOR_A_WHILE, 0), ConsumerGroupHeartbeatRequest(2, 0, JOINS, 0)),
         ),
     ],
     ids=["classic", "consumer"],
@@ -190,23 +189,24 @@ def test_a_full_group_has_room_only_for_a_static_member_that_returns(
     settings: Settings, stranger: Request, returning: tuple[Request, ...]
 ) -> None:
     coordinator = group_of_one(MemoryLog(), replace(settings, group_max_size=1))
-    assert send(coordinator, stranger, 3000) is GroupError.GROUP_MAX_SIZE_REACHED
+    assert send(coordinator, stranger, 3000) is Error.GROUP_MAX_SIZE_REACHED
     for now, request in enumerate(returning, 4000):
-        assert send(coordinator, request, now) is GroupError.NONE
-    assert [2] == list(coordinator.group.members)
+        assert send(coordinator, request, now) is Error.NONE
+    assert [2] == list(coordinator.groups[""].group.members)
 
 
 def test_the_last_member_to_rejoin_finds_no_place_in_a_full_group() -> None:
     coordinator = coordinator_of(MemoryLog(), replace(CLASSIC, group_max_size=2), 0)
     for now, request in enumerate((
-        JoinGroup(NO_MEMBER, 0, 0, NO_GENERATION, 0), JoinGroup(NO_MEMBER, 1, 1, NO_GENERATION, 0),
-        SyncGroup(0, 0, 1, {0: 0b01, 1: 0b10}), JoinGroup(0, 0, 0, 1, 0), JoinGroup(NO_MEMBER, 2, 2, NO_GENERATION, 0),
-        JoinGroup(1, 1, 1, 1, 0),
+        JoinGroupRequest(NO_MEMBER, 0, 0, NO_GENERATION, 0), JoinGroupRequest(NO_MEMBER, 1, 1, NO_GENERATION, 0),
+        SyncGroupRequest(0, 0, 1, {0: 0b01, 1: 0b10}), JoinGroupRequest(0, 0, 0, 1, 0),
+        JoinGroupRequest(NO_MEMBER, 2, 2, NO_GENERATION, 0),
+        JoinGroupRequest(1, 1, 1, 1, 0),
     )):  # fmt: skip
         coordinator.handle(RequestId(0, now), request, now)
         if now == 1:
             coordinator.check_time(now)
         coordinator.commit(now)
-    errors = {request_id.number: answer.error for request_id, answer in coordinator.sent}
-    assert errors == dict.fromkeys(range(5), GroupError.NONE) | {5: GroupError.GROUP_MAX_SIZE_REACHED}
-    assert {0, 2} == set(coordinator.group.members)
+    errors = {request_id.correlation_id: answer.error for request_id, answer in coordinator.sent}
+    assert errors == dict.fromkeys(range(5), Error.NONE) | {5: Error.GROUP_MAX_SIZE_REACHED}
+    assert {0, 2} == set(coordinator.groups[""].group.members)

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.group.coordinator.offsets import commit_records
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, Key, Kind, Record
-from logproof.model.group.observer import Observer
 from logproof.model.group.settings import Settings
 from logproof.model.group.switches import Switches
-from tests.model.group.coordinator.memory_log import MemoryLog
+from logproof.model.protocol import PartitionOffset
+from tests.model.group.coordinator.memory_log import MemoryLog, new_coordinator
 
 COMMITTED_MS, EMPTY_MS, RETENTION_MS = 0, 5000, 1000
 
@@ -25,13 +24,13 @@ COMMITTED_MS, EMPTY_MS, RETENTION_MS = 0, 5000, 1000
 )
 def test_offsets_expire_when_the_group_has_been_empty_for_long(switches: Switches, now: int, *, is_kept: bool) -> None:
     """The offset of partition 1 stays: it was committed when the group was already empty."""
-    settings = Settings(
-        offsets_retention_ms=RETENTION_MS, offsets_retention_check_interval_ms=100, load_batches=10, switches=switches
-    )
+    settings = Settings(offsets_retention_ms=RETENTION_MS, offsets_retention_check_interval_ms=100, switches=switches)
     group = Record(Key(Kind.CLASSIC_GROUP), ClassicGroupMetadata(3, None, (), EMPTY_MS))
-    old, new = (tuple(commit_records(((p, 7),), ms)) for p, ms in ((0, COMMITTED_MS), (1, EMPTY_MS + 50)))
+    old, new = (
+        tuple(commit_records((PartitionOffset(p, 7),), ms)) for p, ms in ((0, COMMITTED_MS), (1, EMPTY_MS + 50))
+    )
     log = MemoryLog([old, (group,), new])
-    coordinator = Coordinator(1, log, settings, Observer())
-    coordinator.load(EMPTY_MS + 100)
+    coordinator = new_coordinator(log, settings)
+    coordinator.load(1000, EMPTY_MS + 100)
     coordinator.check_time(now)
-    assert [0] * is_kept + [1] == list(coordinator.offsets.latest)
+    assert [0] * is_kept + [1] == list(coordinator.groups[""].offsets.latest)

@@ -15,25 +15,25 @@ from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.group.coordinator.records import Kind
-from logproof.model.group.messages import (
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.group.switches import Switches
+from logproof.model.protocol import (
     JOINS,
     LEAVES,
     LEAVES_FOR_A_WHILE,
     NO_MEMBER,
-    ConsumerGroupHeartbeat,
-    JoinGroup,
-    LeaveGroup,
-    OffsetCommit,
+    ConsumerGroupHeartbeatRequest,
+    JoinGroupRequest,
+    LeaveGroupRequest,
+    OffsetCommitRequest,
+    PartitionOffset,
     Request,
     RequestId,
-    SyncGroup,
+    SyncGroupRequest,
 )
-from logproof.model.group.observer import Observer
-from logproof.model.group.settings import Protocol, Settings
-from logproof.model.group.switches import Switches
-from tests.model.group.coordinator.memory_log import MemoryLog
+from tests.model.group.coordinator.memory_log import MemoryLog, new_coordinator
 
-MODERN = Settings(Protocol.CONSUMER, "server-uniform", members=2, partitions=2, load_batches=1000)
+MODERN = Settings(Protocol.CONSUMER, "server-uniform")
 CLASSIC = replace(
     MODERN, protocol=Protocol.EAGER, assignor="range", group_initial_rebalance_delay_ms=0, max_poll_interval_ms=2
 )
@@ -48,8 +48,8 @@ STEPS: dict[Settings, tuple[Step, ...]] = {
 
 def coordinator_of(log: MemoryLog, settings: Settings) -> Coordinator:
     """A coordinator that has read a log."""
-    coordinator = Coordinator(1, log, settings, Observer())
-    coordinator.load(0)
+    coordinator = new_coordinator(log, settings)
+    coordinator.load(1000, 0)
     assert coordinator.is_active
     return coordinator
 
@@ -59,7 +59,7 @@ def request_of(step: Step, coordinator: Coordinator, ids: dict[int, int]) -> Req
     what, consumer = step
     if what == "come back":
         ids[consumer] += 2
-    group = coordinator.group
+    group = coordinator.groups[""].group
     if isinstance(group, ClassicGroup):
         return classic_request(step, group, ids[consumer], coordinator.log.end_offset)
     return modern_request(step, group, ids[consumer], coordinator.log.end_offset)
@@ -69,27 +69,29 @@ def classic_request(step: Step, group: ClassicGroup, number: int, offset: int) -
     """What a consumer of a classic group sends. Whoever is the leader gives each consumer a partition."""
     what, consumer = step
     if what == "commit":
-        return OffsetCommit(number, consumer, group.generation, ((consumer, offset),))
+        return OffsetCommitRequest(number, consumer, group.generation, (PartitionOffset(consumer, offset),))
     if what == "leave":
-        return LeaveGroup(number)
+        return LeaveGroupRequest(number)
     if what == "sync":
-        return SyncGroup(number, consumer, group.generation, {member: 1 << member % 2 for member in group.members})
-    return JoinGroup(number if number in group.members else NO_MEMBER, number, consumer, group.generation, 0)
+        return SyncGroupRequest(
+            number, consumer, group.generation, {member: 1 << member % 2 for member in group.members}
+        )
+    return JoinGroupRequest(number if number in group.members else NO_MEMBER, number, consumer, group.generation, 0)
 
 
 def modern_request(step: Step, group: ConsumerGroup, number: int, offset: int) -> Request:
     """What a consumer of a KIP-848 group sends."""
     what, consumer = step
     if what == "come back":
-        return ConsumerGroupHeartbeat(number, consumer, JOINS, 0)
+        return ConsumerGroupHeartbeatRequest(number, consumer, JOINS, 0)
     member = group.members.get(number)
     epoch = JOINS if member is None else member.epoch
     if what == "commit":
-        return OffsetCommit(number, consumer, epoch, ((consumer, offset),))
+        return OffsetCommitRequest(number, consumer, epoch, (PartitionOffset(consumer, offset),))
     if what in {"leave", "go away"}:
-        return ConsumerGroupHeartbeat(number, consumer, LEAVES if what == "leave" else LEAVES_FOR_A_WHILE, 0)
+        return ConsumerGroupHeartbeatRequest(number, consumer, LEAVES if what == "leave" else LEAVES_FOR_A_WHILE, 0)
     owned = 0 if member is None or what == "give up" else member.assigned | member.pending_revocation
-    return ConsumerGroupHeartbeat(number, consumer, epoch, owned)
+    return ConsumerGroupHeartbeatRequest(number, consumer, epoch, owned)
 
 
 def log_after(steps: Sequence[Step], settings: Settings) -> tuple[MemoryLog, Any]:
@@ -101,7 +103,7 @@ def log_after(steps: Sequence[Step], settings: Settings) -> tuple[MemoryLog, Any
         coordinator.commit(number)
         coordinator.check_time(number)
         coordinator.commit(number)
-    group = coordinator.group
+    group = coordinator.groups[""].group
     if isinstance(group, ClassicGroup):
         waiting = [(number, member.join is None, member.sync is None) for number, member in group.members.items()]
         return log, (group.state, tuple(waiting))
@@ -111,7 +113,7 @@ def log_after(steps: Sequence[Step], settings: Settings) -> tuple[MemoryLog, Any
 def state_of(log: MemoryLog, settings: Settings) -> Any:
     """All that a coordinator knows once it has read the log."""
     coordinator = coordinator_of(log, settings)
-    group, offsets = coordinator.group, coordinator.offsets.latest
+    group, offsets = coordinator.groups[""].group, coordinator.groups[""].offsets.latest
     if isinstance(group, ClassicGroup):
         generations = group.generation, group.last_generation
         return group.state, generations, group.leader, group.members, group.empty_ms, offsets
@@ -171,8 +173,8 @@ def test_a_committed_offset_may_come_before_the_group(*, is_simple_group_kept: b
     thinner = compacted(log, (0, log.end_offset))
     assert next(record.key.kind for batch in thinner.batches for record in batch) is Kind.OFFSET
     settings = replace(MODERN, switches=Switches(simple_group_stays=is_simple_group_kept))
-    coordinator = Coordinator(1, thinner, settings, Observer())
-    coordinator.load(0)
+    coordinator = new_coordinator(thinner, settings)
+    coordinator.load(1000, 0)
     assert coordinator.is_active != is_simple_group_kept
 
 
@@ -181,8 +183,8 @@ def test_a_member_may_return_after_others_had_its_partitions(*, is_known_by_epoc
     """Member 0 leaves, member 1 gets its partitions, and member 0 joins again. The log no longer tells that it left."""
     log, _ = log_after([("heartbeat", 0), ("leave", 0), ("heartbeat", 1), ("heartbeat", 0)], MODERN)
     settings = replace(MODERN, switches=Switches(owners_known_by_epoch=is_known_by_epoch))
-    coordinator = Coordinator(1, compacted(log, (1, log.end_offset)), settings, Observer())
-    coordinator.load(0)
+    coordinator = new_coordinator(compacted(log, (1, log.end_offset)), settings)
+    coordinator.load(1000, 0)
     assert coordinator.is_active != is_known_by_epoch
 
 

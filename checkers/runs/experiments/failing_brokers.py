@@ -1,0 +1,153 @@
+"""Runs of the reference cluster in which brokers fail at random, far more often than real ones: a Monte Carlo method.
+
+Failures and repairs take hours, and what the cluster does about them takes no time: all messages arrive before the next
+failure. After each change, a producer writes a record with acks=all. So a run shows for how much of the time writes are
+refused, and how often the last acknowledged record is on no replica any more.
+
+Source: as `model.theory.durability`, whose formulas are compared with these runs.
+Left out: failures while the cluster still reacts to the last one; racks; unclean elections.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.events import Fetch
+from logproof.model.cluster.settings import Settings, one_partition
+from logproof.model.cluster.storage import WIPED
+from logproof.model.cluster.switches import NO_BUGS, Switches
+from logproof.model.controller.decisions import candidates
+from logproof.model.events import Message
+from logproof.model.theory.durability import Failures, Scheme
+
+RECORDS_MAX: Final = 50
+"""A run goes on with a new cluster when the log is longer and all replicas are in sync, to save time."""
+EVERYTHING: Final = 1 << 30
+STEPS_MAX: Final = 10_000
+
+
+@dataclass(frozen=True, slots=True)
+class Observed:
+    """What happened in a run."""
+
+    hours: float
+    losses: int
+    hours_unavailable: float
+
+
+class InstantCluster:
+    """A cluster in which all messages arrive at once. Brokers that are down receive none."""
+
+    def __init__(self, scheme: Scheme, switches: Switches = NO_BUGS) -> None:
+        """Elect the first leader, and write the first record."""
+        self.cluster = Cluster(
+            Settings(
+                scheme.replicas,
+                one_partition(scheme.replicas, scheme.needed),
+                switches=switches,
+                replica_fetch_wait_max_ms=1,
+                fetch_size=EVERYTHING,
+            ),
+        )
+        self.partition = self.cluster.partitions[0]
+        self.last = b""
+        self.down = set[int]()
+        self.lagging = set[int]()
+        """The brokers that will have lost their records when they are back."""
+        self.last_offset, self.has_replaced = -1, False
+        """The offset of the last acknowledged record, and whether one before it was replaced."""
+        self.cluster.elect(0, 0)
+        self.settle()
+        self.write()
+
+    def settle(self) -> None:
+        """Deliver messages until there are none. The only timers that matter are those of fetches."""
+        cluster = self.cluster
+        for _ in range(STEPS_MAX):
+            effects = list(cluster.effects)
+            cluster.effects.clear()
+            if not effects:
+                return
+            for effect in effects:
+                if isinstance(effect, Message):
+                    event, node = effect.delivery, effect.receiver
+                else:
+                    event, node = effect.event, effect.node
+                    if not isinstance(event, Fetch):
+                        continue
+                if node not in self.down:
+                    cluster.perform(event)
+        raise AssertionError("the cluster never comes to rest")
+
+    def fail(self, number: int, *, loses_records: bool) -> None:
+        """Let a broker fail, and the controller notice it. The disk of one that is down can still break."""
+        if loses_records:
+            self.lagging.add(number)
+            self.partition.replicas[number].log.truncate(0)
+        if number not in self.down:
+            self.down.add(number)
+            self.cluster.fence(number)
+            self.settle()
+
+    def repair(self, number: int) -> None:
+        """Restart a broker. It stays away unless it can be elected, or there is a leader to copy from."""
+        if number in self.lagging:
+            self.lagging.remove(number)
+            self.cluster.restart(number, WIPED)
+        else:
+            self.cluster.restart(number)
+        state = self.partition.state
+        if state.leader is not None or number in candidates(state, state.isr, self.cluster.metadata.fenced - {number}):
+            self.down.remove(number)
+            self.cluster.unfence(number)
+        self.settle()
+
+    def write(self) -> bool:
+        """Write a record with acks=all. Returns whether it is acknowledged."""
+        leader = self.partition.state.leader
+        if leader is None or leader in self.down or not self.partition.produce(leader):
+            return False
+        replica = self.partition.replicas[leader]
+        offset, data = replica.log.end_offset - 1, replica.log.batches[-1].data
+        self.settle()
+        if replica.high_watermark <= offset:
+            return False
+        self.has_replaced = self.has_replaced or offset <= self.last_offset
+        self.last_offset, self.last = offset, data
+        return True
+
+    def has_lost(self) -> bool:
+        """Whether an acknowledged record was replaced by another one, or the last one is on no replica."""
+        offset, logs = self.last_offset, [replica.log for replica in self.partition.replicas.values()]
+        is_there = (log.end_offset > offset and log.read(offset, 1)[0].data == self.last for log in logs)
+        return self.has_replaced or not any(is_there)
+
+
+def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switches: Switches = NO_BUGS) -> Observed:
+    """Let brokers fail and return, so many times in all."""
+    chance = np.random.default_rng(seed)
+    cluster, writes = InstantCluster(scheme, switches), True
+    hours = unavailable = 0.0
+    losses = 0
+    fail, repair = 1 / failures.hours_between_failures, 1 / failures.hours_to_repair
+    for _ in range(changes):
+        down = sorted(cluster.down)
+        rates = [fail] * scheme.replicas + [repair] * len(down)
+        passed = chance.exponential(1 / sum(rates))
+        hours, unavailable = hours + passed, unavailable + passed * (not writes)
+        number = int(chance.choice(len(rates), p=np.array(rates) / sum(rates)))
+        if number >= scheme.replicas:
+            cluster.repair(down[number - scheme.replicas])
+        else:
+            cluster.fail(number, loses_records=bool(chance.random() < failures.lost_share))
+        writes = cluster.write()
+        if cluster.has_lost():
+            cluster, writes, losses = InstantCluster(scheme, switches), True, losses + 1
+            hours, unavailable = hours + failures.hours_to_repair, unavailable + failures.hours_to_repair
+        elif not cluster.down and cluster.cluster.around.values > RECORDS_MAX:
+            cluster = InstantCluster(scheme, switches)
+    return Observed(hours, losses, unavailable)

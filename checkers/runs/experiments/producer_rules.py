@@ -1,0 +1,174 @@
+"""Runs a producer alone, and compares when it sends, repeats, blocks and gives up with what its settings promise.
+
+Nothing here looks into the producer: only what it is given, what it sends and what it tells the application counts.
+
+Source: Apache Kafka's documentation of batch.size, linger.ms, retry.backoff.ms, delivery.timeout.ms, buffer.memory and
+max.block.ms; KIP-91, KIP-580.
+Left out: changes of the leader, which end a backoff.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.simulation.choices import Choices, choices_from_seed
+from logproof.model.client.backoff import DRAWS
+from logproof.model.client.producer import Producer
+from logproof.model.client.producer_batch import size_of
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.events import NEVER
+from logproof.model.log.records.header import HEADER_BYTES
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import Error, Leader, Produced
+
+MakeProducer = Callable[[ProducerSettings], Producer]
+Batches = list[tuple[int, int]]
+"""For each batch, when it was sent first, and how many records it has."""
+RECORDS: Final = 40
+
+
+def make_producer(settings: ProducerSettings) -> Producer:
+    """The producer as it is."""
+    return Producer(0, settings)
+
+
+def draw_settings(choices: Choices) -> ProducerSettings:
+    """A configuration in which every limit is reached now and then."""
+    request_timeout_ms, linger_ms = choices.between(50, 200, "request timeout"), choices.between(0, 20, "linger")
+    return ProducerSettings(
+        batch_size=choices.between(100, 400, "batch size"),
+        linger_ms=linger_ms,
+        buffer_memory=choices.between(500, 1500, "buffer memory"),
+        max_block_ms=choices.between(0, 200, "longest block"),
+        request_timeout_ms=request_timeout_ms,
+        delivery_timeout_ms=linger_ms + request_timeout_ms * choices.between(1, 10, "timeouts"),
+        retry_backoff_ms=choices.between(1, 50, "backoff"),
+        retry_backoff_max_ms=choices.between(1, 300, "longest backoff"),
+    )
+
+
+def connect(make: MakeProducer, settings: ProducerSettings) -> Producer:
+    """A producer that knows the leader."""
+    producer = make(settings)
+    producer.update_leader(0, Leader(0, 0))
+    return producer
+
+
+# ---------------------------------------------------------------------------------------------------------- batching
+
+
+def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings) -> Batches:
+    """When batches of records that arrive at these times, with these sizes, must be sent if nothing hinders them."""
+    found: Batches = []
+    created = count = size = 0
+    for now, record_size in arrivals:
+        if count and now >= created + settings.linger_ms:
+            found.append((created + settings.linger_ms, count))
+            count = 0
+        elif count and size + record_size > settings.batch_size:
+            found.append((now, count))
+            count = 0
+        if not count:
+            created, size = now, HEADER_BYTES
+        count, size = count + 1, size + record_size
+        if size >= settings.batch_size or not settings.linger_ms:
+            found.append((now, count))
+            count = 0
+    return [*found, (created + settings.linger_ms, count)] if count else found
+
+
+def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
+    """How the batches of a producer differ from what batch.size and linger.ms promise. Brokers answer at once."""
+    choices = choices_from_seed(seed)
+    settings = replace(draw_settings(choices), buffer_memory=1 << 20)
+    producer, now, sent = connect(make, settings), 0, list[tuple[int, int]]()
+    arrivals = list[tuple[int, int]]()
+
+    def poll() -> None:
+        for request in producer.poll(now, 0):
+            sent.append((now, request.batch.header.record_count))
+            producer.handle_response(request.number, Produced(Error.NONE, 0), now, 0)
+
+    for ticket in range(RECORDS):
+        arrival = now + choices.choose(12, "time until the next record")
+        while (later := producer.next_poll_ms(now)) <= arrival:
+            now = later
+            poll()
+        now, value = arrival, bytes(choices.choose(120, "size"))
+        arrivals.append((now, size_of(None, value)))
+        producer.send(0, ticket, Record(0, now, None, value))
+        poll()
+    now = producer.next_poll_ms(now) if len(sent) < len(expected_batches(arrivals, settings)) else now
+    poll()
+    right = expected_batches(arrivals, settings)
+    if sent == right:
+        return None
+    at = next(
+        (n for n, pair in enumerate(zip(sent, right, strict=False)) if pair[0] != pair[1]), min(len(sent), len(right))
+    )
+    return f"seed {seed}: batch {at} is {sent[at : at + 1]}, where {right[at : at + 1]} would be right"
+
+
+# ------------------------------------------------------------------------------------------------- retries and memory
+
+
+def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
+    """How the retries of a batch differ from what the settings promise. A broker refuses or ignores every request."""
+    choices = choices_from_seed(seed)
+    settings = draw_settings(choices)
+    producer, now, failures, failed = connect(make, settings), 0, 0, 0
+    refusals = list[tuple[int, int]]()
+    producer.send(0, 0, Record(0, now, None, b""))
+    while True:
+        for request in producer.poll(now, choices.choose(DRAWS, "jitter")):
+            if failures:
+                usual = min(settings.retry_backoff_ms * 2 ** (failures - 1), settings.retry_backoff_max_ms)
+                if not usual * 4 // 5 <= now - failed <= min(usual * 6 // 5, settings.retry_backoff_max_ms):
+                    return f"seed {seed}: {now - failed} ms passed after failure {failures}; the backoff is {usual} ms"
+            failures, failed = failures + 1, now + settings.request_timeout_ms
+            if choices.flag("refuse"):
+                failed = now + choices.between(1, settings.request_timeout_ms - 1, "latency")
+                refusals = [(failed, request.number)]
+        if producer.deliveries:
+            late = now - settings.delivery_timeout_ms
+            return f"seed {seed}: the outcome is {late} ms late" if late > 0 else None
+        now = min(producer.next_poll_ms(now), *(time for time, _ in refusals), NEVER)
+        for _, number in [refusal for refusal in refusals if refusal[0] == now]:
+            refusals.clear()
+            refusal = Produced(Error.NOT_ENOUGH_REPLICAS)
+            producer.handle_response(number, refusal, now, choices.choose(DRAWS, "jitter"))
+
+
+def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | None:
+    """How a producer breaks the promises of buffer.memory and max.block.ms while a broker answers slowly."""
+    choices = choices_from_seed(seed)
+    settings = draw_settings(choices)
+    producer, now, blocked_since = connect(make, settings), 0, 0
+    held, outcomes = dict[int, int](), list[int]()
+    due = list[tuple[int, int]]()
+    while len(outcomes) < RECORDS:
+        ticket = len(held) + len(outcomes)
+        size = choices.choose(300, "size")
+        if ticket < RECORDS and producer.send(0, ticket, Record(0, now, None, bytes(size))):
+            held[ticket], blocked_since = size, now
+        elif ticket < RECORDS and now - blocked_since > settings.max_block_ms:
+            return f"seed {seed}: the application was blocked for {now - blocked_since} ms"
+        for request in producer.poll(now, 0):
+            due.append((now + choices.between(1, settings.request_timeout_ms, "latency"), request.number))
+        for delivery in producer.deliveries:
+            for done in delivery.tickets:
+                if held.pop(done, None) is None:
+                    return f"seed {seed}: record {done} has two outcomes"
+                outcomes.append(done)
+        producer.deliveries.clear()
+        if sum(held.values()) - held.get(max(held, default=0), 0) > settings.buffer_memory:
+            return f"seed {seed}: {sum(held.values())} bytes are held; buffer.memory is {settings.buffer_memory}"
+        now = min(
+            producer.next_poll_ms(now), now + choices.between(1, 9, "time"), *(time for time, _ in due if time > now)
+        )
+        for time, number in [item for item in due if item[0] <= now]:
+            due.remove((time, number))
+            producer.handle_response(number, Produced(Error.NONE, 0), now, 0)
+    return None

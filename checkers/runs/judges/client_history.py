@@ -1,0 +1,118 @@
+"""The history that the clients of the reference cluster see, for the history checkers, which know nothing of it.
+
+Each producer and each consumer is a process. A producer's operation sends several records and ends when the application
+knows the outcome of all of them. If it does not know it of each, the operation may or may not have taken effect, and
+the application goes on as another process.
+
+Source: jepsen.tests.kafka, for the operations.
+Left out: polls that return nothing.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from operator import itemgetter
+
+from logproof.checkers.history.anomalies.settings import Settings as HistorySettings
+from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.formats.json_lines import read_json_lines
+from logproof.checkers.history.formats.json_lines_writer import Completion, Event
+from logproof.checkers.history.history import Json
+from logproof.model.client.applications import Delivered, Polled, Sent
+from logproof.model.client.producer_batch import Outcome
+
+Seen = Sent | Delivered | Polled
+KEY = "t-0"
+ONE_PARTITION: Mapping[int, str] = {0: KEY}
+"""The names of the partitions that a history has, by default."""
+NEXT_READER = 1 << 30
+"""A consumer reads each partition as another process, since its requests overlap."""
+NEXT_PROCESS = 1000
+"""The distance between the numbers of an application's processes."""
+
+
+class Operation:
+    """What an application has sent, and what it has learnt of it."""
+
+    def __init__(self, process: int, keys: Mapping[int, str]) -> None:
+        """Begin the operation. `keys` has the partition of each of its records."""
+        self.process, self.keys = process, keys
+        self.outcomes: dict[int, Outcome | None] = dict.fromkeys(keys)
+        self.offsets: dict[int, int] = {}
+        self.errors: list[str] = []
+
+    def learn(self, delivered: Delivered) -> bool:
+        """Take note of an outcome. Returns whether it was the last one."""
+        delivery = delivered.delivery
+        for index, ticket in enumerate(delivery.tickets):
+            self.outcomes[ticket] = delivery.outcome
+            if delivery.base_offset >= 0:
+                self.offsets[ticket] = delivery.base_offset + index
+        if delivery.outcome is not Outcome.ACKNOWLEDGED:
+            self.errors.append(delivery.error.name)
+        return None not in self.outcomes.values()
+
+    def completion(self, *, is_durable: bool) -> Event:
+        """The end of the operation. Without acks=all, records can still be lost, so neither fate nor offset is sure."""
+        found = set(self.outcomes.values())
+        type_: Completion = "info"
+        if found == {Outcome.FAILED}:
+            type_ = "fail"
+        elif found == {Outcome.ACKNOWLEDGED} and is_durable:
+            type_ = "ok"
+        told = self.offsets if is_durable else {}
+        value: list[Json] = [["send", self.keys[t], [told[t], t] if t in told else t] for t in self.outcomes]
+        return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
+
+
+def events_of(
+    seen: Sequence[Seen], keys: Mapping[int, str] = ONE_PARTITION, *, is_durable: bool = True
+) -> Iterator[tuple[int, Event]]:
+    """The history of what the applications did and saw, with the time of each event in ms.
+
+    `is_durable` is whether all producers use acks=all.
+    """
+    placed = sorted(place_events(seen, keys, is_durable=is_durable), key=itemgetter(0))
+    return ((now, event) for _, now, event in placed)
+
+
+def place_events(
+    seen: Sequence[Seen], keys: Mapping[int, str] = ONE_PARTITION, *, is_durable: bool
+) -> Iterator[tuple[float, int, Event]]:
+    """Each event with its place in the history and its time. A poll began before what happened after its request."""
+    processes: dict[int, int] = {}
+    operations: dict[int, Operation] = {}
+    homes = {int(r.value or b""): it.partition for it in seen if isinstance(it, Polled) for r in it.records}
+    homes |= {t: it.delivery.partition for it in seen if isinstance(it, Delivered) for t in it.delivery.tickets}
+    for place, item in enumerate(seen):
+        process = processes.setdefault(item.client, item.client)
+        if isinstance(item, Polled):
+            if item.partition not in keys:
+                continue
+            process += NEXT_READER * item.partition
+            records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
+            yield item.since - 0.5, item.since_ms, Event("invoke", process, "poll", [["poll"]])
+            yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
+        elif isinstance(item, Sent):
+            named = {t: keys[home] for t in item.tickets if (home := homes.get(t, 0 if len(keys) == 1 else -1)) in keys}
+            if named:
+                operations[item.client] = Operation(process, named)
+                yield place, item.now, Event("invoke", process, "send", [["send", key, t] for t, key in named.items()])
+        elif item.delivery.partition in keys and operations[item.client].learn(item):
+            done = operations.pop(item.client).completion(is_durable=is_durable)
+            processes[item.client] += NEXT_PROCESS * (done.type == "info")
+            yield place, item.now, done
+
+
+def check_seen(
+    seen: Sequence[Seen], keys: Mapping[int, str] = ONE_PARTITION, *, is_durable: bool = True, is_drained: bool = True
+) -> CheckResult:
+    """What the history checkers say of what the applications saw. `is_drained` is whether consumers could read all."""
+    lines = (
+        json.dumps({"process": e.process, "type": e.type, "f": e.function, "value": e.value}).encode() + b"\n"
+        for _, e in events_of(seen, keys, is_durable=is_durable)
+    )
+    return check_history(
+        read_json_lines(lines, "the clients of the cluster"), CheckOptions(settings=HistorySettings(drained=is_drained))
+    )

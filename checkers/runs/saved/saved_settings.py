@@ -1,0 +1,118 @@
+"""The settings in a saved run. All of them are written, so a file keeps its meaning when a default changes.
+
+Files of version 1 left out the settings that had their defaults. Those defaults are therefore recorded here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import is_dataclass
+from enum import Enum
+from types import UnionType
+from typing import Any, Final, Literal, get_args, get_origin, get_type_hints
+
+from logproof.checkers.files.json_input import Node
+from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE, NODES
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import DiskSettings, Settings
+from logproof.model.deployment import Deployment, System
+from logproof.model.events import NEVER
+from logproof.model.quorum.node import Settings as QuorumSettings
+
+REPLICAS_MAX: Final = 7
+FETCH_SIZE_MAX: Final = 64
+PARTITIONS_MAX: Final = 1000
+DEFAULTS_OF_VERSION_1: Final[Mapping[type, Mapping[str, object]]] = {
+    Settings: {
+        "disk": None, "quorum": None, "replica_lag_time_max_ms": 200,
+        "replica_fetch_backoff_ms": 10, "replica_fetch_wait_max_ms": None, "fetch_size": 1,
+        "broker_heartbeat_interval_ms": 50, "broker_session_timeout_ms": 200,
+        "repair_ms": 300, "one_step_per_event": False,
+    },
+    DiskSettings: {"segment_bytes": 1 << 30, "flush_interval_messages": 1 << 62},
+    QuorumSettings: {
+        "nodes": 3, "voters": 3, "election_timeout_ms": 1000, "election_backoff_max_ms": 1000, "fetch_timeout_ms": 2000,
+        "fetch_wait_max_ms": 500, "retry_backoff_ms": 20, "entries_max": 8, "seed": 0,
+    },
+    ProducerSettings: {
+        "acks": -1, "enable_idempotence": True, "batch_size": 16384, "linger_ms": 5, "buffer_memory": 33554432,
+        "max_block_ms": 60000, "max_in_flight_requests": 5, "request_timeout_ms": 30000, "delivery_timeout_ms": 120000,
+        "retry_backoff_ms": 100, "retry_backoff_max_ms": 1000, "metadata_max_age_ms": 300000,
+    },
+    ConsumerSettings: {
+        "auto_offset_reset": "latest", "client_rack": None, "request_timeout_ms": 30000, "retry_backoff_ms": 100,
+        "metadata_max_age_ms": 300000, "fetch_max_wait_ms": 50,
+    },
+}  # fmt: skip
+"""What a setting means that a file does not name. Switches are off, and newer settings have their present defaults."""
+
+
+def read_system(node: Node) -> System:
+    """The description of a cluster with its clients."""
+    system: System = read(node, System)
+    place, cluster = node.mapping()["cluster"], system.cluster
+    if cluster.quorum is not None:
+        read_quorum(place.mapping()["quorum"])
+    refuse_beyond(place, cluster, {"brokers": REPLICAS_MAX + 1, "fetch_size": FETCH_SIZE_MAX})
+    for topic in (*cluster.topics, *([cluster.offsets_topic] if cluster.groups else [])):
+        replicas = min(len(topic.replicas) or topic.replication_factor, REPLICAS_MAX)
+        limits = {"replication_factor": REPLICAS_MAX, "min_insync_replicas": replicas, "partitions": PARTITIONS_MAX}
+        refuse_beyond(place, topic, limits)
+    if not cluster.topics:
+        place.refuse("must have a topic")
+    try:
+        Deployment(system)
+    except ValueError as error:
+        node.refuse(str(error))
+    return system
+
+
+def read_quorum(node: Node) -> QuorumSettings:
+    """The settings of a quorum."""
+    settings: QuorumSettings = read(node, QuorumSettings)
+    times = dict.fromkeys(("election_timeout_ms", "election_backoff_max_ms", "fetch_timeout_ms"), NEVER)
+    refuse_beyond(node, settings, {"nodes": NODES, "voters": settings.nodes, "entries_max": FETCH_SIZE} | times)
+    return settings
+
+
+def refuse_beyond(node: Node, settings: Any, limits: Mapping[str, int]) -> None:
+    """Raise UserError if a setting is not from 1 to its limit."""
+    for name, high in limits.items():
+        if not 1 <= getattr(settings, name) <= high:
+            node.refuse(f"{name} must be from 1 to {high}")
+
+
+def read(node: Node, wanted: Any) -> Any:
+    """A setting of a type. Raises UserError if it has another type."""
+    origin, choices = get_origin(wanted), get_args(wanted)
+    if origin is UnionType:
+        return None if node.value is None else read(node, choices[0])
+    if origin is tuple:
+        return tuple(read(item, choices[0]) for item in node.items())
+    if is_dataclass(wanted):
+        types = get_type_hints(wanted)
+        given = {name: read(value, types[name]) for name, value in node.fields((), sorted(types)).items()}
+        try:
+            return wanted(**{**DEFAULTS_OF_VERSION_1.get(wanted, {}), **given})  # type: ignore[operator, arg-type]
+        except (TypeError, ValueError) as error:
+            node.refuse(str(error))
+    if wanted is bool:
+        if not isinstance(node.value, bool):
+            node.refuse("must be true or false")
+        return node.value
+    return read_plain(node, wanted)
+
+
+def read_plain(node: Node, wanted: Any) -> Any:
+    """A setting that is a text, a number, or one of some choices."""
+    choices = get_args(wanted)
+    if wanted is str:
+        return node.text()
+    if isinstance(wanted, type) and issubclass(wanted, Enum):
+        return wanted(read(node, Literal[tuple(member.value for member in wanted)]))
+    if wanted is int:
+        return node.integer()
+    if node.value not in choices:
+        node.refuse(f"must be one of {', '.join(map(str, choices))}")
+    return node.value

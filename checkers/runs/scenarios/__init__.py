@@ -1,0 +1,1 @@
+"""Runs that are written down, not drawn: recordings, and questions about rebalances."""

@@ -1,1 +1,0 @@
-"""The reference cluster in a simulated world, judged by its spec."""

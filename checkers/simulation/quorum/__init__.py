@@ -1,1 +1,0 @@
-"""The controller quorum in a simulated world, judged by its spec."""

@@ -1,0 +1,390 @@
+"""Applications with their clients: one that sends records, one that reads them, and an operator's.
+
+The application of a producer sends some records, waits for the outcome of each, and then sends the next ones. If one is
+unknown, it continues with a new producer. A consumer reads all partitions of its topics, and hands records on as they
+come. Or it is a member of a group, reads what it owns, and hands records on when its application polls.
+
+Source: KafkaProducer, KafkaConsumer and KafkaAdminClient of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+from typing import NamedTuple
+
+from msgspec import structs
+
+from logproof.model.client import events
+from logproof.model.client.backoff import DRAWS
+from logproof.model.client.classic_member import ClassicMember
+from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher, Position, ReadRequest
+from logproof.model.client.group_member import GroupMember, Identity
+from logproof.model.client.modern_member import ModernMember
+from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.producer import NO_ID, Producer
+from logproof.model.client.producer_batch import Delivery, Outcome
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.events import NEVER, Effect, Timer
+from logproof.model.group.observer import Observer
+from logproof.model.group.settings import Protocol
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    NO_LEADER,
+    CreatePartitionsRequest,
+    CreateTopicsRequest,
+    DeleteTopicsRequest,
+    FindCoordinatorRequest,
+    FindCoordinatorResponse,
+    InitProducerIdRequest,
+    InitProducerIdResponse,
+    JoinGroupRequest,
+    Leader,
+    OffsetDeleteRequest,
+    OffsetForLeaderEpochRequest,
+    PartitionId,
+    ProduceRequest,
+    ProduceResponse,
+    Request,
+    Response,
+    Topic,
+)
+
+
+class Sent(NamedTuple):
+    """An application has sent records, which have these numbers."""
+
+    now: int
+    client: int
+    tickets: range
+    topic: str = "t"
+    key: int | None = None
+
+
+class Delivered(NamedTuple):
+    """An application has learnt the outcome of some of its records."""
+
+    now: int
+    client: int
+    delivery: Delivery
+
+
+class Polled(NamedTuple):
+    """An application without a group has received records. It asked at `since_ms`, when `seen` had `since` items."""
+
+    now: int
+    client: int
+    since_ms: int
+    since: int
+    records: tuple[ConsumedRecord, ...]
+    partition: PartitionId = 0
+
+
+@dataclass(slots=True)
+class Applications:
+    """What all applications of a system share."""
+
+    brokers: int
+    effects: list[Effect]
+    on_check: Callable[[Position], None]
+    seen: list[Sent | Delivered | Polled] = field(default_factory=list)
+    """What they have done and seen, in order."""
+    tickets: int = 0
+    """How many records were sent. The value of each is its number."""
+
+
+class Sender(NetworkClient):
+    """An application with a producer."""
+
+    def __init__(self, number: int, settings: ProducerSettings, shared: Applications) -> None:
+        """It has sent nothing yet."""
+        super().__init__(
+            number, shared.brokers, shared.effects, settings.request_timeout_ms, settings.metadata_max_age_ms
+        )
+        self.shared, self.producer = shared, Producer(NO_ID, settings)
+        self.unsent = deque[tuple[int, Sent]]()
+        """The records that it sends as soon as it knows their topic and is not blocked."""
+        self.pending = 0
+        """How many of its records have no outcome."""
+        self.is_in_doubt = self.awaits_id = False
+
+    def send(self, count: int, topic: str, key: int | None, now: int) -> bool:
+        """Send some records, if the outcome of all earlier ones is known."""
+        if self.pending:
+            return False
+        shared = self.shared
+        sent = Sent(now, self.number, range(shared.tickets, shared.tickets + count), topic, key)
+        shared.tickets, self.pending = sent.tickets.stop, count
+        self.unsent += ((ticket, sent) for ticket in sent.tickets)
+        shared.seen.append(sent)
+        return self.run(now)
+
+    def draw(self, now: int) -> int:
+        """A number for the backoff, which scatters clients and follows from the time, so that a replay repeats it."""
+        return (self.number * 577 + now * 263) % DRAWS
+
+    def hand_over(self, now: int) -> None:
+        """Give records to the producer as long as it takes them. Those for an unknown topic fail in the end."""
+        while self.unsent:
+            ticket, sent = self.unsent[0]
+            partitions, key = self.metadata.newest.get(sent.topic), None if sent.key is None else b"%d" % sent.key
+            if partitions is None and now >= sent.now + self.producer.settings.max_block_ms:
+                self.producer.deliveries.append(Delivery((ticket,), -1, Outcome.FAILED))
+            elif partitions is None:
+                self.metadata.is_needed = True
+                return
+            elif not self.producer.send(partitions, ticket, Record(0, now, key, b"%d" % ticket), self.draw(now)):
+                return
+            self.unsent.popleft()
+
+    def work(self, now: int) -> int:
+        """Send what is ready, and tell the application of outcomes."""
+        producer, settings, left = self.producer, self.producer.settings, -1
+        while left != len(self.unsent):
+            left = len(self.unsent)
+            self.hand_over(now)
+            for number, broker, connection, partition, batch in producer.poll(now, self.draw(now)):
+                request = ProduceRequest(settings.acks, settings.request_timeout_ms, ((partition, batch.data),))
+                done = partial(self.take_result, number) if settings.acks else None
+                self.ask(Exchange(broker, request, done, connection), now)
+            left = left if self.unsent else 0
+        for delivery in producer.deliveries:
+            self.pending -= len(delivery.tickets)
+            self.is_in_doubt |= delivery.outcome is Outcome.UNKNOWN
+            self.shared.seen.append(Delivered(now, self.number, delivery))
+        producer.deliveries.clear()
+        self.metadata.is_needed |= producer.needs_metadata
+        producer.needs_metadata = False
+        if self.is_in_doubt and not self.pending:
+            self.producer, self.is_in_doubt = producer.reopen(), False
+        if self.producer.producer_id == NO_ID and settings.enable_idempotence and not self.awaits_id:
+            self.awaits_id = True
+            self.ask(Exchange(self.next_broker(), InitProducerIdRequest(), self.take_id), now)
+        return self.producer.next_poll_ms(now)
+
+    def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
+        """Tell the producer."""
+        for partition, leader in leaders:
+            self.producer.update_leader(partition, leader)
+
+    def take_id(self, _number: int, response: Response | None, _now: int) -> None:
+        """Give the producer its id."""
+        self.awaits_id = False
+        if isinstance(response, InitProducerIdResponse):
+            self.producer.producer_id = response.producer_id
+
+    def take_result(self, number: int, _correlation_id: int, response: Response | None, now: int) -> None:
+        """Tell the producer what became of a batch."""
+        if isinstance(response, ProduceResponse):
+            self.producer.handle_response(number, response.partitions[0], now, self.draw(now))
+        elif number in self.producer.requests:
+            self.producer.disconnect(self.producer.requests[number].broker, now, self.draw(now))
+
+
+class Membership(NamedTuple):
+    """The group of a consumer, who watches it, and the member ids that only this consumer uses."""
+
+    settings: GroupSettings
+    observer: Observer
+    ids: range
+
+
+class Consumer(NetworkClient):
+    """An application with a consumer."""
+
+    def __init__(self, number: int, settings: ConsumerSettings, shared: Applications, group: Membership | None) -> None:
+        """It has read nothing yet."""
+        super().__init__(
+            number, shared.brokers, shared.effects, settings.request_timeout_ms, settings.metadata_max_age_ms
+        )
+        self.settings, self.shared, self.group = settings, shared, group
+        self.fetcher = Fetcher(settings, self.metadata)
+        self.member: GroupMember | None = None
+        self.coordinator, self.is_looking, self.look_ms = NO_LEADER, False, -NEVER
+        self.busy_end = 0
+        """Until when the application is busy with the records of its last poll, if it needs longer than usual."""
+        if group is not None:
+            self.start(group, group.ids)
+
+    def work(self, now: int) -> int:
+        """Send the requests of the member and those for records."""
+        wake_ms = NEVER if self.member is None else self.send_group_requests(self.member, now)
+        if self.member is not None and self.member.is_closed:
+            self.metadata.is_needed, self.refresh_ms = False, NEVER
+            return wake_ms
+        for broker, request in self.fetcher.next_requests(now):
+            done = partial(self.take_records, broker, request, (now, len(self.shared.seen)))
+            self.ask(Exchange(broker, request, done), now, self.settings.fetch_max_wait_ms)
+        return min(wake_ms, self.fetcher.wake_ms)
+
+    def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
+        """Tell the positions. Without a group, read all partitions that there are now."""
+        positions = self.fetcher.positions
+        for name in self.settings.topics if self.member is None else ():
+            for partition in self.metadata.newest.get(name, ()):
+                if partition not in positions:
+                    self.fetcher.add(partition)
+        if self.member is None:
+            for partition in positions.keys() - {p for ids in self.metadata.newest.values() for p in ids}:
+                del positions[partition]
+        for partition, leader in leaders:
+            if partition in positions:
+                positions[partition].update_leader(leader)
+
+    def take_records(
+        self, broker: int, request: ReadRequest, since: tuple[int, int], _id: int, response: Response | None, now: int
+    ) -> None:
+        """Take the response to a request about records."""
+        self.fetcher.handle_response(broker, request, response, now)
+        for query in request.partitions if isinstance(request, OffsetForLeaderEpochRequest) else ():
+            if query.partition in self.fetcher.positions:
+                self.shared.on_check(self.fetcher.positions[query.partition])
+        for partition, records in self.fetcher.take_records(NEVER) if self.member is None else ():
+            self.shared.seen.append(Polled(now, self.number, *since, records, partition))
+
+    # -- as a member of a group
+
+    def start(self, group: Membership, ids: range) -> None:
+        """Begin to poll and to send heartbeats, as a member that has yet to join."""
+        kind = ModernMember if group.settings.protocol is Protocol.CONSUMER else ClassicMember
+        identity = Identity(self.number, ids, self.settings.group_instance_id)
+        self.member = kind(identity, group.settings, group.observer, self.fetcher)
+        group.observer.start(self.member)
+        self.effects.append(Timer(self.number, group.settings.processing_ms, events.Poll(self.number)))
+        self.effects.append(
+            Timer(self.number, group.settings.heartbeat_interval_ms, events.SendMemberHeartbeat(self.number))
+        )
+
+    def send_group_requests(self, member: GroupMember, now: int) -> int:
+        """Send to the broker that the member takes for the coordinator. Returns when it asks who that is."""
+        settings = member.settings
+        for request in member.requests:
+            named = structs.replace(request, group_id=settings.group_id)
+            extra_ms = settings.max_poll_interval_ms if isinstance(request, JoinGroupRequest) else 0
+            number = self.ask(Exchange(max(self.coordinator, 0), named, self.take_group_response), now, extra_ms)
+            member.awaited[number] = named
+            member.observer.send(member, number, named)
+        member.requests.clear()
+        if member.needs_coordinator and not self.is_looking and not member.is_closed:
+            if now < self.look_ms:
+                return self.look_ms
+            self.is_looking = True
+            self.ask(
+                Exchange(self.next_broker(), FindCoordinatorRequest(settings.group_id), self.take_coordinator), now
+            )
+        return NEVER
+
+    def take_coordinator(self, _number: int, response: Response | None, now: int) -> None:
+        """Hear who the coordinator is, and give up what another one was asked. If there is none, soon ask again."""
+        assert self.member is not None
+        self.is_looking, self.look_ms = False, now + self.member.settings.retry_backoff_ms
+        if isinstance(response, FindCoordinatorResponse) and not response.error:
+            if response.node_id != self.coordinator:
+                self.effects += (Timer(self.number, 0, events.GiveUp(self.number, n)) for n in self.member.awaited)
+            self.coordinator, self.member.needs_coordinator = response.node_id, False
+
+    def take_group_response(self, number: int, response: Response | None, now: int) -> None:
+        """Tell the member, if it still waits. One that has been fenced starts again after a while."""
+        member = self.member
+        if member is None or number not in member.awaited:
+            return
+        was_closed = member.is_closed
+        if response is None:
+            member.give_up(number, now)
+        else:
+            member.handle_response(number, response, now)
+        if member.is_closed and not was_closed and not member.is_closing:
+            member.is_closing = True
+            self.effects.append(Timer(self.number, member.settings.session_timeout_ms, events.Reopen(self.number)))
+
+    def poll(self, now: int) -> bool:
+        """Let the application poll, unless it is busy. Nothing happens before the consumer knows some metadata."""
+        member, left_ms, self.busy_end = self.member, self.busy_end - now if self.busy_end else 0, 0
+        if member is None or member.is_closed:
+            return False
+        delay_ms = left_ms if left_ms > 0 else member.settings.processing_ms
+        self.effects.append(Timer(self.number, delay_ms, events.Poll(self.number)))
+        if left_ms <= 0 and self.metadata.last is not None:
+            member.observer.poll(member, member.poll(now))
+        return self.run(now)
+
+    def keep_busy(self, duration_ms: int, now: int) -> bool:
+        """Let the application need so long for the records of its last poll. Heartbeats go on."""
+        self.busy_end = now + duration_ms
+        return self.member is not None
+
+    def send_member_heartbeat(self, now: int) -> bool:
+        """Let the member send a heartbeat, if it is in the group."""
+        if self.member is None or self.member.is_closed:
+            return False
+        self.member.heartbeat(now)
+        interval_ms = self.member.settings.heartbeat_interval_ms
+        self.effects.append(Timer(self.number, interval_ms, events.SendMemberHeartbeat(self.number)))
+        return self.run(now)
+
+    def close(self, downtime_ms: int, _now: int) -> bool:
+        """Let the application close its consumer, and start again later."""
+        if self.member is None or self.member.is_closing or self.member.is_closed:
+            return False
+        self.member.is_closing = True
+        self.effects.append(Timer(self.number, downtime_ms, events.Reopen(self.number)))
+        return True
+
+    def reopen(self, now: int) -> bool:
+        """Let the application start again, once its consumer is closed."""
+        if self.member is None or not self.member.is_closing:
+            return False
+        if self.member.is_closed:
+            return self.restart_client(now)
+        self.effects.append(Timer(self.number, self.member.settings.heartbeat_interval_ms, events.Reopen(self.number)))
+        return True
+
+    def restart_client(self, now: int) -> bool:
+        """Start as another process. The first spare id may be in use, since a request with it may have arrived."""
+        if self.member is None or self.group is None:
+            return False
+        self.member.stop()
+        self.forget()
+        self.fetcher, self.is_looking, self.busy_end = Fetcher(self.settings, self.metadata), False, 0
+        self.start(self.group, self.member.spare_ids[1:])
+        return self.run(now)
+
+    def vanish(self, _now: int) -> bool:
+        """End for good, without a word to anybody."""
+        if (member := self.member) is not None:
+            member.stop()
+            member.is_closing, member.is_closed, member.owned = False, True, 0
+            member.awaited.clear()
+        return member is not None
+
+
+class Operator(NetworkClient):
+    """An operator who changes topics and offsets, and does not try again."""
+
+    def __init__(self, number: int, shared: Applications) -> None:
+        """The operator needs no metadata."""
+        super().__init__(number, shared.brokers, shared.effects, NEVER, NEVER)
+        self.is_asking = True
+
+    def request(self, broker: int, request: Request, now: int) -> bool:
+        """Send a request."""
+        return bool(self.ask(Exchange(broker, request, lambda *_: None), now))
+
+    def create_topic(self, topic: Topic, now: int) -> bool:
+        """Create a topic."""
+        return self.request(self.next_broker(), CreateTopicsRequest((topic,)), now)
+
+    def grow_topic(self, name: str, partitions: int, now: int) -> bool:
+        """Let a topic grow."""
+        return self.request(self.next_broker(), CreatePartitionsRequest(((name, partitions),)), now)
+
+    def delete_topic(self, name: str, now: int) -> bool:
+        """Delete a topic."""
+        return self.request(self.next_broker(), DeleteTopicsRequest((name,)), now)
+
+    def delete_offsets(self, group_id: str, broker: int, now: int) -> bool:
+        """Delete all offsets of a group."""
+        return self.request(broker, OffsetDeleteRequest(-1, group_id=group_id), now)

@@ -1,0 +1,303 @@
+"""A consumer in a group of the classic protocol: it joins, may have to assign the partitions, and takes its own.
+
+Before an eager consumer joins again, it commits its positions and gives up all partitions. A cooperative one goes on,
+and gives up only what its new assignment lacks. Then it joins once more, so that another member can have it. If it has
+missed a generation, it has lost all partitions, because others may have got them.
+
+Source: AbstractCoordinator and ConsumerCoordinator of Apache Kafka's clients; KIP-62, KIP-345, KIP-394, KIP-429.
+"""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import Final
+
+from logproof.model.client.fetcher import Fetcher
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity
+from logproof.model.group.assignors.by_sets import Topics, assign, run_assignor, subscribed
+from logproof.model.group.assignors.sticky import assign_sticky_by_belief
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import PartitionSet
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import (
+    NO_GENERATION,
+    NO_MEMBER,
+    NO_USER_DATA,
+    ClaimingMember,
+    Error,
+    HeartbeatRequest,
+    HeartbeatResponse,
+    JoinGroupRequest,
+    JoinGroupResponse,
+    LeaveGroupRequest,
+    OffsetCommitRequest,
+    Request,
+    Response,
+    SyncGroupRequest,
+    SyncGroupResponse,
+    UserData,
+)
+
+REFUSALS: Final = frozenset({Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION})
+"""After these errors, the consumer has lost its partitions, and joins anew."""
+
+
+class Stage(Enum):
+    """How far a consumer is. See AbstractCoordinator.MemberState."""
+
+    ABSENT = auto()
+    """It has not asked for a place in the group yet."""
+    UNJOINED = auto()
+    """It is in no generation any more."""
+    JOINING = auto()
+    """It is about to ask for the next generation, or waits for it."""
+    SYNCING = auto()
+    """It has asked for its assignment."""
+    ASSIGNED = auto()
+    """It has its assignment, and takes it with the next poll."""
+    STABLE = auto()
+
+
+class ClassicMember(GroupMember):
+    """One consumer."""
+
+    def __init__(self, identity: Identity, settings: Settings, observer: Observer, fetcher: Fetcher) -> None:
+        """Create a consumer that is not in the group yet."""
+        super().__init__(identity, settings, observer, fetcher)
+        self.stage = Stage.ABSENT
+        self.must_rejoin = True
+        self.rejoin_needed = False
+        """Whether it has given up partitions that others get when all have joined again."""
+        self.refusal: Error | None = None
+        """Why it is no member of the present generation. It gives up its partitions with the next poll."""
+        self.assignment: PartitionSet = 0
+        self.user_data = NO_USER_DATA
+        """What it remembers of its last assignment, as Kafka's StickyAssignor does."""
+        self.assigned: tuple[int, Topics] | None = None
+        """If it is the leader: its generation, and the topics whose partitions it has assigned."""
+        self.revocation_end = 0
+        """Until when the consumer tries to commit the offsets of the partitions that it gives up."""
+
+    @property
+    def is_cooperative(self) -> bool:
+        """Whether the consumer keeps its partitions while it rejoins."""
+        return self.settings.protocol is Protocol.COOPERATIVE
+
+    @property
+    def forgets_commits(self) -> bool:
+        """Whether each poll sends the last commit anew, and no answer to an earlier one counts."""
+        return self.settings.switches.new_commit_with_each_poll and not self.is_closing
+
+    # -- the application
+
+    def reconcile(self) -> None:
+        """Lose partitions, take the new assignment, or join again."""
+        if self.refusal is not None:
+            self.lose_membership(self.refusal)
+        if self.revoking:
+            if self.forgets_commits:
+                self.commit(self.revoking)
+            elif not self.is_awaiting(OffsetCommitRequest):
+                self.begin_revocation(self.revoking)
+        elif self.is_closing:
+            self.begin_revocation(self.owned)
+        elif self.stage is Stage.ASSIGNED:
+            self.take_assignment()
+        elif self.stage is Stage.JOINING:
+            self.send_join()
+        elif self.must_rejoin or (self.stage is Stage.STABLE and self.has_other_topics()):
+            self.join()
+
+    def topics(self) -> Topics:
+        """The topics of the group, as far as the consumer has heard of them."""
+        return subscribed(self.fetcher.metadata.topics, self.settings.topics)
+
+    def has_other_topics(self) -> bool:
+        """Whether it is the leader, and the topics have changed since it has assigned their partitions."""
+        return self.assigned is not None and self.assigned[1] != self.topics()
+
+    def lose_membership(self, refusal: Error) -> None:
+        """Be in no generation any more. The partitions are lost: others may own them already."""
+        self.lose_partitions()
+        self.revoking, self.refusal, self.generation = 0, None, NO_GENERATION
+        self.stage, self.must_rejoin, self.rejoin_needed = Stage.UNJOINED, True, False
+        if refusal is Error.UNKNOWN_MEMBER_ID:
+            self.observer.leave(self)
+            self.spare_ids = self.spare_ids[1:]
+            self.member_id, self.stage = NO_MEMBER, Stage.ABSENT
+        else:
+            self.observer.lose_membership(self)
+
+    def begin_revocation(self, partitions: PartitionSet) -> None:
+        """Commit the offsets of some partitions before giving them up."""
+        if not self.revoking:
+            self.revocation_end = self.now + self.settings.max_poll_interval_ms
+        self.revoking = partitions
+        if self.now >= self.revocation_end or not self.commit(partitions):
+            self.end_revocation()
+
+    def end_revocation(self) -> None:
+        """Give up partitions, and join again, so that others can have them."""
+        self.revoke_partitions(self.revoking)
+        if self.is_closing:
+            self.leave()
+        elif self.stage is Stage.JOINING:
+            self.send_join()
+        else:
+            self.must_rejoin = True
+
+    def leave(self) -> None:
+        """Leave the group, unless the consumer is a static member, whose partitions nobody else gets for a while."""
+        if self.instance is None and self.member_id != NO_MEMBER:
+            self.requests.append(LeaveGroupRequest(self.member_id))
+        self.end_membership()
+
+    def end_membership(self) -> None:
+        """Do nothing more."""
+        if self.stage is not Stage.ABSENT and not self.is_closed:
+            self.observer.leave(self)
+        self.stage, self.is_closed = Stage.ABSENT, True
+        self.awaited.clear()
+
+    def stop(self) -> None:
+        """End with the process."""
+        self.end_membership()
+        super().stop()
+
+    def end_commit(self, error: Error) -> None:
+        """Give up the partitions whose offsets were committed. If the coordinator has changed, try again."""
+        is_last = not self.is_awaiting(OffsetCommitRequest)
+        if self.revoking and is_last and error not in OTHER_COORDINATOR and not self.forgets_commits:
+            self.end_revocation()
+
+    def take_assignment(self) -> None:
+        """Own what was assigned, and give up the rest."""
+        self.stage, self.user_data = Stage.STABLE, UserData(self.generation, self.assignment)
+        new, revoked = self.assignment & ~self.owned, self.owned & ~self.assignment
+        self.owned |= new
+        if revoked:
+            self.rejoin_needed = True
+            self.begin_revocation(revoked)
+        self.observer.take(self, new)
+
+    # -- joining
+
+    def join(self) -> None:
+        """Begin to join. An eager consumer gives up its partitions first."""
+        self.stage, self.must_rejoin, self.rejoin_needed = Stage.JOINING, False, False
+        self.awaited = {
+            number: request for number, request in self.awaited.items() if type(request) is not SyncGroupRequest
+        }
+        keeps_partitions = self.is_cooperative or self.settings.switches.partitions_kept_while_joining
+        if self.owned and not keeps_partitions:
+            self.begin_revocation(self.owned)
+        else:
+            self.send_join()
+        self.observer.join(self)
+
+    def send_join(self) -> None:
+        """Ask to be in the next generation, unless the consumer has asked already."""
+        if self.now >= self.retry_ms and not self.is_awaiting(JoinGroupRequest):
+            claims = (self.owned, NO_USER_DATA) if self.is_cooperative else (0, self.user_data)
+            self.requests.append(
+                JoinGroupRequest(self.member_id, self.spare_ids[0], self.instance, self.generation, *claims)
+            )
+
+    def handle_group_response(self, request: Request, response: Response) -> None:
+        """Take the response to a request of the group's protocol."""
+        if response.error is Error.FENCED_INSTANCE_ID:
+            if getattr(request, "member_id", None) == self.member_id:
+                self.lose_partitions()
+                self.end_membership()
+        elif isinstance(response, JoinGroupResponse) and self.stage is Stage.JOINING:
+            self.handle_join(response)
+        elif isinstance(response, SyncGroupResponse) and self.stage is Stage.SYNCING:
+            self.handle_sync(response)
+        elif isinstance(response, HeartbeatResponse) and isinstance(request, HeartbeatRequest):
+            self.handle_heartbeat(request, response)
+
+    def handle_join(self, response: JoinGroupResponse) -> None:
+        """Learn of the new generation. The leader assigns the partitions."""
+        if response.error is Error.MEMBER_ID_REQUIRED:
+            self.use_member_id(response.member_id)
+            self.send_join()
+        elif response.error is Error.GROUP_MAX_SIZE_REACHED:
+            # Kafka's consumer fails for good. Here, its application starts it again.
+            self.retry_ms = self.now + self.settings.heartbeat_interval_ms
+            self.refusal = None if self.member_id == NO_MEMBER else Error.UNKNOWN_MEMBER_ID
+        elif response.error in REFUSALS:
+            self.refusal = response.error
+        elif response.error is Error.NONE:
+            self.use_member_id(response.member_id)
+            has_missed = response.generation != self.generation + 1 and self.owned != 0
+            if has_missed and not self.settings.switches.missed_generation_ignored:
+                self.lose_partitions()
+                self.must_rejoin = self.rejoin_needed = True
+            self.generation, self.stage = response.generation, Stage.SYNCING
+            if response.members is None:
+                self.assigned = None
+            assignments = None if response.members is None else self.assign(response.members)
+            self.requests.append(SyncGroupRequest(self.member_id, self.instance, self.generation, assignments))
+            self.observer.take_generation(self)
+
+    def use_member_id(self, member_id: int) -> None:
+        """Take over the member id that the coordinator names."""
+        self.member_id = member_id
+        self.spare_ids = self.spare_ids[member_id == self.spare_ids[0] :]
+
+    def handle_sync(self, response: SyncGroupResponse) -> None:
+        """Learn of the assignment."""
+        if response.error is Error.NONE:
+            self.stage, self.assignment = Stage.ASSIGNED, response.assignment
+        else:
+            self.fail(response.error)
+
+    def fail(self, error: Error) -> None:
+        """Join again after an error."""
+        self.must_rejoin = True
+        if error in REFUSALS:
+            self.refusal = error
+
+    def repeat(self, request: Request) -> None:
+        """Join again if a SyncGroup has got no response. The next poll repeats a JoinGroup."""
+        if isinstance(request, SyncGroupRequest) and self.stage is Stage.SYNCING:
+            self.must_rejoin = True
+
+    def assign(self, members: tuple[ClaimingMember, ...]) -> dict[int, PartitionSet]:
+        """Assign the partitions to all members."""
+        switches, assignor = self.settings.switches, self.settings.assignor
+        if self.assigned is None or self.assigned[0] != self.generation:
+            self.assigned = self.generation, self.topics()
+        topics = self.assigned[1]
+        if assignor == "sticky":
+            members = tuple(
+                m._replace(generation=m.user_data.generation, owned=m.user_data.partitions) for m in members
+            )
+            if switches.generation_of_user_data_ignored:
+                return run_assignor(assign_sticky_by_belief, members, topics)
+        return assign("sticky" if switches.assigned_at_once else assignor, members, topics)
+
+    # -- heartbeats
+
+    def heartbeat(self, now: int) -> None:
+        """Tell the coordinator that the consumer lives, or leave if the application has not polled for too long."""
+        self.now = now
+        is_member = self.generation != NO_GENERATION and self.refusal is None
+        if self.is_closed or not is_member or self.stage is Stage.JOINING or self.is_awaiting(HeartbeatRequest):
+            return
+        if now - self.polled_ms > self.settings.max_poll_interval_ms:
+            self.requests.append(LeaveGroupRequest(self.member_id))
+            self.fail(Error.UNKNOWN_MEMBER_ID)
+        else:
+            self.requests.append(HeartbeatRequest(self.member_id, self.instance, self.generation))
+
+    def handle_heartbeat(self, request: HeartbeatRequest, response: HeartbeatResponse) -> None:
+        """Join again if the coordinator asks for it, or does not know the consumer. Old news is ignored."""
+        is_current = (request.member_id, request.generation) == (self.member_id, self.generation)
+        is_ignored = not is_current or self.stage is Stage.JOINING
+        if is_ignored and not self.settings.switches.heartbeat_resets_joining_consumer:
+            return
+        if response.error is Error.REBALANCE_IN_PROGRESS:
+            self.must_rejoin = True
+        elif response.error in REFUSALS:
+            self.fail(response.error)

@@ -1,0 +1,112 @@
+"""The events of clients. The methods with the same names say what they do."""
+
+from __future__ import annotations
+
+from logproof.model.events import Count, Event, Number
+from logproof.model.protocol import Topic
+
+
+class ClientEvent(Event, frozen=True):
+    """An event of a client."""
+
+    client: Number
+
+    @property
+    def actor(self) -> int:
+        """The client."""
+        return self.client
+
+
+class Wake(ClientEvent, frozen=True):
+    """A timer of the client ends."""
+
+
+class HandleRequest(ClientEvent, frozen=True):
+    """A request arrives at a broker."""
+
+    correlation_id: Number
+    broker: Number
+
+
+class TakeAnswer(ClientEvent, frozen=True):
+    """The response to a request arrives."""
+
+    correlation_id: Number
+
+
+class GiveUp(ClientEvent, frozen=True):
+    """The client no longer waits for a response."""
+
+    correlation_id: Number
+
+
+class Disconnect(ClientEvent, frozen=True):
+    """The client hears that its connection to a broker is broken."""
+
+    broker: Number
+
+
+class Send(ClientEvent, frozen=True):
+    """An application sends records, which all have the same key or none."""
+
+    count: Count
+    topic: str = "t"
+    key: int | None = None
+
+
+class Poll(ClientEvent, frozen=True):
+    """The application of a group member polls."""
+
+
+class KeepBusy(ClientEvent, frozen=True):
+    """An application needs so long for the records of its last poll."""
+
+    duration_ms: Number
+
+
+class SendMemberHeartbeat(ClientEvent, frozen=True):
+    """It is time for the heartbeat of a member."""
+
+
+class Close(ClientEvent, frozen=True):
+    """An application closes its consumer, and starts again later."""
+
+    downtime_ms: Number
+
+
+class Reopen(ClientEvent, frozen=True):
+    """An application starts again, if its consumer is closed."""
+
+
+class RestartClient(ClientEvent, frozen=True):
+    """The process of a member starts again after a crash."""
+
+
+class Vanish(ClientEvent, frozen=True):
+    """The process of a member ends for good."""
+
+
+class CreateTopic(ClientEvent, frozen=True):
+    """An operator creates a topic."""
+
+    topic: Topic
+
+
+class GrowTopic(ClientEvent, frozen=True):
+    """An operator adds partitions to a topic, so that it has so many."""
+
+    name: str
+    partitions: Count
+
+
+class DeleteTopic(ClientEvent, frozen=True):
+    """An operator deletes a topic."""
+
+    name: str
+
+
+class DeleteOffsets(ClientEvent, frozen=True):
+    """An operator asks a broker to delete all offsets of a group."""
+
+    group_id: str
+    broker: Number

@@ -1,0 +1,327 @@
+"""How a consumer reads partitions: it keeps its positions through changes of the leader, and notices truncated logs.
+
+`Fetcher.next_requests` returns what the consumer sends. Each broker has at most one request of each kind under way.
+Records wait in their `Position` until the application takes them, and only then more are fetched.
+
+After a change of the leader, the consumer asks the new one where its log has the end of the epoch of the last record
+that was read. If that is before its position, these records are gone, and it goes back to that end (KIP-320). If a
+leader names a closer replica, the consumer reads from there for a while (KIP-392).
+
+Source: org.apache.kafka.clients.consumer.internals.SubscriptionState, FetchCollector, AbstractFetch and
+OffsetFetcherUtils; KIP-320, KIP-392, KIP-951.
+Left out: fetch sessions; transactions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Any, Final, Literal, NamedTuple
+
+from logproof.model.client.metadata import ClientMetadata
+from logproof.model.events import NEVER
+from logproof.model.group.partitions import PartitionSet
+from logproof.model.log.records.batch import read_header, records
+from logproof.model.protocol import (
+    EARLIEST,
+    LATEST,
+    NO_EPOCH,
+    NO_HINT,
+    NO_LEADER,
+    NO_OFFSET,
+    EpochQuery,
+    Error,
+    Fetched,
+    FetchPartition,
+    FetchRequest,
+    FetchResponse,
+    FoundOffset,
+    Leader,
+    ListOffsetsRequest,
+    OffsetForLeaderEpochRequest,
+    OffsetQuery,
+    OffsetsResponse,
+    PartitionId,
+    PartitionOffset,
+    Response,
+)
+
+Query = FetchPartition | EpochQuery | OffsetQuery
+ReadRequest = FetchRequest | OffsetForLeaderEpochRequest | ListOffsetsRequest
+LENGTH_END: Final = 12
+"""The length of a batch counts the bytes after so many."""
+OUTDATED_METADATA: Final = frozenset(
+    {
+        Error.NETWORK_EXCEPTION,
+        Error.NOT_LEADER_OR_FOLLOWER,
+        Error.FENCED_LEADER_EPOCH,
+        Error.KAFKA_STORAGE_ERROR,
+        Error.UNKNOWN_TOPIC_ID,
+    }
+)
+"""After these errors, the consumer asks who the leader is, and no longer reads from a replica that was named to it."""
+
+
+@dataclass(frozen=True, slots=True)
+class ConsumerSwitches:
+    """The bugs of a consumer. By default, there are none."""
+
+    follower_out_of_range_resets: bool = False
+    """Before KIP-392: the consumer resets its position if it is out of range on a follower that lags behind."""
+    position_not_validated: bool = False
+    """Before KIP-320: after a change of the leader, the consumer doesn't check whether its position still exists."""
+    preferred_replica_kept: bool = False
+    """KAFKA-14379: the consumer returns to a replica that can't serve it."""
+
+
+@dataclass(frozen=True, slots=True)
+class ConsumerSettings:
+    """The configuration of a consumer, with Apache Kafka's names and defaults."""
+
+    auto_offset_reset: Literal["earliest", "latest", "none"] = "latest"
+    client_rack: int | None = None
+    request_timeout_ms: int = 30_000
+    retry_backoff_ms: int = 100
+    metadata_max_age_ms: int = 300_000
+    """For so long, the consumer reads from a replica that the leader has named."""
+    fetch_max_wait_ms: int = 50
+    """So long a broker holds a fetch back that finds no records. Apache Kafka's default is 500."""
+    topics: tuple[str, ...] = ("t",)
+    """What it reads, unless it is a member of a group."""
+    group_id: str | None = None
+    group_instance_id: int | None = None
+    switches: ConsumerSwitches = ConsumerSwitches()
+
+
+class FetchState(Enum):
+    """Whether the position can be used."""
+
+    FETCHING = auto()
+    AWAIT_VALIDATION = auto()
+    AWAIT_RESET = auto()
+    STOPPED = auto()
+    """The position doesn't exist, and without auto.offset.reset, the application must choose another one."""
+
+
+class ConsumedRecord(NamedTuple):
+    """A record as the application gets it."""
+
+    offset: int
+    value: bytes | None
+    key: bytes | None = None
+    leader_epoch: int = NO_EPOCH
+
+
+class Records(NamedTuple):
+    """The records of a partition that a poll returns."""
+
+    partition: PartitionId
+    records: tuple[ConsumedRecord, ...]
+
+
+class Position:
+    """Where a consumer reads one partition."""
+
+    def __init__(
+        self, partition: PartitionId, settings: ConsumerSettings, offset: int = 0, epoch: int = NO_EPOCH
+    ) -> None:
+        """Begin at an offset. No leader is known yet."""
+        self.partition, self.settings, self.state = partition, settings, FetchState.FETCHING
+        self.offset, self.offset_epoch = offset, epoch
+        """The offset of the next record for the application, and the leader epoch of the record before it."""
+        self.buffer: list[ConsumedRecord] = []
+        self.fetched: PartitionOffset | None = None
+        """Where the records in the buffer end."""
+        self.leader, self.high_watermark = NO_HINT, 0
+        self.preferred_read_replica: int | None = None
+        self.preferred_until_ms = self.retry_ms = 0
+        self.query: Query | None = None
+        """The one that is under way."""
+        self.uncertain_checks: list[tuple[int, int]] = []
+        """The checks of the position that a leader answered with an earlier epoch, and where the consumer went on.
+
+        The leader's log may differ even before this offset, and the consumer doesn't notice. It never uses this list.
+        """
+
+    @property
+    def is_known(self) -> bool:
+        """Whether the offset means anything."""
+        return self.state is FetchState.FETCHING or self.state is FetchState.AWAIT_VALIDATION
+
+    @property
+    def reached(self) -> PartitionOffset:
+        """How far the application has come."""
+        return PartitionOffset(self.partition, self.offset, self.offset_epoch)
+
+    # -- what changes the position
+
+    def seek(self, offset: int) -> None:
+        """Continue at an offset that the application has chosen."""
+        self.offset, self.offset_epoch, self.state = offset, NO_EPOCH, FetchState.FETCHING
+        self.buffer, self.fetched = [], None
+
+    def update_leader(self, leader: Leader) -> None:
+        """Learn of a leader. The position must be checked there, if its epoch is known. Older news are ignored."""
+        if leader.epoch <= self.leader.epoch:
+            return
+        self.leader, self.retry_ms = leader, 0
+        if self.is_known:
+            self.preferred_read_replica, self.buffer, self.fetched = None, [], None
+            is_checked = self.offset_epoch == NO_EPOCH or self.settings.switches.position_not_validated
+            self.state = FetchState.FETCHING if is_checked else FetchState.AWAIT_VALIDATION
+
+    def reset(self) -> None:
+        """Give up the position, because there is no such offset."""
+        self.state = FetchState.STOPPED if self.settings.auto_offset_reset == "none" else FetchState.AWAIT_RESET
+
+    def take(self, count: int) -> tuple[ConsumedRecord, ...]:
+        """Hand up to so many records to the application."""
+        taken, self.buffer = tuple(self.buffer[:count]), self.buffer[count:]
+        if self.buffer:
+            self.offset, self.offset_epoch = taken[-1].offset + 1, taken[-1].leader_epoch
+        elif self.fetched is not None:
+            (_, self.offset, self.offset_epoch), self.fetched = self.fetched, None
+        return taken
+
+    # -- requests
+
+    def next_query(self, now: int) -> tuple[int, Query]:
+        """The query that the state calls for, and the broker for it."""
+        broker, epoch = self.leader
+        if self.state is FetchState.AWAIT_VALIDATION:
+            return broker, EpochQuery(self.partition, self.offset_epoch, epoch)
+        if self.state is FetchState.AWAIT_RESET:
+            timestamp = LATEST if self.settings.auto_offset_reset == "latest" else EARLIEST
+            return broker, OffsetQuery(self.partition, timestamp, epoch)
+        if now > self.preferred_until_ms:
+            self.preferred_read_replica = None
+        replica = self.preferred_read_replica
+        return broker if replica is None else replica, FetchPartition(self.partition, self.offset, epoch)
+
+    def handle_result(self, query: Query, result: Fetched | FoundOffset, now: int) -> None:
+        """Take the answer to the query that was under way."""
+        self.query = None
+        if result.error is Error.OFFSET_OUT_OF_RANGE:
+            self.handle_out_of_range(now)
+        elif result.error:
+            self.handle_error(result, now)
+        elif isinstance(result, Fetched):
+            self.handle_fetch(result, now)
+        elif isinstance(query, EpochQuery):
+            self.handle_epoch_end(result, query)
+        elif self.state is FetchState.AWAIT_RESET:
+            self.seek(result.offset)
+
+    def handle_error(self, result: Fetched | FoundOffset, now: int) -> None:
+        """Try again later, at the leader if that may have changed."""
+        self.retry_ms = now + self.settings.retry_backoff_ms
+        if result.error in OUTDATED_METADATA:
+            if not self.settings.switches.preferred_replica_kept:
+                self.preferred_read_replica = None
+            self.update_leader(result.current_leader)
+
+    def handle_out_of_range(self, now: int) -> None:
+        """Read from the leader if a follower doesn't have the position. If the leader doesn't have it, it is gone."""
+        if self.state is not FetchState.FETCHING:
+            return
+        if self.preferred_read_replica is not None and not self.settings.switches.follower_out_of_range_resets:
+            self.preferred_read_replica = None
+            return
+        self.retry_ms = now + self.settings.retry_backoff_ms
+        self.reset()
+
+    def handle_fetch(self, result: Fetched, now: int) -> None:
+        """Keep the records from the position on for the application, or note the replica to read from."""
+        if self.state is not FetchState.FETCHING:
+            return
+        self.high_watermark, data = result.high_watermark, result.records
+        if result.preferred_read_replica is not None:
+            self.preferred_read_replica = result.preferred_read_replica
+            self.preferred_until_ms = now + self.settings.metadata_max_age_ms
+        while data:
+            header = read_header(data)
+            size, epoch = LENGTH_END + header[1], header.leader_epoch
+            found = records(data[:size])
+            self.buffer += [ConsumedRecord(r.offset, r.value, r.key, epoch) for r in found if r.offset >= self.offset]
+            if header.next_offset > self.offset:
+                self.fetched = PartitionOffset(self.partition, header.next_offset, epoch)
+            data = data[size:]
+
+    def handle_epoch_end(self, result: FoundOffset, query: EpochQuery) -> None:
+        """Go back to where the leader's log ends the epoch, if that is before the position."""
+        if self.state is not FetchState.AWAIT_VALIDATION or query.current_leader_epoch != self.leader.epoch:
+            return
+        if NO_EPOCH < result.leader_epoch < self.offset_epoch:
+            self.uncertain_checks.append((result.leader_epoch, min(result.offset, self.offset)))
+        if result.leader_epoch == NO_EPOCH:
+            self.reset()
+        elif result.offset >= self.offset:
+            self.state = FetchState.FETCHING
+        elif self.settings.auto_offset_reset == "none":
+            self.state = FetchState.STOPPED
+        else:
+            self.offset, self.offset_epoch, self.state = result.offset, result.leader_epoch, FetchState.FETCHING
+
+
+class Fetcher:
+    """The positions of a consumer, and the requests that serve them."""
+
+    def __init__(self, settings: ConsumerSettings, metadata: ClientMetadata) -> None:
+        """It reads nothing yet."""
+        self.settings, self.metadata = settings, metadata
+        self.positions: dict[PartitionId, Position] = {}
+        self.busy = set[tuple[int, type]]()
+        """The brokers that have a request, with the type of its queries."""
+        self.wake_ms = NEVER
+        """When a backoff ends, according to the last `next_requests`."""
+
+    def add(self, partition: PartitionId, offset: int = NO_OFFSET, epoch: int = NO_EPOCH) -> None:
+        """Begin to read a partition. Without an offset, auto.offset.reset decides where."""
+        position = self.positions[partition] = Position(partition, self.settings, max(offset, 0), epoch)
+        position.update_leader(self.metadata.leaders.get(partition, NO_HINT))
+        if offset == NO_OFFSET and self.settings.auto_offset_reset != "earliest":
+            position.reset()
+
+    def take_records(self, count: int, paused: PartitionSet = 0) -> list[Records]:
+        """Hand up to so many records of each partition to the application."""
+        ready = [it for p, it in self.positions.items() if it.fetched is not None and not paused >> p & 1]
+        return [Records(it.partition, taken) for it in ready if (taken := it.take(count))]
+
+    def next_requests(self, now: int) -> list[tuple[int, ReadRequest]]:
+        """The requests that are due, with their brokers. A leader from before the position can't judge it."""
+        queries, self.wake_ms = dict[tuple[int, type], list[Any]](), NEVER
+        for position in self.positions.values():
+            if position.query is not None or position.fetched is not None or position.state is FetchState.STOPPED:
+                continue
+            if position.leader.broker == NO_LEADER or position.leader.epoch < position.offset_epoch:
+                self.metadata.is_needed = True
+            elif now < position.retry_ms:
+                self.wake_ms = min(self.wake_ms, position.retry_ms)
+            else:
+                broker, query = position.next_query(now)
+                if (broker, type(query)) not in self.busy:
+                    position.query = query
+                    queries.setdefault((broker, type(query)), []).append(query)
+        self.busy.update(queries)
+        return [(broker, self.request_of(tuple(parts))) for (broker, _), parts in queries.items()]
+
+    def request_of(self, queries: tuple[Any, ...]) -> ReadRequest:
+        """The request with some queries of one type."""
+        if isinstance(queries[0], FetchPartition):
+            return FetchRequest(queries, self.settings.fetch_max_wait_ms, self.settings.client_rack)
+        return (OffsetForLeaderEpochRequest if isinstance(queries[0], EpochQuery) else ListOffsetsRequest)(queries)
+
+    def handle_response(self, broker: int, request: ReadRequest, response: Response | None, now: int) -> None:
+        """Take the response to a request, or give it up."""
+        queries: Sequence[Query] = request.partitions
+        self.busy.discard((broker, type(queries[0])))
+        results: Sequence[Fetched | FoundOffset] = [Fetched(Error.NETWORK_EXCEPTION)] * len(queries)
+        if isinstance(response, FetchResponse | OffsetsResponse):
+            results = response.partitions
+        for query, result in zip(queries, results, strict=True):
+            position = self.positions.get(query.partition)
+            if position is not None and position.query is query:
+                position.handle_result(query, result, now)
+                if result.error in OUTDATED_METADATA:
+                    self.metadata.is_needed = True

@@ -1,0 +1,244 @@
+"""A consumer in a group: it owns partitions, hands their records to its application, and commits its positions.
+
+An application polls, processes the records that it got, and polls again. So whatever an earlier poll returned has been
+processed when the next one begins, and may be committed. How the consumer gets and loses partitions is up to the
+protocol of its group; see `classic_member` and `modern_member`.
+
+Every method is one event. What the consumer sends is in `requests` afterwards. The caller removes it.
+
+Source: KafkaConsumer, SubscriptionState and ConsumerCoordinator.maybeAutoCommitOffsetsAsync of Apache Kafka.
+Left out: commits by the application.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from typing import Final, NamedTuple
+
+from logproof.model.client.fetcher import Fetcher, Records
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
+from logproof.model.group.settings import Settings
+from logproof.model.protocol import (
+    NO_GENERATION,
+    NO_MEMBER,
+    NO_OFFSET,
+    Error,
+    GroupRequest,
+    OffsetCommitRequest,
+    OffsetCommitResponse,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    PartitionOffset,
+    Request,
+    Response,
+)
+
+OTHER_COORDINATOR: Final = frozenset(
+    {Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE}
+)
+"""After these errors, the consumer asks who the coordinator is, and repeats its request."""
+
+
+class Identity(NamedTuple):
+    """Who a consumer is: the client whose process it is, and its instance id if it is static.
+
+    It uses up its spare member ids one by one.
+    """
+
+    client: int
+    spare_ids: range
+    instance: int | None
+
+
+class GroupMember(ABC):
+    """What consumers have in common, whatever the protocol of their group."""
+
+    def __init__(self, identity: Identity, settings: Settings, observer: Observer, fetcher: Fetcher) -> None:
+        """Create a consumer that is not in the group yet."""
+        self.client, self.spare_ids, self.instance = identity
+        self.settings, self.observer, self.fetcher = settings, observer, fetcher
+        self.member_id, self.generation = NO_MEMBER, NO_GENERATION
+        """The generation or, in a group of KIP-848, the member epoch."""
+        self.is_closing = self.is_closed = False
+        """Whether the application has closed the consumer, and whether that is done."""
+        self.owned: PartitionSet = 0
+        self.revoking: PartitionSet = 0
+        """The partitions whose offsets are being committed before they are given up. Nothing is read from them."""
+        self.positions = fetcher.positions
+        """Where it reads, for each partition whose committed offset it has heard."""
+        self.processed: dict[int, PartitionOffset] = {}
+        """The offset up to which all records are processed."""
+        self.committed: dict[int, int] = {}
+        """The last offset that it has committed."""
+        self.awaited: dict[int, Request] = {}
+        """The requests under way, by number."""
+        self.requests: list[GroupRequest] = []
+        self.needs_coordinator = True
+        self.retry_ms = 0
+        """Until when the consumer waits before it repeats a request."""
+        self.commit_ms = 0
+        """When positions are committed next."""
+        self.offsets_check_ms = settings.offsets_check_interval_ms
+        """When the application asks for all committed offsets next."""
+        self.now = self.polled_ms = 0
+
+    # -- the application
+
+    def poll(self, now: int) -> list[Records]:
+        """Return new records. The application has processed those of the last poll."""
+        self.now = self.polled_ms = now
+        self.processed.update((p, it.reached) for p, it in self.positions.items() if it.is_known)
+        if self.is_closed:
+            return []
+        self.reconcile()
+        if now >= self.commit_ms and not self.revoking and not self.is_awaiting(OffsetCommitRequest):
+            self.commit_ms = now + self.settings.auto_commit_interval_ms
+            old = set_of(p for p, offset, _ in self.processed.values() if offset == self.committed.get(p))
+            self.commit(self.owned if self.settings.commits_old_positions else self.owned & ~old)
+        self.fetch_offsets()
+        paused = 0 if self.settings.switches.processing_while_revoking else self.revoking
+        return self.fetcher.take_records(self.settings.max_poll_records, paused)
+
+    @abstractmethod
+    def reconcile(self) -> None:
+        """Do what the group asks for, as far as it is the application's turn: its callbacks run within a poll."""
+
+    # -- partitions
+
+    def add_partitions(self, partitions: PartitionSet) -> None:
+        """Own more partitions. They are read once their committed offsets are known."""
+        if partitions:
+            self.owned |= partitions
+            self.observer.take(self, partitions)
+
+    def revoke_partitions(self, partitions: PartitionSet) -> None:
+        """Give up some partitions."""
+        if partitions:
+            self.observer.hand_over(self, partitions)
+            self.drop_partitions(partitions)
+            self.observer.revoke(self, partitions)
+
+    def lose_partitions(self) -> None:
+        """Have no partitions any more. Others may own them already."""
+        if self.owned:
+            lost = self.owned
+            self.drop_partitions(lost)
+            self.observer.lose(self, lost)
+
+    def drop_partitions(self, partitions: PartitionSet) -> None:
+        """No longer read some partitions."""
+        self.owned &= ~partitions
+        self.revoking &= ~partitions
+        for partition in partitions_of(partitions):
+            self.positions.pop(partition, None)
+            self.processed.pop(partition, None)
+            self.committed.pop(partition, None)
+
+    @abstractmethod
+    def leave(self) -> None:
+        """Leave the group, now that all partitions are given up. A static member is only away for a while."""
+
+    def stop(self) -> None:
+        """End with the process."""
+        self.observer.stop(self)
+
+    # -- offsets
+
+    def commit(self, partitions: PartitionSet) -> bool:
+        """Commit what is processed of some partitions. Returns whether there was anything."""
+        offsets = tuple(self.processed[p] for p in partitions_of(partitions) if p in self.processed)
+        if self.settings.switches.commit_of_prefetched_records:
+            offsets = tuple(self.positions[it.partition].fetched or it for it in offsets)
+        if offsets:
+            self.requests.append(OffsetCommitRequest(self.member_id, self.instance, self.generation, offsets))
+        return bool(offsets)
+
+    def note_commit(self, request: OffsetCommitRequest, error: Error) -> None:
+        """Remember what is committed, or that nobody knows."""
+        for partition, offset, _ in request.offsets:
+            if error is Error.NONE and partition in self.processed:
+                self.committed[partition] = max(offset, self.committed.get(partition, offset))
+            else:
+                self.committed.pop(partition, None)
+
+    def fetch_offsets(self) -> None:
+        """Ask for the committed offsets of the partitions that have no position yet, and now and then for all."""
+        missing = self.owned & ~self.revoking
+        if self.now >= self.offsets_check_ms:
+            self.offsets_check_ms = self.now + self.settings.offsets_check_interval_ms
+        else:
+            for partition in self.positions:
+                missing &= ~(1 << partition)
+        if missing and self.now >= self.retry_ms and not self.is_awaiting(OffsetFetchRequest):
+            self.requests.append(OffsetFetchRequest(self.member_id, self.generation, missing))
+
+    def is_awaiting(self, kind: type[Request]) -> bool:
+        """Whether a request of this kind is under way."""
+        return any(type(request) is kind for request in self.awaited.values())
+
+    # -- responses
+
+    def handle_response(self, number: int, response: Response, now: int) -> None:
+        """Take the response to a request that is under way. Any other one is ignored."""
+        self.now = now
+        request = self.awaited.pop(number)
+        if not self.is_closed:
+            self.take_response(request, response)
+        self.observer.receive(self, number, request, response)
+
+    def take_response(self, request: Request, response: Response) -> None:
+        """Do what a response asks for."""
+        if response.error in OTHER_COORDINATOR:
+            self.needs_coordinator = True
+            self.retry_ms = self.now + self.settings.retry_backoff_ms
+        if isinstance(response, OffsetFetchResponse):
+            assert isinstance(request, OffsetFetchRequest)
+            self.take_offsets(request, response)
+        elif isinstance(response, OffsetCommitResponse):
+            assert isinstance(request, OffsetCommitRequest)
+            self.note_commit(request, response.error)
+            self.end_commit(response.error)
+        else:
+            self.handle_group_response(request, response)
+
+    def give_up(self, number: int, now: int) -> None:
+        """No longer wait for a response. The coordinator may be another one by now."""
+        self.now = now
+        request = self.awaited.pop(number)
+        self.observer.receive(self, number, request, None)
+        if self.is_closed:
+            return
+        self.needs_coordinator = True
+        if isinstance(request, OffsetCommitRequest):
+            self.note_commit(request, Error.NOT_COORDINATOR)
+        elif not isinstance(request, OffsetFetchRequest):
+            self.repeat(request)
+
+    def take_offsets(self, request: OffsetFetchRequest, response: OffsetFetchResponse) -> None:
+        """Begin to read at the committed offsets. Without one, auto.offset.reset decides.
+
+        If the coordinator refuses the request, the consumer asks again with the next poll.
+        """
+        offsets, is_refused = response.offsets, response.error is Error.STALE_MEMBER_EPOCH
+        if is_refused and self.settings.switches.refusal_means_no_offset:
+            offsets = tuple(PartitionOffset(partition, NO_OFFSET) for partition in partitions_of(request.partitions))
+        for partition, offset, epoch in offsets:
+            if self.owned & ~self.revoking & 1 << partition and partition not in self.positions:
+                self.fetcher.add(partition, offset, epoch)
+
+    @abstractmethod
+    def end_commit(self, error: Error) -> None:
+        """A commit has succeeded or failed."""
+
+    @abstractmethod
+    def handle_group_response(self, request: Request, response: Response) -> None:
+        """Take the response to a request of the group's protocol."""
+
+    @abstractmethod
+    def repeat(self, request: Request) -> None:
+        """A request of the group's protocol has got no response in time."""
+
+    @abstractmethod
+    def heartbeat(self, now: int) -> None:
+        """Tell the coordinator that the consumer lives. It does so on its own, even while the application is busy."""

@@ -1,0 +1,38 @@
+"""What a client knows of topics and leaders. Brokers may know less than it does, so it never goes back.
+
+Source: org.apache.kafka.clients.Metadata of Apache Kafka; KIP-320, KIP-516.
+"""
+
+from __future__ import annotations
+
+from logproof.model.protocol import NO_HINT, Leader, MetadataResponse, PartitionId
+
+
+class ClientMetadata:
+    """The topics and leaders that a client has heard of."""
+
+    def __init__(self) -> None:
+        """It has heard of nothing yet."""
+        self.topics: dict[str, tuple[PartitionId, ...]] = {}
+        """The partitions of the topics that the last response had."""
+        self.newest: dict[str, tuple[PartitionId, ...]] = {}
+        """The same for all topics that any response had."""
+        self.leaders: dict[PartitionId, Leader] = {}
+        self.last: MetadataResponse | None = None
+        self.is_needed = True
+        """Whether the client should ask a broker."""
+
+    def update(self, response: MetadataResponse) -> list[tuple[PartitionId, Leader]]:
+        """Take a response. Returns the leaders that are news."""
+        news, self.is_needed = list[tuple[PartitionId, Leader]](), False
+        if response is self.last:
+            return news
+        self.last, self.topics = response, {}
+        for topic in response.topics:
+            ids = tuple(part.partition for part in topic.partitions)
+            self.topics[topic.name] = self.newest[topic.name] = max(ids, self.newest.get(topic.name, ()))
+            for part in topic.partitions:
+                if part.leader.epoch > self.leaders.get(part.partition, NO_HINT).epoch:
+                    news.append((part.partition, part.leader))
+        self.leaders.update(news)
+        return news

@@ -1,0 +1,182 @@
+"""A consumer in a group of KIP-848: heartbeats tell it which partitions it should have.
+
+It gives up partitions with the next poll, after committing its positions. When that is done, it takes the new ones, and
+tells the coordinator at once.
+
+Source: AbstractMembershipManager, ConsumerMembershipManager and AbstractHeartbeatRequestManager of Apache Kafka's
+clients; KIP-848.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.model.client.fetcher import Fetcher
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import PartitionSet, set_of
+from logproof.model.group.settings import Settings
+from logproof.model.protocol import (
+    JOINS,
+    LEAVES,
+    LEAVES_FOR_A_WHILE,
+    ConsumerGroupHeartbeatRequest,
+    ConsumerGroupHeartbeatResponse,
+    Error,
+    OffsetCommitRequest,
+    Request,
+    Response,
+)
+
+ALL: Final[PartitionSet] = -1
+"""All partitions, however many there are."""
+FENCES = frozenset({Error.FENCED_MEMBER_EPOCH, Error.UNKNOWN_MEMBER_ID})
+"""After these errors, the consumer has lost all partitions, and joins again."""
+REFUSALS = frozenset({Error.UNRELEASED_INSTANCE_ID, Error.GROUP_MAX_SIZE_REACHED})
+"""After these errors, Kafka's consumer fails for good. Here, its application starts it again."""
+
+
+class ModernMember(GroupMember):
+    """One consumer."""
+
+    def __init__(self, identity: Identity, settings: Settings, observer: Observer, fetcher: Fetcher) -> None:
+        """Create a consumer that is not in the group yet. It has chosen its member id."""
+        super().__init__(identity, settings, observer, fetcher)
+        self.member_id, self.generation = identity.spare_ids[0], JOINS
+        self.assignment: PartitionSet = 0
+        """What it should have, as far as it has heard."""
+        self.named: PartitionSet = ALL if len(settings.topics) == 1 else 0
+        """The partitions of the topics whose names it knows. Assignments have only the ids of topics."""
+        self.unnamed: PartitionSet = 0
+        """The partitions that it could not take with the others, since it did not know the names of their topics."""
+        self.has_left = False
+        """Whether it has left the group. It joins again with the next poll, unless it is closed."""
+        self.revocation_end = 0
+
+    # -- the application
+
+    def reconcile(self) -> None:
+        """Give up the partitions that go to others, and then take the new ones."""
+        if self.has_left:
+            self.join_again()
+        revoked = self.owned if self.is_closing else self.owned & ~self.assignment
+        if self.is_closing and not revoked:
+            self.leave()
+            return
+        if revoked and not self.is_awaiting(OffsetCommitRequest):
+            if not self.revoking:
+                self.revocation_end = self.now + self.settings.max_poll_interval_ms
+            self.revoking = revoked
+            if self.now >= self.revocation_end or not self.commit(revoked):
+                self.end_revocation()
+        elif not revoked and self.assignment & self.named & ~self.owned:
+            self.take_partitions()
+        elif self.generation == JOINS and self.now >= self.retry_ms:
+            self.send_heartbeat()
+        self.learn_name()
+
+    def learn_name(self) -> None:
+        """Get the name of a topic that it needs. The metadata comes before the next poll."""
+        unknown, metadata = self.assignment & ~self.named, self.fetcher.metadata
+        if unknown:
+            found = next((it for it in map(set_of, metadata.topics.values()) if it & unknown), 0)
+            self.named |= found
+            metadata.is_needed |= not found
+
+    def join_again(self) -> None:
+        """Be another member after having left."""
+        self.spare_ids = self.spare_ids[1:]
+        self.member_id, self.generation, self.has_left = self.spare_ids[0], JOINS, False
+        self.observer.start(self)
+
+    def stop(self) -> None:
+        """End with the process."""
+        if not self.has_left:
+            self.observer.leave(self)
+        self.has_left = True
+        super().stop()
+
+    def end_revocation(self) -> None:
+        """Give up partitions, unless the consumer should have them again. If that was all, take the new ones."""
+        if self.is_closing:
+            self.lose_partitions()
+            self.leave()
+            return
+        given_up, self.revoking = self.revoking & ~self.assignment, 0
+        self.revoke_partitions(given_up)
+        if not self.owned & ~self.assignment:
+            self.take_partitions()
+
+    def take_partitions(self) -> None:
+        """Own what was assigned, as far as the names of its topics are known, and tell the coordinator."""
+        missing = self.assignment & ~self.owned
+        if self.unnamed and missing & self.named and self.settings.switches.named_partitions_taken_for_all:
+            self.revoke_partitions(self.owned)
+            self.assignment = missing
+        if missing & self.named:
+            self.unnamed = missing & ~self.named
+            self.add_partitions(missing & self.named)
+        self.send_heartbeat()
+
+    def leave(self) -> None:
+        """Leave the group for good."""
+        self.send_leave()
+        self.is_closed = True
+
+    def send_leave(self) -> None:
+        """Leave the group. A static member keeps its partitions until it comes back, or its session times out."""
+        self.generation = LEAVES if self.instance is None else LEAVES_FOR_A_WHILE
+        self.awaited.clear()
+        self.requests.append(ConsumerGroupHeartbeatRequest(self.member_id, self.instance, self.generation, 0))
+        self.observer.leave(self)
+        self.has_left = True
+
+    def end_commit(self, error: Error) -> None:
+        """Give up the partitions whose offsets were committed. If the coordinator has changed, try again."""
+        if self.revoking and error not in OTHER_COORDINATOR:
+            self.end_revocation()
+
+    # -- heartbeats
+
+    def heartbeat(self, now: int) -> None:
+        """Tell the coordinator that the consumer lives, or leave if the application has not polled for too long."""
+        self.now = now
+        if self.is_closed or self.has_left:
+            return
+        if self.generation != JOINS and now - self.polled_ms > self.settings.max_poll_interval_ms:
+            self.lose_partitions()
+            self.assignment = self.unnamed = 0
+            self.send_leave()
+        else:
+            self.send_heartbeat()
+
+    def send_heartbeat(self) -> None:
+        """Send a heartbeat, unless there is one under way already."""
+        if not self.is_awaiting(ConsumerGroupHeartbeatRequest):
+            owned = self.owned if self.settings.switches.untaken_partitions_not_named else self.owned | self.assignment
+            self.requests.append(ConsumerGroupHeartbeatRequest(self.member_id, self.instance, self.generation, owned))
+
+    def handle_group_response(self, request: Request, response: Response) -> None:
+        """Learn of the assignment, or that the coordinator has given the partitions to others."""
+        assert isinstance(request, ConsumerGroupHeartbeatRequest)
+        assert isinstance(response, ConsumerGroupHeartbeatResponse)
+        is_of_before = request.member_epoch < JOINS and not self.settings.switches.any_answer_ends_leaving
+        if self.has_left or is_of_before:
+            return
+        if response.error is Error.NONE:
+            self.generation, self.assignment = response.member_epoch, response.assignment
+            self.unnamed &= self.assignment
+        elif response.error in FENCES:
+            self.lose_partitions()
+            self.generation = JOINS
+            if not self.settings.switches.old_assignment_applied:
+                self.assignment = 0
+            self.unnamed = 0
+        elif response.error is Error.FENCED_INSTANCE_ID:
+            self.lose_partitions()
+            self.assignment, self.unnamed, self.generation, self.is_closed = 0, 0, JOINS, True
+        elif response.error in REFUSALS:
+            self.retry_ms = self.now + self.settings.heartbeat_interval_ms
+
+    def repeat(self, request: Request) -> None:
+        """The next heartbeat says all that a lost one said."""

@@ -1,0 +1,159 @@
+"""What all clients have in common: requests that are under way, a timer, and what they know of topics.
+
+A request is known by its client and by a correlation id, which follows from the time when it was sent. So an event
+names the same request, even if earlier events are left out. Produce requests keep their order on a connection. After a
+client has given a request up, it may still arrive.
+
+Source: org.apache.kafka.clients.NetworkClient of Apache Kafka.
+Left out: brokers that answer one request of a connection before they read the next; requests that arrive twice.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from msgspec import Struct
+
+from logproof.model.client import events
+from logproof.model.client.metadata import ClientMetadata
+from logproof.model.events import NEVER, Effect, Message, Timer
+from logproof.model.protocol import Leader, MetadataRequest, MetadataResponse, PartitionId, Request, Response
+
+IDS_PER_MS: Final = 16
+METADATA_BACKOFF_MS, METADATA_BACKOFF_MAX_MS = 10, 160
+
+Done = Callable[[int, Response | None, int], None]
+"""Takes a correlation id, the response or None if the request was given up, and the time."""
+
+
+class Exchange(Struct):
+    """A request, and what has become of it. Requests with the same `connection` keep their order."""
+
+    broker: int
+    request: Request
+    done: Done | None
+    """None if nobody waits for the response."""
+    connection: int | None = None
+    has_arrived: bool = False
+    response: Response | None = None
+
+
+class NetworkClient:
+    """A client as a node. The methods that take `now` last are those of the `ClientEvent`s."""
+
+    def __init__(self, number: int, brokers: int, effects: list[Effect], timeout_ms: int, max_age_ms: int) -> None:
+        """The client knows nothing but the number of brokers."""
+        self.number, self.brokers, self.effects = number, brokers, effects
+        self.timeout_ms, self.metadata_max_age_ms = timeout_ms, max_age_ms
+        self.exchanges: dict[int, Exchange] = {}
+        self.last_id, self.turn = 0, number
+        self.forget()
+        effects.append(Timer(number, 0, events.Wake(number)))
+
+    def forget(self) -> None:
+        """Begin as a new process."""
+        self.metadata, self.is_asking = ClientMetadata(), False
+        self.wake_ms = self.refresh_ms = self.ask_ms = -NEVER
+        """When the timer ends, when the metadata is too old, and when the client may ask for it again."""
+        self.backoff_ms = METADATA_BACKOFF_MS
+        for number in tuple(self.exchanges):
+            self.abandon(number)
+
+    def work(self, now: int) -> int:
+        """Send what is due. Returns when there is more to do."""
+        del now
+        return NEVER
+
+    def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
+        """Hear of new leaders, after a response with metadata."""
+
+    # -- requests
+
+    def next_broker(self) -> int:
+        """A broker for a request that any one can answer."""
+        self.turn += 1
+        return self.turn % self.brokers
+
+    def ask(self, exchange: Exchange, now: int, extra_ms: int = 0) -> int:
+        """Send a request. Returns its correlation id. One with a connection has a time limit of its own."""
+        self.last_id = number = max(now * IDS_PER_MS, self.last_id + 1)
+        self.exchanges[number] = exchange
+        give_up = events.GiveUp(self.number, number) if exchange.connection is None else None
+        arrival = events.HandleRequest(self.number, number, exchange.broker)
+        self.effects.append(Message(self.number, exchange.broker, arrival, give_up))
+        if give_up is not None:
+            self.effects.append(Timer(self.number, self.timeout_ms + extra_ms, give_up))
+        return number
+
+    def in_order(self, number: int) -> list[tuple[int, Exchange]]:
+        """An exchange, after the earlier ones of its connection."""
+        last = self.exchanges[number]
+        if last.connection is None:
+            return [(number, last)]
+        line = last.broker, last.connection
+        return [(n, it) for n, it in self.exchanges.items() if n <= number and (it.broker, it.connection) == line]
+
+    def abandon(self, number: int) -> None:
+        """No longer wait for a response."""
+        self.exchanges[number].done = None
+        if self.exchanges[number].has_arrived:
+            del self.exchanges[number]
+
+    def take_answer(self, correlation_id: int, now: int) -> bool:
+        """Take a response."""
+        if correlation_id not in self.exchanges or self.exchanges[correlation_id].response is None:
+            return False
+        for number, exchange in self.in_order(correlation_id):
+            if exchange.response is not None and exchange.done is not None:
+                del self.exchanges[number]
+                exchange.done(number, exchange.response, now)
+        return self.run(now)
+
+    def give_up(self, correlation_id: int, now: int) -> bool:
+        """Give a request up."""
+        done = self.exchanges[correlation_id].done if correlation_id in self.exchanges else None
+        if done is None:
+            return False
+        self.abandon(correlation_id)
+        done(correlation_id, None, now)
+        return self.run(now)
+
+    def disconnect(self, broker: int, now: int) -> bool:
+        """Give up all requests to a broker."""
+        for number in [number for number, exchange in self.exchanges.items() if exchange.broker == broker]:
+            self.give_up(number, now)
+        return True
+
+    # -- time and metadata
+
+    def wake(self, now: int) -> bool:
+        """Do what is due. Only the timer that was started last counts."""
+        if now < self.wake_ms:
+            return False
+        self.wake_ms = NEVER
+        return self.run(now)
+
+    def run(self, now: int) -> bool:
+        """Send what is due, ask for metadata if that is needed, and set the timer."""
+        wake_ms = self.work(now)
+        if not self.is_asking:
+            due_ms = self.ask_ms if self.metadata.is_needed else self.refresh_ms
+            if due_ms <= now:
+                self.is_asking = True
+                self.ask(Exchange(self.next_broker(), MetadataRequest(), self.take_metadata), now)
+            else:
+                wake_ms = min(wake_ms, due_ms)
+        if wake_ms < self.wake_ms or self.wake_ms == -NEVER:
+            self.wake_ms = wake_ms
+            self.effects.append(Timer(self.number, max(wake_ms - now, 0), events.Wake(self.number)))
+        return True
+
+    def take_metadata(self, _number: int, response: Response | None, now: int) -> None:
+        """Learn of topics and leaders. While there is no news, the client asks less and less often."""
+        self.is_asking = False
+        if isinstance(response, MetadataResponse):
+            news = self.metadata.update(response)
+            self.learn(news)
+            self.backoff_ms = METADATA_BACKOFF_MS if news else min(2 * self.backoff_ms, METADATA_BACKOFF_MAX_MS)
+            self.ask_ms, self.refresh_ms = now + self.backoff_ms, now + self.metadata_max_age_ms

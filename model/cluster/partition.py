@@ -1,0 +1,349 @@
+"""The replication of one partition: what its replicas send each other and the controller, and what follows from it.
+
+Messages are lost, delayed or reordered by the choice of events. As in Kafka, a replica has at most one pending request
+of each kind. The methods that take `now` last are those of the `PartitionEvent`s.
+
+Source: the path of a request through kafka.server.ReplicaFetcherThread, KafkaApis and AlterPartitionManager; the
+scheduled tasks of ReplicaManager.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Final
+
+from logproof.model.cluster import events
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.messages import AlterPartitionRequest, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
+from logproof.model.cluster.observer import Observer, PartitionObserver
+from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.settings import Settings
+from logproof.model.controller.metadata import PartitionState
+from logproof.model.events import NEVER, Effect, Message, Timer
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId
+
+ALL: Final = 1 << 60
+"""More than there can be."""
+
+
+class Surroundings:
+    """What all partitions and brokers of a cluster share."""
+
+    def __init__(self, settings: Settings, observer: Observer, effects: list[Effect]) -> None:
+        self.settings, self.observer, self.effects = settings, observer, effects
+        self.partitions: dict[PartitionId, Partition] = {}
+        """Those that exist, or of which a broker still has a replica."""
+        self.controllers: list[int] = []
+        """For each broker, the controller to which it sends its requests."""
+        self.failed: list[int] = []
+        """The brokers whose storage has failed in the current event."""
+        self.values = 0
+        """How many records were written by `Partition.produce`, which is the value of the next one."""
+
+
+@lru_cache(maxsize=1 << 12)
+def batch_of(value: int) -> EncodedBatch:
+    """A batch with one record."""
+    return EncodedBatch.of(encode(Batch(0, [Record(0, 0, b"", b"%d" % value)])))
+
+
+class Partition:
+    """The replicas of a partition, and what is under way between them."""
+
+    def __init__(self, number: PartitionId, state: PartitionState, around: Surroundings) -> None:
+        """Create empty replicas. A broker has its own only when it has read of the partition."""
+        self.id, self.around, self.settings, self.effects = number, around, around.settings, around.effects
+        self.observer = PartitionObserver()
+        self.states = [state]
+        """The committed states of the partition. The position of each is its partition epoch."""
+        self.is_deleted = False
+        self.replicas = {n: Replica(number, n, state, self.settings, around.observer) for n in sorted(state.replicas)}
+        self.fetches: dict[int, FetchRequest | ParkedFetch | FetchAnswer | None] = dict.fromkeys(self.replicas)
+        """For each follower, its pending fetch request, or the response to it."""
+        self.requests: dict[int, tuple[AlterPartitionRequest, Error | None] | None] = dict.fromkeys(self.replicas)
+        """For each leader, its last request to change the ISR, with the controller's answer."""
+        self.attempts = dict.fromkeys(self.replicas, 0)
+        """How often each leader's requests have reached a controller."""
+        self.checks_parked, self.checks_isr = set[int](), set[int]()
+        """The brokers at which the timers of these events run."""
+        self.committed_offset, self.committed_epoch = 0, NO_EPOCH
+        """The highest high watermark so far, and the epoch before it. No broker knows them; they are for observers."""
+
+    @property
+    def state(self) -> PartitionState:
+        """The newest committed state."""
+        return self.states[-1]
+
+    # -- records
+
+    def produce(self, leader: int, acks: int = ACKS_ALL, _now: int = 0) -> bool:
+        """Write a record to a broker that believes to be the leader. Nobody waits for an answer."""
+        replica = self.replicas[leader]
+        if not replica.leads or (acks == ACKS_ALL and not replica.accepts_acks_all()):
+            return False
+        self.around.values += 1
+        self.append(replica, batch_of(self.around.values - 1), acks)
+        return True
+
+    def append(self, leader: Replica, batch: EncodedBatch, acks: int) -> None:
+        """Let a leader append a batch that it has accepted."""
+        batch = batch.at(leader.log.end_offset, leader.state.leader_epoch)
+        leader.append(batch)
+        self.around.observer.append(self, batch)
+        if acks == ACKS_ALL:
+            self.observer.append(leader.number)
+        else:
+            self.observer.append_with_acks_1(leader.number)
+        if not self.settings.one_step_per_event:
+            self.advance_high_watermark(leader.number)
+            self.answer_parked(leader.number)
+
+    def follow_up(self, leader: Replica) -> None:
+        """Let a leader raise its high watermark after a change, unless that is an event of its own."""
+        if leader.high_watermark < leader.log.end_offset and not self.settings.one_step_per_event:
+            self.advance_high_watermark(leader.number)
+
+    def advance_high_watermark(self, leader: int, count: int = ALL, _now: int = 0) -> bool:
+        """Raise a leader's high watermark by up to `count` batches, which acknowledges them."""
+        replica = self.replicas[leader]
+        if not replica.leads or replica.log.failure is not None:
+            return False
+        after = replica.next_high_watermark()
+        if after == replica.high_watermark:
+            return False
+        for batch in replica.log.read(replica.high_watermark, count, after):
+            replica.high_watermark = end = batch.header.next_offset
+            if end > self.committed_offset:
+                self.committed_offset, self.committed_epoch = end, batch.header.leader_epoch
+            self.observer.advance_high_watermark(leader)
+            self.around.observer.commit(self, batch)
+        if replica.watchers:
+            replica.wake()
+        return True
+
+    # -- fetches
+
+    def fetch(self, follower: int, _now: int = 0) -> bool:
+        """Let a follower send a fetch request, unless one is pending."""
+        replica = self.replicas[follower]
+        leader = replica.state.leader
+        if not replica.follows or leader is None or self.fetches[follower] is not None:
+            return False
+        self.fetches[follower] = replica.fetch()
+        self.observer.fetch(follower)
+        arrival, loss = events.AnswerFetch(self.id, follower), events.LoseFetch(self.id, follower)
+        self.effects.append(Message(follower, leader, arrival, loss))
+        return True
+
+    def answer_fetch(self, follower: int, now: int = 0) -> bool:
+        """Deliver a fetch request to the leader. If the leader refuses it, the follower tries again later."""
+        request = self.fetches[follower]
+        if not isinstance(request, FetchRequest):
+            return False
+        leader = self.leader_in(request.leader_epoch)
+        if leader is None:
+            return self.lose_fetch(follower)
+        self.fetches[follower] = answer = leader.handle_fetch(request, now)
+        self.observer.answer_fetch(leader.number, follower)
+        if not isinstance(answer, ParkedFetch):
+            self.send_response(leader.number, follower)
+        elif leader.number not in self.checks_parked:
+            self.checks_parked.add(leader.number)
+            check = events.CheckParked(self.id, leader.number)
+            self.effects.append(Timer(leader.number, answer.deadline_ms - now, check))
+        if follower not in leader.state.isr and not self.settings.one_step_per_event:
+            self.expand_isr(leader.number, follower)
+        self.follow_up(leader)
+        return True
+
+    def send_response(self, leader: int, follower: int) -> None:
+        """Send the response to a fetch."""
+        arrival, loss = events.TakeResponse(self.id, follower), events.LoseFetch(self.id, follower)
+        self.effects.append(Message(leader, follower, arrival, loss))
+
+    def answer_parked(self, leader: int, now: int = ALL) -> int:
+        """Let a leader answer the fetches that it holds back until `now`. Returns the next deadline."""
+        next_ms = NEVER
+        for follower, parked in self.fetches.items():
+            if isinstance(parked, ParkedFetch) and parked.leader == leader:
+                if parked.deadline_ms <= now:
+                    self.answer_parked_fetch(follower)
+                else:
+                    next_ms = min(next_ms, parked.deadline_ms)
+        return next_ms
+
+    def answer_parked_fetch(self, follower: int, _now: int = 0) -> bool:
+        """Let the leader answer a fetch that it has held back. It refuses the fetch if it no longer leads."""
+        parked = self.fetches[follower]
+        if not isinstance(parked, ParkedFetch):
+            return False
+        leader, request = self.replicas[parked.leader], parked.request
+        if not leader.leads or leader.state.leader_epoch != request.leader_epoch:
+            return self.lose_fetch(follower)
+        self.fetches[follower] = leader.respond(request)
+        self.observer.answer_parked_fetch(leader.number, follower)
+        self.send_response(leader.number, follower)
+        return True
+
+    def check_parked(self, leader: int, now: int = 0) -> bool:
+        """Let a leader answer the fetches that have waited for long."""
+        next_ms = self.answer_parked(leader, now)
+        if next_ms == NEVER:
+            self.checks_parked.discard(leader)
+        else:
+            self.effects.append(Timer(leader, next_ms - now, events.CheckParked(self.id, leader)))
+        return True
+
+    def leader_in(self, leader_epoch: int) -> Replica | None:
+        """The replica that believes to lead in an epoch."""
+        for replica in self.replicas.values():
+            if replica.leads and replica.state.leader_epoch == leader_epoch:
+                return replica
+        if self.settings.switches.unfenced_fetch:
+            return next((replica for replica in self.replicas.values() if replica.leads), None)
+        return None
+
+    def take_response(self, follower: int, _now: int = 0) -> bool:
+        """Deliver the response to a fetch. An outdated response is lost."""
+        response, replica = self.fetches[follower], self.replicas[follower]
+        if not isinstance(response, FetchAnswer):
+            return False
+        if not replica.take_response(response):
+            return self.lose_fetch(follower)
+        self.fetches[follower] = None
+        self.observer.take_response(follower, response)
+        is_empty = isinstance(response, FetchResponse) and not response.batches
+        waits = is_empty and self.settings.replica_fetch_wait_max_ms is None
+        delay_ms = self.settings.replica_fetch_backoff_ms if waits else 0
+        self.effects.append(Timer(follower, delay_ms, events.Fetch(self.id, follower)))
+        if replica.watchers:
+            replica.wake()
+        return True
+
+    def lose_fetch(self, follower: int, _now: int = 0) -> bool:
+        """Lose a fetch request or its response, because the connection breaks."""
+        if self.fetches[follower] is None:
+            return False
+        self.fetches[follower] = None
+        self.observer.lose_fetch(follower)
+        if self.replicas[follower].follows:
+            again = events.Fetch(self.id, follower)
+            self.effects.append(Timer(follower, self.settings.replica_fetch_backoff_ms, again))
+        return True
+
+    def end_parked_fetches(self, number: int) -> None:
+        """End the fetches that wait at a former leader, and the one that a broker has sent to a former leader."""
+        for follower, parked in self.fetches.items():
+            if isinstance(parked, ParkedFetch) and number in (follower, parked.leader):
+                self.lose_fetch(follower)
+
+    # -- metadata
+
+    def read_metadata(self, number: int, state: PartitionState, now: int) -> None:
+        """Let a replica learn of a state of the partition, unless it knows it already."""
+        replica = self.replicas[number]
+        if state.partition_epoch <= replica.state.partition_epoch:
+            return
+        leader_epoch = replica.state.leader_epoch
+        replica.read_metadata(state, now)
+        self.drop_answer(number)
+        self.observer.read_metadata(number)
+        if state.leader_epoch != leader_epoch and not self.settings.one_step_per_event:
+            self.end_parked_fetches(number)
+        if replica.follows and self.fetches[number] is None:
+            self.effects.append(Timer(number, 0, events.Fetch(self.id, number)))
+        if replica.leads and number not in self.checks_isr:
+            self.checks_isr.add(number)
+            check = events.CheckIsr(self.id, number)
+            self.effects.append(Timer(number, self.settings.replica_lag_time_max_ms // 2, check))
+        self.follow_up(replica)
+        replica.wake()
+
+    def start_anew(self, number: int) -> None:
+        """Start a replica with all metadata and the log that it has now, and without pending answers."""
+        self.replicas[number].start(self.state)
+        self.drop_answer(number)
+        if not isinstance(self.fetches[number], FetchRequest):
+            self.fetches[number] = None
+        self.effects.append(Timer(number, 0, events.Fetch(self.id, number)))
+
+    def drop_answer(self, number: int) -> None:
+        """Discard the controller's answer to a replica that has read newer metadata."""
+        request, epoch = self.requests[number], self.replicas[number].state.partition_epoch
+        if request and request[1] in (Error.NONE, Error.INELIGIBLE_REPLICA) and request[0].partition_epoch != epoch:
+            self.requests[number] = None
+
+    # -- the ISR
+
+    def check_isr(self, leader: int, now: int = 0) -> bool:
+        """Let a leader remove a follower from the ISR that has not caught up for long. It checks this regularly."""
+        replica, lag = self.replicas[leader], self.settings.replica_lag_time_max_ms
+        if not replica.leads:
+            was_checking = leader in self.checks_isr
+            self.checks_isr.discard(leader)
+            return was_checking
+        self.effects.append(Timer(leader, lag // 2, events.CheckIsr(self.id, leader)))
+        if replica.pending is None:
+            for follower in sorted(replica.state.isr):
+                if not replica.is_caught_up(follower, now, lag) and self.shrink_isr(leader, follower):
+                    break
+        return True
+
+    def shrink_isr(self, leader: int, follower: int, _now: int = 0) -> bool:
+        """Let a leader request an ISR without a follower."""
+        request = self.replicas[leader].shrink_isr(follower)
+        if request is None:
+            return False
+        self.requests[leader] = request, None
+        self.observer.shrink_isr(leader, follower)
+        return self.send_alter_partition(leader)
+
+    def expand_isr(self, leader: int, follower: int, _now: int = 0) -> bool:
+        """Let a leader request an ISR with another follower."""
+        request = self.replicas[leader].expand_isr(follower)
+        if request is None:
+            return False
+        self.requests[leader] = request, None
+        self.observer.expand_isr(leader, follower)
+        return self.send_alter_partition(leader)
+
+    def unanswered(self, leader: int) -> AlterPartitionRequest | None:
+        """The request of a leader that no controller has answered yet."""
+        request = self.requests[leader]
+        return request[0] if request is not None and request[1] is None else None
+
+    def send_alter_partition(self, leader: int, _now: int = 0) -> bool:
+        """Send a leader's request to the controller, or send it again."""
+        if self.unanswered(leader) is None:
+            return False
+        controller, again = self.around.controllers[leader], events.SendAlterPartition(self.id, leader)
+        self.effects.append(Message(leader, controller, events.AlterPartition(self.id, leader, controller), again))
+        return True
+
+    def accept(self, leader: int) -> None:
+        """The requested ISR is committed."""
+        request = self.requests[leader]
+        if request is not None:
+            self.requests[leader] = request[0], Error.NONE
+        self.observer.alter_partition(leader)
+
+    def refuse(self, request: AlterPartitionRequest, error: Error, controller: int) -> None:
+        """A controller has refused a request. One that is outdated stays as if it were still under way."""
+        self.requests[request.leader] = request, error
+        if error is Error.INELIGIBLE_REPLICA:
+            self.observer.alter_partition(request.leader)
+            news = events.TakeRefusal(self.id, request.leader)
+            self.effects.append(Message(controller, request.leader, news, news))
+
+    def take_refusal(self, leader: int, _now: int = 0) -> bool:
+        """Deliver the controller's refusal."""
+        request = self.requests[leader]
+        if request is None or request[1] is not Error.INELIGIBLE_REPLICA:
+            return False
+        self.requests[leader] = None
+        self.replicas[leader].give_up_isr_change()
+        self.observer.take_refusal(leader)
+        self.follow_up(self.replicas[leader])
+        return True

@@ -1,0 +1,286 @@
+"""How a broker serves the requests about records: Produce, Fetch, ListOffsets and OffsetForLeaderEpoch.
+
+It appends the batches of producers and answers once they are replicated. Consumers can read up to the high watermark.
+A request that can't be answered yet is parked: it watches its replicas until it can, or until its time is up.
+
+Source: kafka.server.KafkaApis, kafka.server.ReplicaManager with DelayedProduce and DelayedFetch, and
+kafka.cluster.Partition of Apache Kafka; KIP-207, KIP-320, KIP-392, KIP-951.
+Left out: fetch.min.bytes and fetch.max.bytes; transactions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logproof.model.cluster.events import ExpireRequests
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER, Timer
+from logproof.model.log.config import CleanupPolicy, LogConfig
+from logproof.model.log.records.batch import CorruptBatch, check_batch, records
+from logproof.model.log.validation import InvalidRecord, check_producer_batch
+from logproof.model.protocol import (
+    ACKS_ALL,
+    EARLIEST,
+    LATEST,
+    NO_EPOCH,
+    NO_HINT,
+    EpochQuery,
+    Error,
+    Fetched,
+    FetchPartition,
+    FetchRequest,
+    FetchResponse,
+    FoundOffset,
+    Leader,
+    ListOffsetsRequest,
+    OffsetForLeaderEpochRequest,
+    OffsetQuery,
+    OffsetsResponse,
+    PartitionId,
+    Produced,
+    ProduceRequest,
+    ProduceResponse,
+    RequestId,
+    Response,
+)
+
+if TYPE_CHECKING:
+    from logproof.model.cluster.broker import Broker
+
+FETCH_BATCHES_MAX: Final = 20
+"""So many batches of one partition fit a response."""
+CONFIGS: Final[Mapping[bool, LogConfig]] = {False: LogConfig(), True: LogConfig(cleanup_policy=CleanupPolicy.COMPACT)}
+"""What batches are checked against, by whether their topic is compacted."""
+TIMED_OUT: Final = Produced(Error.REQUEST_TIMED_OUT)
+
+
+class Parked(NamedTuple):
+    """A request that waits: until when, for which replicas, and its response if the time is up."""
+
+    deadline_ms: int
+    replicas: Sequence[Replica]
+    respond: Callable[[], Response]
+
+
+class RecordService:
+    """What a broker does for producers and consumers."""
+
+    def __init__(self, broker: Broker) -> None:
+        self.broker = broker
+        self.parked: dict[RequestId, Parked] = {}
+        self.wake_ms = NEVER
+        """When the timer ends that looks for requests whose time is up."""
+
+    # -- parked requests
+
+    def park(self, request_id: RequestId, parked: Parked, now: int) -> None:
+        """Let a request wait. The caller has told its replicas."""
+        self.parked[request_id] = parked
+        self.wake_at(parked.deadline_ms, now)
+
+    def wake_at(self, deadline_ms: int, now: int) -> None:
+        """Look at the parked requests by some time."""
+        if deadline_ms < self.wake_ms:
+            self.wake_ms, number = deadline_ms, self.broker.number
+            self.broker.effects.append(Timer(number, deadline_ms - now, ExpireRequests(number)))
+
+    def complete(self, request_id: RequestId) -> None:
+        """Answer a parked request."""
+        parked = self.parked.pop(request_id)
+        for replica in parked.replicas:
+            replica.watchers.pop(request_id, None)
+        self.broker.answer(request_id, parked.respond())
+
+    def expire(self, now: int) -> bool:
+        """Answer the requests whose time is up. Only the timer that was started last counts."""
+        if now < self.wake_ms:
+            return False
+        self.wake_ms = NEVER
+        for request_id in [request_id for request_id, parked in self.parked.items() if parked.deadline_ms <= now]:
+            self.complete(request_id)
+        self.wake_at(min((parked.deadline_ms for parked in self.parked.values()), default=NEVER), now)
+        return True
+
+    # -- who may be asked
+
+    def check(self, partition: PartitionId, leader_epoch: int, *, may_follow: bool = False) -> Error:
+        """Whether the broker serves a partition to a client that knows a certain leader epoch, or none."""
+        replica = self.broker.replicas.get(partition)
+        if replica is None:
+            is_known = partition in self.broker.metadata.partitions
+            return Error.NOT_LEADER_OR_FOLLOWER if is_known else Error.UNKNOWN_TOPIC_ID
+        known = replica.state.leader_epoch
+        if leader_epoch not in (known, NO_EPOCH):
+            return Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH
+        return Error.NONE if replica.leads or (may_follow and replica.follows) else Error.NOT_LEADER_OR_FOLLOWER
+
+    def leader_of(self, partition: PartitionId) -> Leader:
+        """The leader according to the metadata that the broker has read."""
+        state = self.broker.metadata.partitions.get(partition)
+        return NO_HINT if state is None else state.current_leader
+
+    # -- producers
+
+    def produce(self, request_id: RequestId, request: ProduceRequest, now: int) -> None:
+        """Append batches. With acks=all, answer when all of them are below the high watermark."""
+        results = [self.append(partition, data, request.acks) for partition, data in request.batches]
+        waiting = {
+            place: self.broker.replicas[partition]
+            for place, (partition, _) in enumerate(request.batches)
+            if request.acks == ACKS_ALL and results[place].error is Error.NONE
+        }
+
+        def respond() -> Response:
+            return ProduceResponse(Error.NONE, tuple(TIMED_OUT if n in waiting else r for n, r in enumerate(results)))
+
+        def look() -> None:
+            for place, replica in tuple(waiting.items()):
+                if (result := replicated(replica, results[place])) is not None:
+                    results[place] = result
+                    del waiting[place]
+            if not waiting and request_id in self.parked:
+                self.complete(request_id)
+
+        look()
+        if waiting:
+            for replica in waiting.values():
+                replica.watchers[request_id] = look
+            self.park(request_id, Parked(now + request.timeout_ms, tuple(waiting.values()), respond), now)
+        elif request.acks:
+            self.broker.answer(request_id, respond())
+
+    def append(self, partition: PartitionId, data: bytes, acks: int) -> Produced:
+        """Append a batch, recognise it as one that was appended earlier, or refuse it."""
+        if error := self.check(partition, NO_EPOCH):
+            return Produced(error, current_leader=self.leader_of(partition))
+        replica = self.broker.replicas[partition]
+        batch = read_batch(data, acks, replica)
+        if isinstance(batch, Error):
+            return Produced(batch)
+        if batch.header.producer_id >= 0:
+            if (duplicate := replica.producers.find_duplicate(batch.header)) is not None:
+                return Produced(Error.NONE, duplicate.first_offset)
+            if error := replica.producers.check(batch.header):
+                return Produced(error)
+        base_offset = replica.log.end_offset
+        self.broker.around.partitions[partition].append(replica, batch, acks)
+        return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, base_offset)
+
+    # -- consumers
+
+    def fetch(self, request_id: RequestId, request: FetchRequest, now: int) -> None:
+        """Answer with batches or errors as soon as there are any, or else after `max_wait_ms`."""
+
+        def respond() -> Response:
+            return FetchResponse(Error.NONE, tuple([self.read(part, request.rack_id) for part in request.partitions]))
+
+        def look(part: FetchPartition) -> None:
+            if request_id in self.parked and self.has_news(part, request.rack_id):
+                self.complete(request_id)
+
+        if request.max_wait_ms <= 0 or any(self.has_news(part, request.rack_id) for part in request.partitions):
+            self.broker.answer(request_id, respond())
+            return
+        replicas = [self.broker.replicas[part.partition] for part in request.partitions]
+        for replica, part in zip(replicas, request.partitions, strict=True):
+            replica.watchers[request_id] = partial(look, part)
+        self.park(request_id, Parked(now + request.max_wait_ms, replicas, respond), now)
+
+    def has_news(self, part: FetchPartition, rack: int | None) -> bool:
+        """Whether `read` would return batches, an error, or another replica."""
+        if self.check(part.partition, part.current_leader_epoch, may_follow=True):
+            return True
+        replica, offset = self.broker.replicas[part.partition], part.fetch_offset
+        has_more = offset < replica.high_watermark or not replica.log.start_offset <= offset <= replica.log.end_offset
+        return has_more or (rack is not None and can_serve(replica, rack, offset))
+
+    def read(self, part: FetchPartition, rack: int | None) -> Fetched:
+        """The batches from an offset on that are below the high watermark, or the replica to read from instead."""
+        if error := self.check(part.partition, part.current_leader_epoch, may_follow=True):
+            return Fetched(error, current_leader=self.leader_of(part.partition))
+        replica, offset = self.broker.replicas[part.partition], part.fetch_offset
+        log, high_watermark = replica.log, replica.high_watermark
+        if not log.start_offset <= offset <= log.end_offset:
+            return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", high_watermark, log.start_offset)
+        if rack is not None and can_serve(replica, rack, offset):
+            return Fetched(Error.NONE, b"", high_watermark, log.start_offset, rack)
+        data = b""
+        for batch in log.serve(offset, FETCH_BATCHES_MAX, high_watermark) if offset < high_watermark else ():
+            if data and len(data) + len(batch.data) > part.partition_max_bytes:
+                break
+            data += batch.data
+        return Fetched(Error.NONE, data, high_watermark, log.start_offset)
+
+    def offset_for_leader_epoch(self, request_id: RequestId, request: OffsetForLeaderEpochRequest, _now: int) -> None:
+        """Tell where leader epochs end."""
+        self.broker.answer(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
+
+    def list_offsets(self, request_id: RequestId, request: ListOffsetsRequest, _now: int) -> None:
+        """Tell offsets by time."""
+        self.broker.answer(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
+
+    def find_offset(self, query: EpochQuery | OffsetQuery) -> FoundOffset:
+        """The answer of a leader to one query."""
+        if error := self.check(query.partition, query.current_leader_epoch):
+            return FoundOffset(error, current_leader=self.leader_of(query.partition))
+        replica = self.broker.replicas[query.partition]
+        if isinstance(query, OffsetQuery):
+            return offset_for_time(replica, query.timestamp)
+        epoch, end_offset = replica.log.end_of_epoch(query.leader_epoch)
+        return FoundOffset(Error.NONE, end_offset, epoch)
+
+
+def read_batch(data: bytes, acks: int, leader: Replica) -> EncodedBatch | Error:
+    """The batch that a producer has sent, or why a leader refuses it, whoever has sent it."""
+    config = CONFIGS[leader.state.topic.is_compacted]
+    if acks not in (ACKS_ALL, 0, 1):
+        return Error.INVALID_REQUIRED_ACKS
+    if acks == ACKS_ALL and not leader.accepts_acks_all():
+        return Error.NOT_ENOUGH_REPLICAS
+    if len(data) > config.max_message_bytes:
+        return Error.MESSAGE_TOO_LARGE
+    try:
+        header = check_batch(data)
+        check_producer_batch(header, data, config)
+    except (CorruptBatch, InvalidRecord) as error:
+        return Error.CORRUPT_MESSAGE if isinstance(error, CorruptBatch) else Error.INVALID_RECORD
+    return Error.INVALID_RECORD if header.is_control else EncodedBatch(header, data)
+
+
+def replicated(replica: Replica, appended: Produced) -> Produced | None:
+    """The result for a batch with acks=all, or None while it must wait.
+
+    A deposed leader can't tell whether the next one has the batch. A high watermark is never within a batch.
+    """
+    if not replica.leads:
+        return Produced(Error.NOT_LEADER_OR_FOLLOWER)
+    if replica.high_watermark <= appended.base_offset:
+        return None
+    return appended if replica.accepts_acks_all() else Produced(Error.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+
+
+def can_serve(leader: Replica, rack: int, offset: int) -> bool:
+    """Whether a leader knows a follower in the consumer's rack that is in sync and has an offset."""
+    if not leader.leads or rack == leader.number or rack not in leader.state.isr:
+        return False
+    known = leader.followers[rack]
+    return known.log_end_offset is not None and known.log_start_offset <= offset <= known.log_end_offset
+
+
+def offset_for_time(leader: Replica, timestamp: int) -> FoundOffset:
+    """The first offset whose record is not older than a time. A new leader may not know yet what is committed."""
+    log = leader.log
+    if timestamp == EARLIEST:
+        return FoundOffset(Error.NONE, log.start_offset)
+    if leader.high_watermark < leader.epoch_start_offset:
+        return FoundOffset(Error.OFFSET_NOT_AVAILABLE)
+    if timestamp == LATEST:
+        return FoundOffset(Error.NONE, leader.high_watermark)
+    for batch in log.read(log.start_offset, len(log.batches), leader.high_watermark):
+        for record in records(batch.data) if batch.header.max_timestamp >= timestamp else ():
+            if record.timestamp >= timestamp and record.offset >= log.start_offset:
+                return FoundOffset(Error.NONE, record.offset, batch.header.leader_epoch)
+    return FoundOffset(Error.NONE)

@@ -1,0 +1,311 @@
+"""A broker's replica of a partition. It leads or follows, according to the part of the metadata log that was read.
+
+Every method is one event: it changes the replica's own state and returns what the replica sends. No method reads a
+clock or draws a random number; where time matters, `now` is the time in ms by the broker's own clock.
+
+Source: kafka.cluster.Partition, kafka.cluster.Replica, kafka.server.AbstractFetcherThread of Apache Kafka; KIP-101,
+KIP-320, KIP-497, KIP-595, KIP-903.
+Left out: a leader learns its new ISR from the metadata log, not from the controller's answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from logproof.model.cluster.log import EncodedBatch, Log
+from logproof.model.cluster.messages import (
+    AlterPartitionRequest,
+    DivergingResponse,
+    FetchAnswer,
+    FetchRequest,
+    FetchResponse,
+    OutOfRangeResponse,
+    ParkedFetch,
+)
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.producer_state import ProducerStateManager
+from logproof.model.cluster.settings import Settings
+from logproof.model.controller.metadata import PartitionState
+from logproof.model.protocol import NO_EPOCH, PartitionId
+
+
+@dataclass(slots=True)
+class FollowerState:
+    """What a leader knows of a replica: the offset and the broker epoch of its last fetch in this leader epoch."""
+
+    log_end_offset: int | None = None
+    log_start_offset: int = 0
+    broker_epoch: int = 0
+    last_fetch_ms: int = 0
+    last_fetch_leader_end: int = 0
+    """The end of the leader's log when the replica fetched last."""
+    last_caught_up_ms: int = 0
+    """The last time at which the replica had everything that the leader had."""
+
+
+class Replica:
+    """One replica: its log, what it knows of producers and, as the leader, of its followers."""
+
+    def __init__(
+        self, partition: PartitionId, number: int, state: PartitionState, settings: Settings, observer: Observer
+    ) -> None:
+        """Create the empty replica that the broker with this number is going to have."""
+        self.partition, self.number, self.observer = partition, number, observer
+        self.settings, self.switches = settings, settings.switches
+        self.state = state
+        """The state of the partition, as far as the broker has read the metadata log."""
+        self.broker_epoch = 0
+        self.log = Log()
+        self.producers = ProducerStateManager(settings.producer_switches)
+        self.high_watermark = 0
+        self.cleaned_offset = 0
+        """The high watermark at the last compaction."""
+        self.epoch_start_offset = 0
+        """If it leads: the end of its log when it became the leader."""
+        self.leads = self.follows = False
+        """Whether it believes to be the leader, and whether it knows another one. This may be outdated."""
+        self.skips_lookup = False
+        """Whether the next fetch leaves out the epoch of the last record. Only bugs cause this."""
+        self.followers: dict[int, FollowerState] = {}
+        self.pending: AlterPartitionRequest | None = None
+        """The requested change of the ISR, until the broker reads newer metadata."""
+        self.watchers: dict[object, Callable[[], object]] = {}
+        """What waits for the high watermark or for a change of the leader, and how it is told."""
+        self.forget_followers(0)
+
+    # -- what it knows
+
+    def maximal_isr(self) -> frozenset[int]:
+        """The ISR together with the requested one, which the controller may already have accepted (KIP-497)."""
+        if self.pending is None or self.switches.high_watermark_over_current_isr:
+            return self.state.isr
+        return self.state.isr | self.pending.isr
+
+    def forget_followers(self, now: int) -> None:
+        """Discard everything known about followers. For now, all of them count as caught up."""
+        self.followers = {replica: FollowerState(last_caught_up_ms=now) for replica in self.state.replicas}
+
+    def wake(self) -> None:
+        """Tell what waits for the replica that it has changed."""
+        for watcher in tuple(self.watchers.values()):
+            watcher()
+
+    # -- the log
+
+    def append(self, batch: EncodedBatch) -> None:
+        """Append a batch that has its offset."""
+        self.log.append(batch)
+        if batch.header.producer_id >= 0:
+            self.producers.append(batch.header)
+
+    def truncate(self, end_offset: int) -> None:
+        """Remove all batches that end after an offset."""
+        if end_offset < self.log.end_offset:
+            self.log.truncate(end_offset)
+            self.high_watermark = min(self.high_watermark, self.log.end_offset)
+            if not self.producers.switches.state_kept_on_truncation:
+                self.reload_producers()
+
+    def start_at(self, offset: int) -> None:
+        """Remove all batches, and continue at an offset."""
+        self.log.start_at(offset)
+        self.high_watermark, self.cleaned_offset = offset, 0
+        self.producers = ProducerStateManager(self.producers.switches)
+
+    def reload_producers(self) -> None:
+        """Restore the state of the producers from the latest snapshot and the log."""
+        self.producers.reload(self.log.end_offset, (batch.header for batch in self.log.batches))
+        self.observer.reload_producers(self)
+
+    def keep_producers(self) -> None:
+        """Store the state of the producers at the high watermark, before batches below it are removed."""
+        self.producers.take_earlier_snapshot(self.high_watermark, (batch.header for batch in self.log.batches))
+
+    def clean(self, now: int) -> bool:
+        """Apply retention and compaction. Returns False if there is nothing to remove."""
+        topic, log, high_watermark = self.state.topic, self.log, self.high_watermark
+        first = log.batches[0].header if log.batches and log.ends[0] <= high_watermark else None
+        has_old = first and topic.retention_ms is not None and now - first.max_timestamp > topic.retention_ms
+        is_dirty = first and topic.is_compacted and self.cleaned_offset < high_watermark
+        if not has_old and not is_dirty:
+            return False
+        before = log.batches
+        self.keep_producers()
+        if topic.retention_ms is not None:
+            log.apply_retention(topic.retention_ms, high_watermark, now)
+        if is_dirty:
+            log.compact(high_watermark, self.producers.states.entries, now)
+            self.cleaned_offset = high_watermark
+        self.observer.clean(self, before, now)
+        return True
+
+    # -- metadata
+
+    def adopt(self, state: PartitionState) -> None:
+        """Adopt a state of the partition."""
+        self.state, self.pending = state, None
+        self.leads = state.leader == self.number
+        self.follows = state.leader is not None and not self.leads
+
+    def read_metadata(self, state: PartitionState, now: int) -> None:
+        """Learn of a later state of the partition. Those in between have no effect."""
+        led, leader, before = self.leads, self.state.leader, self.state.leader_epoch
+        self.adopt(state)
+        if state.leader_epoch != before:
+            self.skips_lookup = self.switches.no_truncation_for_same_leader and leader == state.leader
+            if self.follows and self.switches.truncate_to_own_high_watermark:
+                self.truncate(self.high_watermark)
+            self.epoch_start_offset = self.log.end_offset if self.leads else 0
+            on_readd = self.switches.follower_state_kept_on_readd and state.leader_epoch == before + 1
+            if not (led and self.leads and (on_readd or self.switches.follower_state_kept_by_returning_leader)):
+                self.forget_followers(now)
+
+    def stop(self) -> None:
+        """Do nothing more until the next start."""
+        self.leads = self.follows = False
+
+    def start(self, state: PartitionState) -> None:
+        """Start with what is left of the log, and with the newest metadata."""
+        self.high_watermark = min(self.high_watermark, self.log.end_offset)
+        self.adopt(state)
+        self.epoch_start_offset = self.cleaned_offset = 0
+        self.forget_followers(0)
+
+    # -- as a leader
+
+    def accepts_acks_all(self) -> bool:
+        """Whether enough replicas are in sync for records with acks=all. Otherwise: NOT_ENOUGH_REPLICAS."""
+        return len(self.state.isr) >= self.state.topic.min_insync_replicas
+
+    def next_high_watermark(self) -> int:
+        """How far a leader's high watermark may rise now: as far as the maximal ISR allows."""
+        if (
+            len(self.state.isr) < self.state.topic.min_insync_replicas
+            and not self.switches.high_watermark_below_min_isr
+        ):
+            return self.high_watermark
+        others = [self.followers[member].log_end_offset or 0 for member in self.maximal_isr() if member != self.number]
+        if not others:
+            return self.log.end_offset
+        reached = max(others) if self.switches.high_watermark_is_furthest else min(others)
+        return max(self.high_watermark, min(reached, self.log.end_offset))
+
+    def handle_fetch(self, request: FetchRequest, now: int) -> FetchAnswer | ParkedFetch:
+        """Count and answer a fetch of the broker's own leader epoch, or hold it back if there is nothing to send."""
+        log = self.log
+        if request.offset < log.start_offset or (request.offset > log.end_offset and request.last_epoch == NO_EPOCH):
+            return OutOfRangeResponse(request, log.start_offset)
+        if request.last_epoch != NO_EPOCH:
+            epoch, end = log.end_of_epoch(request.last_epoch)
+            if end < request.offset or (epoch < request.last_epoch and not self.switches.kip_101_lookup):
+                if self.switches.diverging_fetch_counts:
+                    self.followers[request.follower].log_end_offset = request.offset
+                return DivergingResponse(request, epoch, end, self.high_watermark)
+        known, offset, end = self.followers[request.follower], request.offset, log.end_offset
+        if self.switches.offset_kept_from_earlier_session and known.broker_epoch != request.broker_epoch:
+            offset = max(offset, known.log_end_offset or 0)
+        if offset >= end:
+            known.last_caught_up_ms = now
+        elif offset >= known.last_fetch_leader_end:
+            known.last_caught_up_ms = max(known.last_caught_up_ms, known.last_fetch_ms)
+        known.log_end_offset, known.broker_epoch = offset, request.broker_epoch
+        known.last_fetch_ms, known.last_fetch_leader_end, known.log_start_offset = now, end, request.log_start_offset
+        if offset == end and self.settings.replica_fetch_wait_max_ms is not None:
+            return ParkedFetch(request, self.number, now + self.settings.replica_fetch_wait_max_ms)
+        return self.respond(request)
+
+    def respond(self, request: FetchRequest) -> FetchResponse:
+        """The response to a fetch that the broker has counted: as many batches as fit."""
+        batches = self.log.serve(request.offset, self.settings.fetch_size)
+        return FetchResponse(request, batches, self.high_watermark, self.log.start_offset)
+
+    def is_caught_up(self, follower: int, now: int, lag_time_max_ms: int) -> bool:
+        """Whether a follower has everything, or had everything not long ago."""
+        known = self.followers[follower]
+        return known.log_end_offset == self.log.end_offset or now - known.last_caught_up_ms <= lag_time_max_ms
+
+    def shrink_isr(self, follower: int) -> AlterPartitionRequest | None:
+        """Request an ISR without a follower that lacks records. None if this is impossible."""
+        if not self.leads or self.pending is not None or follower == self.number or follower not in self.state.isr:
+            return None
+        if self.followers[follower].log_end_offset == self.log.end_offset:
+            return None
+        return self.ask_for(self.state.isr - {follower}, 0)
+
+    def expand_isr(self, follower: int) -> AlterPartitionRequest | None:
+        """Request an ISR with another follower. None if this is impossible.
+
+        The follower must have reached the high watermark and the start of this leader epoch.
+        """
+        if not self.leads or self.pending is not None or follower in self.state.isr:
+            return None
+        known, start = self.followers[follower], self.epoch_start_offset
+        needed = (
+            self.high_watermark if self.switches.isr_join_at_lagging_high_watermark else max(self.high_watermark, start)
+        )
+        if known.log_end_offset is None or known.log_end_offset < needed:
+            return None
+        return self.ask_for(self.state.isr | {follower}, known.broker_epoch)
+
+    def ask_for(self, isr: frozenset[int], new_member_epoch: int) -> AlterPartitionRequest:
+        """Create the request for another ISR, based on the metadata that the broker has read."""
+        epoch = self.state.leader_epoch
+        self.pending = AlterPartitionRequest(self.number, isr, epoch, self.state.partition_epoch, new_member_epoch)
+        return self.pending
+
+    def give_up_isr_change(self) -> None:
+        """Return to the known ISR, because the controller has refused the request."""
+        self.pending = None
+
+    # -- as a follower
+
+    def fetch(self) -> FetchRequest:
+        """Create a fetch request for what follows the end of the log."""
+        log, epoch = self.log, NO_EPOCH if self.skips_lookup else self.log.last_epoch
+        return FetchRequest(
+            self.number, self.state.leader_epoch, self.broker_epoch, log.end_offset, epoch, log.start_offset
+        )
+
+    def take_response(self, response: FetchAnswer) -> bool:
+        """Append the fetched batches, truncate the log where it diverges, or begin where the leader's log starts.
+
+        Returns False if the response is outdated.
+        """
+        request = response.request
+        is_current = request.offset == self.log.end_offset and request.leader_epoch == self.state.leader_epoch
+        if not self.follows or not (is_current or self.switches.stale_fetch_response):
+            return False
+        if isinstance(response, FetchResponse):
+            self.take_batches(response)
+        elif isinstance(response, DivergingResponse):
+            self.resolve_divergence(response)
+        else:
+            self.start_at(response.log_start_offset)
+        return True
+
+    def take_batches(self, response: FetchResponse) -> None:
+        """Append the fetched batches, and adopt the leader's offsets."""
+        log = self.log
+        for batch in response.batches:
+            overlaps = batch.header.base_offset < log.end_offset
+            if overlaps and not log.batches:  # after an unclean election, an empty log may start within a batch
+                self.start_at(batch.header.base_offset)
+            is_misplaced = batch.header.base_offset < log.end_offset  # only with `stale_fetch_response`
+            self.append(batch.at(log.end_offset, batch.header.leader_epoch) if is_misplaced else batch)
+        self.high_watermark = min(response.high_watermark, log.end_offset)
+        self.skips_lookup = self.switches.last_epoch_lost_after_empty_response and not response.batches
+        if response.log_start_offset > log.start_offset:
+            self.keep_producers()
+            log.delete_before(min(response.log_start_offset, self.high_watermark))
+
+    def resolve_divergence(self, response: DivergingResponse) -> None:
+        """Truncate the log to where it agrees with the leader's as far as the response tells."""
+        if self.switches.high_watermark_before_truncation:
+            self.high_watermark = max(self.high_watermark, min(response.high_watermark, self.log.end_offset))
+        if self.switches.undefined_epoch_uses_high_watermark and response.epoch < response.request.last_epoch:
+            self.truncate(self.high_watermark)
+            return
+        epoch, end = self.log.end_of_epoch(response.epoch)
+        self.truncate(min(end, response.end_offset) if epoch == response.epoch else end)
+        self.skips_lookup = self.switches.single_round_lookup

@@ -1,0 +1,113 @@
+"""Where a broker keeps the logs of all its replicas: in memory, or on one disk.
+
+Source: kafka.log.LogManager of Apache Kafka.
+Left out: several disks; checkpoint files that the logs share; the high watermark checkpoint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Final, Protocol
+
+from logproof.model.cluster.log import Files, Log
+from logproof.model.cluster.settings import DiskSettings
+from logproof.model.controller.metadata import PartitionState
+from logproof.model.log.config import CleanupPolicy, LogConfig
+from logproof.model.log.disk.disk import Disk
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.protocol import PartitionId
+
+WIPED: Final = 1 << 16
+"""The loss of everything that a broker has stored."""
+
+
+class Storage(Protocol):
+    """The storage of one broker."""
+
+    def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
+        """Store a new, empty log."""
+
+    def delete(self, log: Log) -> None:
+        """Free the room of a log."""
+
+    def restart(self, logs: Mapping[PartitionId, Log], loss: int | None) -> None:
+        """Restart with the broker. Nothing is lost if `loss` is None or 0; otherwise it decides what is."""
+
+    def fail(self, fault: int) -> bool:
+        """Fail soon, in the way that `fault` decides. Returns False if the storage can't fail."""
+
+
+class MemoryStorage:
+    """Logs that are only in memory. See `Storage`."""
+
+    def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
+        """There is nothing to create."""
+
+    def delete(self, log: Log) -> None:
+        """There is nothing to delete."""
+
+    def restart(self, logs: Mapping[PartitionId, Log], loss: int | None) -> None:
+        """Let each log lose so many batches, but none that retention or compaction has flushed."""
+        for log in logs.values() if loss else ():
+            if loss == WIPED:
+                log.start_at(0)
+            elif loss is not None:
+                log.truncate(max(log.ends[-loss - 1] if loss < len(log.ends) else 0, log.flushed_offset))
+
+    def fail(self, fault: int) -> bool:
+        """Memory never fails."""
+        del fault
+        return False
+
+
+class DiskStorage:
+    """Logs in Apache Kafka's format, each in a directory of its own on one disk. See `Storage`."""
+
+    def __init__(self, disk: Disk, settings: DiskSettings) -> None:
+        """The disk is empty."""
+        self.disk, self.settings = disk, settings
+        self.states: dict[PartitionId, PartitionState] = {}
+
+    def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
+        """Create the files of a log."""
+        self.states[partition] = state
+        try:
+            self.open(partition, log, was_clean=False)
+        except OSError as error:
+            log.fail(error)
+
+    def open(self, partition: PartitionId, log: Log, *, was_clean: bool) -> None:
+        """Open the files of a log, and recover them unless they were closed properly. Each batch is indexed."""
+        topic, index = self.states[partition].topic, self.states[partition].index
+        config = LogConfig(
+            segment_bytes=self.settings.segment_bytes,
+            index_interval_bytes=0,
+            retention_ms=topic.retention_ms,
+            cleanup_policy=CleanupPolicy.COMPACT_DELETE if topic.is_compacted else CleanupPolicy.DELETE,
+        )
+        opened = PartitionLog.open(self.disk, f"{partition}/{topic.name}-{index}", config, 0, was_clean=was_clean)
+        log.load(Files(self.disk, opened, self.settings.flush_interval_messages))
+
+    def delete(self, log: Log) -> None:
+        """Remove the files of a log. No other log ever gets their directory, so what is left does no harm."""
+        if log.files is not None:
+            directory = log.files.log.directory
+            with suppress(OSError):
+                for name in self.disk.names(directory):
+                    self.disk.remove(f"{directory}/{name}")
+        log.files = None
+
+    def restart(self, logs: Mapping[PartitionId, Log], loss: int | None) -> None:
+        """Open all logs again. If a truncation has failed, it is repeated."""
+        for partition, log in logs.items():
+            if loss is None and log.files is not None:
+                log.files.log.close()
+            end_offset = log.end_offset
+            self.open(partition, log, was_clean=loss is None)
+            log.truncate(end_offset)
+
+    def fail(self, fault: int) -> bool:
+        """A real disk fails when it wants to."""
+        del fault
+        return False

@@ -1,0 +1,219 @@
+"""The decisions of a controller about topics, partitions and brokers.
+
+It places replicas, manages the ISR and the eligible leader replicas, fences brokers and elects leaders. A decision is a
+batch of records for the metadata log, and changes nothing by itself. Every change of a partition gets its next
+partition epoch. A change of leader also gets the next leader epoch.
+
+Source: ReplicationControlManager, PartitionChangeBuilder and ClusterControlManager of Apache Kafka; KIP-966, KIP-841.
+Left out: the last known leader, and the recovery state of a leader. The caller of `fence` decides when a session ends.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from itertools import count
+from typing import Final
+
+from logproof.model.client.partitioner import partition_of
+from logproof.model.cluster.messages import AlterPartitionRequest
+from logproof.model.cluster.switches import NO_BUGS, Switches
+from logproof.model.controller.metadata import (
+    BrokerChange,
+    Metadata,
+    PartitionChange,
+    PartitionRecord,
+    PartitionState,
+    Record,
+    Records,
+    RemoveTopic,
+)
+from logproof.model.controller.replica_placement import InvalidReplicationFactor, StripedPlacer, UsableBroker
+from logproof.model.protocol import NO_EPOCH, Error, PartitionId, Topic
+
+TOPIC_NAME: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
+PARTITIONS_MAX: Final = 10_000
+"""So many partitions a topic may have."""
+
+
+@dataclass(slots=True)
+class Controller:
+    """A controller, with the metadata on which it decides. Decisions are None if there is nothing to decide."""
+
+    metadata: Metadata
+    switches: Switches = NO_BUGS
+    seed: int = 0
+    """Decides where replicas are placed."""
+    epoch: int = 0
+    """The epoch of the quorum in which it was last active."""
+    heartbeats: list[int] = field(default_factory=list)
+    """For each broker, the time of its last heartbeat in ms, by the controller's clock."""
+
+    # -- topics
+
+    def create_topic(self, topic: Topic) -> Records | Error:
+        """Create a topic, and elect its first leaders."""
+        if not TOPIC_NAME.fullmatch(topic.name):
+            return Error.INVALID_TOPIC_EXCEPTION
+        if topic.name in self.metadata.topics:
+            return Error.TOPIC_ALREADY_EXISTS
+        return self.add_partitions(topic, range(topic.partitions))
+
+    def create_partitions(self, name: str, partitions: int) -> Records | Error:
+        """Let a topic grow to so many partitions."""
+        if name not in self.metadata.topics:
+            return Error.UNKNOWN_TOPIC_OR_PARTITION
+        there = self.metadata.topics[name]
+        return self.add_partitions(self.metadata.partitions[there[0]].topic, range(len(there), partitions))
+
+    def delete_topic(self, name: str) -> Records | Error:
+        """Delete a topic."""
+        if name not in self.metadata.topics:
+            return Error.UNKNOWN_TOPIC_OR_PARTITION
+        return (RemoveTopic(name, self.metadata.topics[name]),)
+
+    def add_partitions(self, topic: Topic, indexes: range) -> Records | Error:
+        """Place new partitions. Their replicas that are not fenced are in sync, and the first of these leads."""
+        metadata, brokers, draws = self.metadata, range(len(self.metadata.broker_epochs)), count()
+        if not 0 < len(indexes) <= indexes.stop <= PARTITIONS_MAX:
+            return Error.INVALID_PARTITIONS
+        given = set(topic.replicas)
+        if given and (len(given) < len(topic.replicas) or given - set(brokers) or given <= metadata.fenced):
+            return Error.INVALID_REPLICA_ASSIGNMENT
+        placer = StripedPlacer.over(
+            (UsableBroker(number, fenced=number in metadata.fenced) for number in brokers),
+            lambda limit: partition_of(b"%d %d %d" % (self.seed, metadata.next_partition, next(draws)), limit),
+        )
+        records = list[Record]()
+        for partition, index in enumerate(indexes, metadata.next_partition):
+            try:
+                replicas = topic.replicas or tuple(placer.place(topic.replication_factor))
+            except InvalidReplicationFactor:
+                return Error.INVALID_REPLICATION_FACTOR
+            state = PartitionState(topic, index, replicas, frozenset(replicas) - metadata.fenced)
+            election = change(partition, state, state.isr, first_of(state, state.isr))
+            records += PartitionRecord(partition, state), election
+        return tuple(records)
+
+    # -- leaders
+
+    def elect(self, partition: PartitionId, leader: int) -> Records | None:
+        """Elect a preferred leader without a failure, if it can lead and does not yet."""
+        state = self.metadata.partitions.get(partition)
+        if state is None or state.leader == leader or leader not in state.isr - self.metadata.fenced:
+            return None
+        return (change(partition, state, state.isr, leader),)
+
+    def elect_first_leaders(self) -> Records | None:
+        """Elect the leaders of the partitions that the cluster has begun with."""
+        new = ((p, state) for p, state in self.metadata.partitions.items() if state.leader_epoch == NO_EPOCH)
+        return tuple(change(p, state, state.isr, state.replicas[0]) for p, state in new) or None
+
+    def elect_uncleanly(self, partition: PartitionId, leader: int) -> Records | None:
+        """Elect a replica that may lack acknowledged records, if there is neither a leader nor a better one."""
+        state, fenced = self.metadata.partitions.get(partition), self.metadata.fenced
+        if state is None or state.leader is not None or state.leader_epoch == NO_EPOCH:
+            return None
+        if leader in fenced or leader not in state.replicas or candidates(state, state.isr, fenced):
+            return None
+        return (change(partition, state, frozenset({leader}), leader),)
+
+    # -- brokers
+
+    def isr_without(self, state: PartitionState, broker: int) -> frozenset[int]:
+        """The ISR after a broker has left it. It may be empty."""
+        return state.isr if self.switches.last_replica_standing and state.isr == {broker} else state.isr - {broker}
+
+    def fence(self, broker: int, *, is_shutting_down: bool = False) -> Records | None:
+        """End a broker's session. It leaves each ISR, and where it was the leader, another one is elected.
+
+        A broker that shuts down stays fenced until it has restarted. None is fenced before the first elections.
+        """
+        fenced, hosted = self.metadata.fenced, self.metadata.partitions_at(broker)
+        if broker in fenced or any(state.leader_epoch == NO_EPOCH for _, state in hosted):
+            return None
+        changes = list[Record]()
+        for partition, state in hosted:
+            isr = self.isr_without(state, broker)
+            if state.leader == broker:
+                successor = first_of(state, candidates(state, isr, fenced | {broker}))
+                changes.append(change(partition, state, isr if successor is None else isr | {successor}, successor))
+            elif isr != state.isr:
+                changes.append(change(partition, state, isr))
+        return *changes, BrokerChange(broker, is_fenced=True, is_shutting_down=is_shutting_down)
+
+    def unfence(self, broker: int) -> Records | None:
+        """Accept a broker's heartbeats again. Where there is no leader and it can lead, it is elected."""
+        if broker not in self.metadata.fenced:
+            return None
+        elections = (
+            change(partition, state, state.isr | {broker}, broker)
+            for partition, state in self.metadata.partitions_at(broker)
+            if state.leader is None and broker in candidates(state, state.isr, self.metadata.fenced - {broker})
+        )
+        return *elections, BrokerChange(broker, is_fenced=False)
+
+    def register(self, broker: int, *, is_clean: bool) -> Records | None:
+        """Begin a new session of a fenced broker. After an unclean shutdown, it leaves each ISR and each ELR."""
+        if broker not in self.metadata.fenced:
+            return None
+        changes = list[Record]()
+        for partition, state in () if is_clean else self.metadata.partitions_at(broker):
+            isr = self.isr_without(state, broker)
+            if isr != state.isr or broker in state.elr:
+                record = change(partition, state, isr)
+                changes.append(record._replace(elr=(state.elr if record.elr is None else record.elr) - {broker}))
+        return *changes, BrokerChange(broker, is_fenced=True, is_new_session=True)
+
+    # -- replicas
+
+    def readd(self, partition: PartitionId, replica: int) -> Records | None:
+        """Remove a follower from a partition and add it again without data, if enough others are in sync.
+
+        The leader stays the same, but gets a new leader epoch. In Kafka, this takes two reassignments. A broker may
+        read both of them at once, so they are a single record here.
+        """
+        state = self.metadata.partitions.get(partition)
+        if state is None or state.leader in (None, replica) or replica not in state.replicas:
+            return None
+        isr = state.isr - {replica}
+        return (change(partition, state, isr, state.leader),) if len(isr) >= state.topic.min_insync_replicas else None
+
+    def alter_partition(self, partition: PartitionId, request: AlterPartitionRequest) -> Records | Error:
+        """Decide on a leader's request to change the ISR."""
+        metadata, switches, state = self.metadata, self.switches, self.metadata.partitions.get(partition)
+        if state is None:
+            return Error.INVALID_UPDATE_VERSION if metadata.is_deleted(partition) else Error.NOT_CONTROLLER
+        is_ahead = request.leader_epoch > state.leader_epoch or request.partition_epoch > state.partition_epoch
+        if is_ahead and not switches.deposed_controller_refuses:
+            return Error.NOT_CONTROLLER
+        is_leader = (state.leader, state.leader_epoch) == (request.leader, request.leader_epoch)
+        is_latest = request.partition_epoch == state.partition_epoch
+        if not is_leader or not (is_latest or switches.alter_partition_without_partition_epoch):
+            return Error.INVALID_UPDATE_VERSION
+        has_fenced = bool(request.isr & metadata.fenced) and not switches.fenced_replica_rejoins_isr
+        has_stale = any(metadata.broker_epochs[r] != request.new_member_epoch for r in request.isr - state.isr)
+        if has_fenced or (has_stale and not switches.stale_broker_epoch_joins_isr):
+            return Error.INELIGIBLE_REPLICA
+        return (change(partition, state, request.isr),)
+
+
+def change(partition: PartitionId, state: PartitionState, isr: frozenset[int], *leader: int | None) -> PartitionChange:
+    """The record for another ISR, and for another leader or a new epoch of the same one if `leader` is given.
+
+    A replica that leaves an ISR smaller than min.insync.replicas has all acknowledged records, since no more can be
+    acknowledged. So it joins the ELR.
+    """
+    elr = frozenset[int]() if len(isr) >= state.topic.min_insync_replicas else (state.elr | state.isr) - isr
+    new_isr, new_elr = None if isr == state.isr else isr, None if elr == state.elr else elr
+    return PartitionChange(partition, new_isr, new_elr, bool(leader), *leader)
+
+
+def candidates(state: PartitionState, isr: frozenset[int], fenced: frozenset[int]) -> frozenset[int]:
+    """The brokers that can be elected cleanly: the unfenced members of the ISR, or else those of the ELR."""
+    return (isr - fenced) or (state.elr - fenced)
+
+
+def first_of(state: PartitionState, brokers: frozenset[int]) -> int | None:
+    """The broker that is preferred as the leader of a partition."""
+    return next((replica for replica in state.replicas if replica in brokers), None)

@@ -1,0 +1,147 @@
+"""The records of the metadata log, and the state that they lead to. Every controller and every broker has its own.
+
+Source: TopicRecord, PartitionRecord, PartitionChangeRecord, RemoveTopicRecord, RegisterBrokerRecord,
+BrokerRegistrationChangeRecord, PartitionRegistration (merge) and MetadataImage of Apache Kafka.
+Left out: changes of configurations; features; access control.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from msgspec import Struct, structs
+
+from logproof.model.protocol import NO_EPOCH, NO_LEADER, Leader, PartitionId, Topic
+
+
+class PartitionState(Struct, frozen=True):
+    """A partition from one partition epoch on. At epoch 0, it has had no leader yet."""
+
+    topic: Topic
+    index: int
+    replicas: tuple[int, ...]
+    """The preferred leader comes first."""
+    isr: frozenset[int]
+    elr: frozenset[int] = frozenset()
+    """The eligible leader replicas (KIP-966)."""
+    leader: int | None = None
+    leader_epoch: int = NO_EPOCH
+    partition_epoch: int = 0
+
+    @property
+    def current_leader(self) -> Leader:
+        """The leader as clients are told it."""
+        return Leader(NO_LEADER if self.leader is None else self.leader, self.leader_epoch)
+
+
+class PartitionRecord(NamedTuple):
+    """There is a new partition. The first one of a topic creates the topic, and its id is that of the topic."""
+
+    partition: PartitionId
+    state: PartitionState
+
+
+class PartitionChange(NamedTuple):
+    """A partition has changed. What is None stays as it is. The epochs are counted when the record is replayed."""
+
+    partition: PartitionId
+    isr: frozenset[int] | None
+    elr: frozenset[int] | None
+    has_new_leader_epoch: bool = False
+    leader: int | None = None
+    """The leader of the new epoch, if there is one."""
+
+
+class RemoveTopic(NamedTuple):
+    """A topic is deleted."""
+
+    name: str
+    partitions: tuple[PartitionId, ...]
+
+
+class BrokerChange(NamedTuple):
+    """A broker was fenced or unfenced, or begins a new session."""
+
+    broker: int
+    is_fenced: bool
+    is_shutting_down: bool = False
+    is_new_session: bool = False
+
+
+Record = PartitionRecord | PartitionChange | RemoveTopic | BrokerChange
+Records = tuple[Record, ...]
+"""A batch. Either all of its records are committed or none."""
+
+
+@dataclass(slots=True)
+class Metadata:
+    """What is known after some records."""
+
+    broker_epochs: list[int]
+    topics: dict[str, tuple[PartitionId, ...]] = field(default_factory=dict)
+    """The partitions of each topic, by index."""
+    partitions: dict[PartitionId, PartitionState] = field(default_factory=dict)
+    next_partition: PartitionId = 0
+    fenced: frozenset[int] = frozenset()
+    shutting_down: frozenset[int] = frozenset()
+    """The fenced brokers that have asked for a controlled shutdown. Heartbeats don't unfence them."""
+
+    def copy(self) -> Metadata:
+        """The same state, which can be changed on its own."""
+        epochs = list(self.broker_epochs)
+        return replace(self, broker_epochs=epochs, topics=dict(self.topics), partitions=dict(self.partitions))
+
+    def is_deleted(self, partition: PartitionId) -> bool:
+        """Whether a partition has existed, and is gone."""
+        return partition < self.next_partition and partition not in self.partitions
+
+    def partitions_at(self, broker: int) -> list[tuple[PartitionId, PartitionState]]:
+        """The partitions of which a broker has a replica."""
+        return [(partition, state) for partition, state in self.partitions.items() if broker in state.replicas]
+
+    def replay(self, records: Iterable[Record]) -> list[PartitionId]:
+        """Apply records. Returns the partitions that they create, change or delete.
+
+        Only a controller with a bug writes records that do not fit. They are skipped.
+        """
+        touched = list[PartitionId]()
+        for record in records:
+            if isinstance(record, BrokerChange):
+                self.change_broker(record)
+            elif isinstance(record, RemoveTopic):
+                touched += (p for p in self.topics.pop(record.name, ()) if self.partitions.pop(p) is not None)
+            elif isinstance(record, PartitionRecord):
+                if record.partition == self.next_partition:
+                    self.add_partition(record)
+                    touched.append(record.partition)
+            elif record.partition in self.partitions:
+                self.partitions[record.partition] = changed_state(self.partitions[record.partition], record)
+                touched.append(record.partition)
+        return touched
+
+    def add_partition(self, record: PartitionRecord) -> None:
+        """Add a partition to its topic."""
+        partition, state = record
+        self.partitions[partition], self.next_partition = state, partition + 1
+        self.topics[state.topic.name] = (*self.topics.get(state.topic.name, ()), partition)
+
+    def change_broker(self, record: BrokerChange) -> None:
+        """Change what is known of a broker."""
+        this = {record.broker}
+        self.fenced = self.fenced | this if record.is_fenced else self.fenced - this
+        self.shutting_down = self.shutting_down | this if record.is_shutting_down else self.shutting_down - this
+        self.broker_epochs[record.broker] += record.is_new_session
+
+
+def changed_state(state: PartitionState, record: PartitionChange) -> PartitionState:
+    """The state of a partition after a change."""
+    return structs.replace(
+        state,
+        isr=state.isr if record.isr is None else record.isr,
+        elr=state.elr if record.elr is None else record.elr,
+        leader=record.leader if record.has_new_leader_epoch else state.leader,
+        leader_epoch=state.leader_epoch + record.has_new_leader_epoch,
+        partition_epoch=state.partition_epoch + 1,
+    )

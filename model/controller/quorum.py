@@ -1,0 +1,231 @@
+"""Who decides on the metadata, and when a decision is committed: a quorum of controllers, or a single one.
+
+The active controller of a quorum decides on its newest state, whether that is committed or not, and writes its decision
+to the log. It answers once this is committed. The other controllers replay what is committed. One that is deposed
+returns to its last committed state, and nobody hears of the rest. Brokers then ask again.
+
+Source: org.apache.kafka.controller.QuorumController of Apache Kafka (appendWriteEvent, handleCommit, claim,
+renounce) and DeferredEventQueue; maybeFireLeaderChange of org.apache.kafka.raft.KafkaRaftClient.
+Left out: brokers that fetch the metadata log from the quorum, as they are sent what is committed. What a deposed
+controller refuses because of a replica is lost on its way; its leader asks again.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from logproof.model.cluster.events import CheckSessions, ElectFirstLeaders, Register, WriteNoOp
+from logproof.model.cluster.settings import Settings
+from logproof.model.controller.decisions import Controller
+from logproof.model.controller.metadata import Metadata, Records
+from logproof.model.events import CONTROLLER, Effect, Event, Timer
+from logproof.model.quorum.events import Append
+from logproof.model.quorum.node import Node
+from logproof.model.quorum.observer import Observer
+from logproof.model.quorum.quorum import Quorum
+
+Commit = Callable[[Records, Event], None]
+"""What the cluster does when records are committed. The event is what has caused them."""
+Reply = Callable[[], object]
+"""Sends an answer."""
+
+
+class Controllers(Protocol):
+    """The controllers of a cluster, as its brokers see them."""
+
+    retry_ms: int | None
+    """After so long, a broker repeats a request that was not answered. None: every request is answered."""
+    newest: int
+    """The newest active controller."""
+    addresses: list[int]
+    """For each broker, the controller to which it sends its requests."""
+
+    def perform(self, event: Event, now: int) -> bool:
+        """Carry out an event of the quorum, and what is committed by it."""
+
+    def active(self, number: int) -> Controller | None:
+        """A controller, if it is active."""
+
+    def is_up_to_date(self, number: int) -> bool:
+        """Whether a controller knows all that is committed."""
+
+    def can_unfence(self, number: int, broker: int) -> bool:
+        """Whether a broker has read its own registration, so that a controller may unfence it."""
+
+    def append(self, number: int, records: Records, cause: Event) -> None:
+        """Let an active controller write a decision to the metadata log."""
+
+    def answer(self, number: int, reply: Reply) -> None:
+        """Answer a request for an active controller, as soon as everything that it has written is committed."""
+
+
+class SoleController:
+    """The only controller. What it decides is committed at once. See `Controllers`."""
+
+    retry_ms: int | None = None
+    newest: int = CONTROLLER
+
+    def __init__(self, settings: Settings, committed: Metadata, commit: Commit, effects: list[Effect]) -> None:
+        """The controller is active from the start, and decides on what is committed."""
+        self.controller, self.commit = Controller(committed, settings.switches, settings.seed), commit
+        self.addresses = [CONTROLLER] * settings.brokers
+        effects.append(Timer(CONTROLLER, 0, ElectFirstLeaders(CONTROLLER)))
+        effects.append(Timer(CONTROLLER, settings.broker_session_timeout_ms, CheckSessions(CONTROLLER, 0)))
+
+    def perform(self, event: Event, now: int) -> bool:
+        """There is no quorum."""
+        del event, now
+        return False
+
+    def active(self, number: int) -> Controller | None:
+        """The controller."""
+        del number
+        return self.controller
+
+    def is_up_to_date(self, number: int) -> bool:
+        """Always."""
+        del number
+        return True
+
+    def can_unfence(self, number: int, broker: int) -> bool:
+        """Always, since a broker has read everything when it registers."""
+        del number, broker
+        return True
+
+    def append(self, number: int, records: Records, cause: Event) -> None:
+        """Commit the records."""
+        del number
+        self.commit(records, cause)
+
+    def answer(self, number: int, reply: Reply) -> None:
+        """Answer at once."""
+        del number
+        reply()
+
+
+@dataclass(slots=True)
+class Member:
+    """A node of the quorum with its controller, whose newest records may not be committed."""
+
+    node: Node
+    controller: Controller
+    committed: Metadata
+    offset: int = 0
+    """The committed state is the one at this offset of the metadata log."""
+    is_active: bool = False
+    replies: deque[tuple[int, Reply]] = field(default_factory=deque)
+    """Each waits until the log is committed up to an offset."""
+
+
+class ControllerQuorum:
+    """The controllers of a cluster, which replicate the metadata log. See `Controllers`."""
+
+    retry_ms: int | None = 100
+
+    def __init__(
+        self, settings: Settings, first: Metadata, commit: Commit, effects: list[Effect], observer: Observer
+    ) -> None:
+        """No controller is active yet. The log begins after the metadata `first`."""
+        assert settings.quorum is not None
+        self.quorum, self.commit, self.effects = Quorum(settings.quorum, observer, effects), commit, effects
+        self.switches, self.first = settings.switches, first.copy()
+        self.members = {
+            number: Member(node, Controller(first.copy(), settings.switches, settings.seed), first.copy())
+            for number, node in self.quorum.nodes.items()
+        }
+        self.newest = CONTROLLER
+        self.addresses = [CONTROLLER] * settings.brokers
+        self.entries: list[tuple[Records, Event]] = []
+        """What the controllers have written. The value of an entry in the log of the quorum is its position here."""
+        self.committed: list[Records] = []
+        """The batch at each offset of the metadata log, as far as it has taken effect."""
+        self.known_offset = 0
+        """What brokers know to be committed. They learn it with the next entry, so it is always one entry late."""
+        self.registrations = [0] * settings.brokers
+        """For each broker, the end of the log with its last registration."""
+
+    def perform(self, event: Event, now: int) -> bool:
+        """Carry out an event of the quorum, and what is committed by it."""
+        if not self.quorum.perform(event, now):
+            return False
+        for member in self.members.values():
+            node = member.node
+            if node.applied != member.offset or node.leads != member.is_active:
+                self.follow(member)
+        return True
+
+    def follow(self, member: Member) -> None:
+        """Let a controller replay what its node has committed, and begin or cease to be active."""
+        node = member.node
+        if not node.leads:
+            member.replies.clear()
+        if node.applied < member.offset or node.log.start_offset > member.offset:
+            member.offset, member.committed = node.log.snapshot.offset, self.first.copy()
+            for records in self.committed[: member.offset]:
+                member.committed.replay(records)
+        while member.offset < node.applied:
+            self.send_replies(member)
+            (entry,) = node.log.read(member.offset, 1)
+            member.offset += 1
+            records, cause = self.entries[entry.value] if entry.value >= 0 else ((), None)
+            member.committed.replay(records)
+            if member.offset > len(self.committed):
+                self.committed.append(records)
+                if records and cause is not None:
+                    self.commit(records, cause)
+                if isinstance(cause, Register):
+                    self.registrations[cause.broker] = member.offset
+        self.send_replies(member)
+        self.claim_or_renounce(member)
+
+    def claim_or_renounce(self, member: Member) -> None:
+        """Let a controller be active while its node leads and it has everything from before its epoch."""
+        node, controller = member.node, member.controller
+        has_caught_up = node.high_watermark > node.epoch_start_offset or self.switches.active_before_caught_up
+        if node.leads and has_caught_up and member.is_active and controller.epoch == node.epoch:
+            return
+        member.replies.clear()
+        member.is_active = node.leads and has_caught_up
+        if member.is_active:
+            controller.metadata, controller.epoch, controller.heartbeats = member.committed.copy(), node.epoch, []
+            self.newest = max(self.members, key=lambda number: self.members[number].controller.epoch)
+            number, epoch = node.number, node.epoch
+            for event in (CheckSessions(number, epoch), WriteNoOp(number, epoch), ElectFirstLeaders(number)):
+                self.effects.append(Timer(number, 0, event))
+
+    def send_replies(self, member: Member) -> None:
+        """Send the answers for which a controller has waited."""
+        while member.replies and member.replies[0][0] <= member.offset:
+            member.replies.popleft()[1]()
+
+    def active(self, number: int) -> Controller | None:
+        """A controller, if it is active."""
+        member = self.members[number]
+        return member.controller if member.is_active else None
+
+    def is_up_to_date(self, number: int) -> bool:
+        """Whether a controller knows all that is committed."""
+        return self.members[number].offset == len(self.committed)
+
+    def can_unfence(self, number: int, broker: int) -> bool:
+        """Whether a broker has read its own registration, according to what it says in its heartbeats."""
+        if self.switches.unfenced_only_at_log_end:
+            return self.known_offset >= self.members[number].node.log.end_offset
+        return self.known_offset >= self.registrations[broker]
+
+    def append(self, number: int, records: Records, cause: Event) -> None:
+        """Let an active controller replay a decision, and write it to the metadata log."""
+        member, self.known_offset = self.members[number], len(self.committed)
+        member.controller.metadata.replay(records)
+        self.entries.append((records, cause))
+        now = max((known.fetched_ms for known in member.node.progress.values()), default=0)  # by its own clock
+        self.perform(Append(number), now)
+
+    def answer(self, number: int, reply: Reply) -> None:
+        """Answer a request for an active controller, as soon as everything that it has written is committed."""
+        member = self.members[number]
+        member.replies.append((member.node.log.end_offset, reply))
+        self.send_replies(member)

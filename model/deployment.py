@@ -1,0 +1,160 @@
+"""A cluster with its clients, as one system that a scheduler drives. Clients reach brokers only through their doors.
+
+Left out: answers about membership of a coordinator that was replaced and does not know it, which are lost here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from msgspec.structs import astuple
+
+from logproof.model.client import events
+from logproof.model.client.applications import Applications, Consumer, Membership, Operator, Sender
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.settings import Settings
+from logproof.model.cluster.storage import MemoryStorage, Storage
+from logproof.model.events import CLIENT, Event, Message
+from logproof.model.protocol import (
+    ConsumerGroupHeartbeatRequest,
+    GroupRequest,
+    JoinGroupRequest,
+    OffsetCommitRequest,
+    OffsetFetchRequest,
+    RequestId,
+    SyncGroupRequest,
+)
+
+MEMBER_IDS: Final = 1 << 40
+ABOUT_MEMBERSHIP: Final = JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest
+
+
+@dataclass(frozen=True, slots=True)
+class System:
+    """The description of a simulated system. Clients count from `CLIENT` on: producers, consumers, the operator."""
+
+    cluster: Settings
+    producers: tuple[ProducerSettings, ...] = ()
+    consumers: tuple[ConsumerSettings, ...] = ()
+    delivers_abandoned: bool = False
+    """Whether requests about membership may arrive after their senders have given them up. All others always may."""
+
+
+class Deployment:
+    """A cluster and its clients. See `Shell`."""
+
+    def __init__(
+        self, system: System, observer: Observer | None = None, storage: Callable[[], Storage] = MemoryStorage
+    ) -> None:
+        """Nothing has happened yet. Raises ValueError if the description contradicts itself."""
+        self.system, self.cluster = system, Cluster(system.cluster, observer, storage)
+        self.effects = self.cluster.effects
+        self.applications = shared = Applications(
+            system.cluster.brokers, self.effects, self.cluster.observer.truncate_position
+        )
+        self.seen = shared.seen
+        self.senders = [Sender(CLIENT + n, settings, shared) for n, settings in enumerate(system.producers)]
+        first = CLIENT + len(self.senders)
+        self.consumers = [Consumer(first + n, it, shared, self.membership(n)) for n, it in enumerate(system.consumers)]
+        self.clients: dict[int, NetworkClient] = {it.number: it for it in (*self.senders, *self.consumers)}
+        self.operator = CLIENT + len(self.clients)
+        if self.clients:
+            self.clients[self.operator] = Operator(self.operator, shared)
+        self.metadata_offset, self.broker_epochs = 0, [0] * system.cluster.brokers
+
+    def membership(self, index: int) -> Membership | None:
+        """The group of a consumer."""
+        group_id = self.system.consumers[index].group_id
+        if group_id is None:
+            return None
+        settings = next((group for group in self.system.cluster.groups if group.group_id == group_id), None)
+        if settings is None:
+            raise ValueError(f"group {group_id!r} is not configured")
+        members = [n for n, consumer in enumerate(self.system.consumers) if consumer.group_id == group_id]
+        ids = range(members.index(index), MEMBER_IDS, len(members))
+        return Membership(settings, self.cluster.observer.observe_group(group_id), ids)
+
+    def perform(self, event: Event, now: int = 0) -> bool:
+        """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
+        cluster = self.cluster
+        if not isinstance(event, events.ClientEvent):
+            is_possible = cluster.perform(event, now)
+            if len(cluster.log) != self.metadata_offset:
+                self.break_connections()
+        elif isinstance(event, events.HandleRequest):
+            is_possible = self.handle_request(self.clients[event.client], event.correlation_id, event.broker, now)
+        else:
+            return bool(getattr(self.clients[event.client], event.method)(*astuple(event)[1:], now))
+        if cluster.answers:
+            self.send_answers()
+        return is_possible
+
+    def handle_request(self, client: NetworkClient, correlation_id: int, broker: int, now: int) -> bool:
+        """Take a request to the door of a broker, after the earlier ones of its connection."""
+        last = client.exchanges.get(correlation_id)
+        if last is None or last.has_arrived:
+            return False
+        if isinstance(last.request, GroupRequest) and not self.announce(client, correlation_id, broker):
+            return False
+        for number, exchange in client.in_order(correlation_id):
+            if not exchange.has_arrived:
+                exchange.has_arrived = True
+                if exchange.done is None:
+                    del client.exchanges[number]
+                self.cluster.handle(broker, RequestId(client.number, number), exchange.request, now)
+        return True
+
+    def announce(self, client: NetworkClient, number: int, broker: int) -> bool:
+        """Tell the observer of a group what is special about a request. Returns False if that can't arrive."""
+        request = client.exchanges[number].request
+        assert isinstance(request, GroupRequest)
+        if isinstance(client, Consumer) and (member := client.member) is not None:
+            if number not in member.awaited and not isinstance(request, OffsetCommitRequest | OffsetFetchRequest):
+                if not self.system.delivers_abandoned:
+                    return False
+                member.observer.ask_in_vain(request)
+            if self.is_former_coordinator(broker, request.group_id):
+                member.observer.ask_former_coordinator(RequestId(client.number, number))
+        return True
+
+    def is_former_coordinator(self, broker: int, group_id: str) -> bool:
+        """Whether a broker coordinates a group, though a later leader has committed something."""
+        coordinator = self.cluster.brokers[broker].groups.coordinator_of(group_id)
+        partition = coordinator and self.cluster.offsets_partition(group_id)
+        return bool(coordinator and partition and coordinator.epoch < partition.committed_epoch)
+
+    def send_answers(self) -> None:
+        """Put the responses of brokers on their way."""
+        for answer in self.cluster.answers:
+            client, number = answer.request_id
+            exchange: Exchange | None = self.clients[client].exchanges.get(number) if client in self.clients else None
+            if exchange is None or exchange.done is None:
+                continue
+            request = exchange.request
+            if isinstance(request, ABOUT_MEMBERSHIP) and self.is_former_coordinator(answer.broker, request.group_id):
+                continue
+            exchange.response = answer.response
+            loss = events.GiveUp(client, number) if exchange.connection is None else None
+            self.effects.append(Message(answer.broker, client, events.TakeAnswer(client, number), loss))
+        self.cluster.answers.clear()
+
+    def break_connections(self) -> None:
+        """Tell the clients of brokers that have restarted. What was on its way to these is lost."""
+        self.metadata_offset = len(self.cluster.log)
+        for broker, epoch in enumerate(self.cluster.metadata.broker_epochs):
+            if epoch != self.broker_epochs[broker]:
+                self.broker_epochs[broker] = epoch
+                for client in self.clients.values():
+                    lost = [(n, it) for n, it in client.exchanges.items() if it.broker == broker]
+                    for number, exchange in lost:
+                        exchange.has_arrived, exchange.response = True, None
+                        if exchange.done is None:
+                            del client.exchanges[number]
+                    if lost:
+                        self.effects.append(Message(broker, client.number, events.Disconnect(client.number, broker)))

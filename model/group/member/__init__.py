@@ -1,1 +1,0 @@
-"""The members of consumer groups: consumers that share the partitions of a topic."""

@@ -1,0 +1,493 @@
+"""Kafka's protocol: the requests that a broker takes at its door, its responses, and their error codes.
+
+Names are Kafka's, and batches are bytes. What Kafka names by a UUID or a string is a number here:
+
+- A partition is a `PartitionId`, which stands for the id of its topic and its index. No number is used twice, so a
+  topic that is created again has other partitions. The response to Metadata tells names and indexes.
+- Member ids and instance ids are numbers, and assignments are sets of partitions.
+
+Source: the newest of Apache Kafka's requests, which name topics by id; org.apache.kafka.common.protocol.Errors;
+KIP-320, KIP-345, KIP-392, KIP-394, KIP-429, KIP-516, KIP-848, KIP-951.
+Left out: API versions, throttling, fetch sessions, metadata of offsets, protocols to vote for.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+from msgspec import Struct
+
+from logproof.model.group.partitions import PartitionSet
+
+PartitionId = int
+
+ACKS_ALL: Final = -1
+NO_OFFSET: Final = -1
+NO_EPOCH: Final = -1
+NO_LEADER: Final = -1
+NO_MEMBER: Final = -1
+NO_GENERATION: Final = -1
+LATEST: Final = -1
+"""In place of a timestamp: the high watermark."""
+EARLIEST: Final = -2
+"""In place of a timestamp: the log start offset."""
+JOINS: Final = 0
+"""The member epoch of a consumer that joins (KIP-848)."""
+LEAVES: Final = -1
+LEAVES_FOR_A_WHILE: Final = -2
+"""The member epoch of a static member that stops, but will come back."""
+OFFSETS_TOPIC: Final = "__consumer_offsets"
+
+
+class Error(IntEnum):
+    """The error codes. A client gives itself NETWORK_EXCEPTION if there is no response."""
+
+    NONE = 0
+    OFFSET_OUT_OF_RANGE = 1
+    CORRUPT_MESSAGE = 2
+    UNKNOWN_TOPIC_OR_PARTITION = 3
+    NOT_LEADER_OR_FOLLOWER = 6
+    REQUEST_TIMED_OUT = 7
+    MESSAGE_TOO_LARGE = 10
+    NETWORK_EXCEPTION = 13
+    COORDINATOR_LOAD_IN_PROGRESS = 14
+    COORDINATOR_NOT_AVAILABLE = 15
+    NOT_COORDINATOR = 16
+    INVALID_TOPIC_EXCEPTION = 17
+    NOT_ENOUGH_REPLICAS = 19
+    NOT_ENOUGH_REPLICAS_AFTER_APPEND = 20
+    INVALID_REQUIRED_ACKS = 21
+    ILLEGAL_GENERATION = 22
+    INCONSISTENT_GROUP_PROTOCOL = 23
+    UNKNOWN_MEMBER_ID = 25
+    REBALANCE_IN_PROGRESS = 27
+    TOPIC_ALREADY_EXISTS = 36
+    INVALID_PARTITIONS = 37
+    INVALID_REPLICATION_FACTOR = 38
+    INVALID_REPLICA_ASSIGNMENT = 39
+    NOT_CONTROLLER = 41
+    OUT_OF_ORDER_SEQUENCE_NUMBER = 45
+    DUPLICATE_SEQUENCE_NUMBER = 46
+    INVALID_PRODUCER_EPOCH = 47
+    KAFKA_STORAGE_ERROR = 56
+    FENCED_LEADER_EPOCH = 74
+    UNKNOWN_LEADER_EPOCH = 75
+    OFFSET_NOT_AVAILABLE = 78
+    MEMBER_ID_REQUIRED = 79
+    GROUP_MAX_SIZE_REACHED = 81
+    FENCED_INSTANCE_ID = 82
+    GROUP_SUBSCRIBED_TO_TOPIC = 86
+    INVALID_RECORD = 87
+    INVALID_UPDATE_VERSION = 95
+    UNKNOWN_TOPIC_ID = 100
+    INELIGIBLE_REPLICA = 107
+    FENCED_MEMBER_EPOCH = 110
+    UNRELEASED_INSTANCE_ID = 111
+    STALE_MEMBER_EPOCH = 113
+
+
+class RequestId(NamedTuple):
+    """The client that has sent a request, and a number that no other request of it has."""
+
+    client: int
+    correlation_id: int
+
+
+class Request(Struct, frozen=True):
+    """What a client sends to a broker."""
+
+
+class Response(Struct, frozen=True):
+    """What a broker answers. Where a request names partitions, each of them has an error of its own."""
+
+    error: Error
+
+
+class Answer(Struct, frozen=True):
+    """A response that leaves a broker."""
+
+    broker: int
+    request_id: RequestId
+    response: Response
+
+
+class Leader(NamedTuple):
+    """The leader of a partition, as far as the sender knows."""
+
+    broker: int = NO_LEADER
+    epoch: int = NO_EPOCH
+
+
+NO_HINT: Final = Leader()
+
+
+# --------------------------------------------------------------------------------------------------------------- topics
+
+
+@dataclass(frozen=True, slots=True)
+class Topic:
+    """A topic as it is created, and its configuration."""
+
+    name: str = "t"
+    partitions: int = 1
+    replication_factor: int = 3
+    min_insync_replicas: int = 2
+    unclean_leader_election_enable: bool = False
+    retention_ms: int | None = None
+    """None: records are kept for ever."""
+    is_compacted: bool = False
+    replicas: tuple[int, ...] = ()
+    """The brokers of each partition, if the controller does not place them."""
+
+    @property
+    def removes_records(self) -> bool:
+        """Whether retention or compaction applies."""
+        return self.retention_ms is not None or self.is_compacted
+
+
+class MetadataRequest(Request, frozen=True):
+    """Asks for all topics."""
+
+
+class PartitionMetadata(Struct, frozen=True):
+    """A partition, and the brokers that have it."""
+
+    partition: PartitionId
+    leader: Leader
+    replicas: tuple[int, ...]
+    isr: frozenset[int]
+
+
+class TopicMetadata(Struct, frozen=True):
+    """A topic, and its partitions by index. A topic that was created later has a larger id."""
+
+    name: str
+    topic_id: int
+    partitions: tuple[PartitionMetadata, ...]
+
+
+class MetadataResponse(Response, frozen=True):
+    """The brokers that are not fenced, and the topics."""
+
+    brokers: tuple[int, ...] = ()
+    topics: tuple[TopicMetadata, ...] = ()
+
+
+class CreateTopicsRequest(Request, frozen=True):
+    """Creates topics."""
+
+    topics: tuple[Topic, ...]
+
+
+class CreatePartitionsRequest(Request, frozen=True):
+    """Lets topics grow. Each name has the number of partitions that the topic is to have."""
+
+    topics: tuple[tuple[str, int], ...]
+
+
+class DeleteTopicsRequest(Request, frozen=True):
+    """Deletes topics."""
+
+    topics: tuple[str, ...]
+
+
+TopicsRequest = CreateTopicsRequest | CreatePartitionsRequest | DeleteTopicsRequest
+
+
+class TopicsResponse(Response, frozen=True):
+    """The controller's answer for each topic that was to be created, grown or deleted."""
+
+    errors: tuple[Error, ...] = ()
+
+
+# -------------------------------------------------------------------------------------------------------------- records
+
+
+class InitProducerIdRequest(Request, frozen=True):
+    """Asks for the id of an idempotent producer."""
+
+
+class InitProducerIdResponse(Response, frozen=True):
+    """An id that no other producer has."""
+
+    producer_id: int
+    producer_epoch: int = 0
+
+
+class ProduceRequest(Request, frozen=True):
+    """One batch for each of some partitions. With acks=0, there is no response."""
+
+    acks: int
+    timeout_ms: int
+    batches: tuple[tuple[PartitionId, bytes], ...]
+
+
+class Produced(Struct, frozen=True):
+    """What became of a batch. `current_leader` is given with errors that are due to outdated metadata (KIP-951)."""
+
+    error: Error
+    base_offset: int = NO_OFFSET
+    current_leader: Leader = NO_HINT
+
+
+class ProduceResponse(Response, frozen=True):
+    """The results, in the order of the request."""
+
+    partitions: tuple[Produced, ...]
+
+
+class FetchPartition(Struct, frozen=True):
+    """From where on a partition is read, and the latest leader epoch that the consumer knows."""
+
+    partition: PartitionId
+    fetch_offset: int
+    current_leader_epoch: int = NO_EPOCH
+    partition_max_bytes: int = 1 << 20
+
+
+class FetchRequest(Request, frozen=True):
+    """A consumer asks for records. With a `rack_id`, a leader may name a closer replica. Each broker is a rack."""
+
+    partitions: tuple[FetchPartition, ...]
+    max_wait_ms: int
+    rack_id: int | None = None
+
+
+class Fetched(Struct, frozen=True):
+    """Batches of a partition, or the replica to read from instead. The first may begin before the requested offset."""
+
+    error: Error
+    records: bytes = b""
+    high_watermark: int = NO_OFFSET
+    log_start_offset: int = NO_OFFSET
+    preferred_read_replica: int | None = None
+    current_leader: Leader = NO_HINT
+
+
+class FetchResponse(Response, frozen=True):
+    """The results, in the order of the request."""
+
+    partitions: tuple[Fetched, ...]
+
+
+class EpochQuery(Struct, frozen=True):
+    """Asks where a leader epoch ends in the log of a partition."""
+
+    partition: PartitionId
+    leader_epoch: int
+    current_leader_epoch: int = NO_EPOCH
+
+
+class OffsetForLeaderEpochRequest(Request, frozen=True):
+    """A consumer checks its positions after a change of the leader (KIP-320)."""
+
+    partitions: tuple[EpochQuery, ...]
+
+
+class OffsetQuery(Struct, frozen=True):
+    """Asks for the first offset of a partition whose record is not older than a time, `EARLIEST` or `LATEST`."""
+
+    partition: PartitionId
+    timestamp: int
+    current_leader_epoch: int = NO_EPOCH
+
+
+class ListOffsetsRequest(Request, frozen=True):
+    """Asks for offsets by time."""
+
+    partitions: tuple[OffsetQuery, ...]
+
+
+class FoundOffset(Struct, frozen=True):
+    """An offset. For a leader epoch: the largest epoch up to the requested one, and its end offset."""
+
+    error: Error
+    offset: int = NO_OFFSET
+    leader_epoch: int = NO_EPOCH
+    current_leader: Leader = NO_HINT
+
+
+class OffsetsResponse(Response, frozen=True):
+    """The results of ListOffsets or of OffsetForLeaderEpoch, in the order of the request."""
+
+    partitions: tuple[FoundOffset, ...]
+
+
+# --------------------------------------------------------------------------------------------------------------- groups
+
+
+class FindCoordinatorRequest(Request, frozen=True):
+    """Asks which broker coordinates a group."""
+
+    key: str
+
+
+class FindCoordinatorResponse(Response, frozen=True):
+    """The broker."""
+
+    node_id: int = NO_LEADER
+
+
+class GroupRequest(Request, frozen=True, kw_only=True):
+    """A request for the coordinator of a group."""
+
+    group_id: str = ""
+
+
+class UserData(NamedTuple):
+    """What an eager consumer with a sticky assignor says of its last assignment, which it has given up (KIP-341)."""
+
+    generation: int
+    partitions: PartitionSet
+
+
+NO_USER_DATA: Final = UserData(NO_GENERATION, 0)
+
+
+class JoinGroupRequest(GroupRequest, frozen=True):
+    """A consumer joins or rejoins. `owned` has the partitions that it got in `generation` and still owns (KIP-792).
+
+    `spare` is the member id that it gets if it has none. The ids of a static member increase. Apache Kafka's
+    coordinator draws the id when the request arrives.
+    """
+
+    member_id: int
+    spare: int
+    instance_id: int | None
+    generation: int
+    owned: PartitionSet
+    user_data: UserData = NO_USER_DATA
+
+
+class ClaimingMember(NamedTuple):
+    """A member as the leader knows it when it assigns the partitions."""
+
+    member: int
+    instance: int | None
+    generation: int
+    owned: PartitionSet
+    user_data: UserData = NO_USER_DATA
+
+
+class JoinGroupResponse(Response, frozen=True):
+    """The generation. Only the leader learns of the members."""
+
+    member_id: int = NO_MEMBER
+    generation: int = NO_GENERATION
+    members: tuple[ClaimingMember, ...] | None = None
+
+
+class SyncGroupRequest(GroupRequest, frozen=True):
+    """A member asks for its assignment. The leader gives those of all members."""
+
+    member_id: int
+    instance_id: int | None
+    generation: int
+    assignments: dict[int, PartitionSet] | None = None
+
+
+class SyncGroupResponse(Response, frozen=True):
+    """The partitions of the member."""
+
+    assignment: PartitionSet = 0
+
+
+class HeartbeatRequest(GroupRequest, frozen=True):
+    """A member lives."""
+
+    member_id: int
+    instance_id: int | None
+    generation: int
+
+
+class HeartbeatResponse(Response, frozen=True):
+    """Whether the member must join again."""
+
+
+class LeaveGroupRequest(GroupRequest, frozen=True):
+    """A member leaves."""
+
+    member_id: int
+
+
+class LeaveGroupResponse(Response, frozen=True):
+    """The member is gone."""
+
+
+class ConsumerGroupHeartbeatRequest(GroupRequest, frozen=True):
+    """A consumer joins, lives on, or leaves (KIP-848). Its epoch says which.
+
+    `owned` has the partitions that it reads, and those that it was told to take.
+    """
+
+    member_id: int
+    instance_id: int | None
+    member_epoch: int
+    owned: PartitionSet
+
+
+class ConsumerGroupHeartbeatResponse(Response, frozen=True):
+    """The epoch of the member, and the partitions that it should have now."""
+
+    member_epoch: int = 0
+    assignment: PartitionSet = 0
+
+
+class PartitionOffset(NamedTuple):
+    """The offset of the next record of a partition, and the leader epoch of the record before it."""
+
+    partition: PartitionId
+    offset: int
+    leader_epoch: int = NO_EPOCH
+
+
+class OffsetCommitRequest(GroupRequest, frozen=True):
+    """A consumer commits offsets, as a member of a generation or at a member epoch."""
+
+    member_id: int
+    instance_id: int | None
+    generation: int
+    offsets: tuple[PartitionOffset, ...]
+
+
+class OffsetCommitResponse(Response, frozen=True):
+    """All offsets are committed, or none."""
+
+
+class OffsetFetchRequest(GroupRequest, frozen=True):
+    """Asks for committed offsets. A member of a KIP-848 group does so at its epoch."""
+
+    member_id: int
+    generation: int
+    partitions: PartitionSet
+
+
+class OffsetFetchResponse(Response, frozen=True):
+    """The committed offsets, or `NO_OFFSET` where there is none."""
+
+    offsets: tuple[PartitionOffset, ...] = ()
+
+
+class OffsetDeleteRequest(GroupRequest, frozen=True):
+    """Deletes committed offsets of a group without members (KIP-496)."""
+
+    partitions: PartitionSet
+
+
+class OffsetDeleteResponse(Response, frozen=True):
+    """All offsets are deleted, or none."""
+
+
+GROUP_RESPONSES: Final[dict[type[Request], type[Response]]] = {
+    JoinGroupRequest: JoinGroupResponse,
+    SyncGroupRequest: SyncGroupResponse,
+    HeartbeatRequest: HeartbeatResponse,
+    LeaveGroupRequest: LeaveGroupResponse,
+    ConsumerGroupHeartbeatRequest: ConsumerGroupHeartbeatResponse,
+    OffsetCommitRequest: OffsetCommitResponse,
+    OffsetFetchRequest: OffsetFetchResponse,
+    OffsetDeleteRequest: OffsetDeleteResponse,
+}
+"""The type of the response to each request for a group coordinator."""

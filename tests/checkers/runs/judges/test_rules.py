@@ -1,0 +1,52 @@
+"""Bugs that break no step of a spec are planted in the code, and random runs find each by the judge of its kind."""
+
+from __future__ import annotations
+
+from inspect import getsource
+from textwrap import dedent
+from typing import Any
+
+import pytest
+
+from logproof.checkers.runs.random_runs import Order, Shape, simulate
+from logproof.model.client.fetcher import Position
+from logproof.model.cluster.log import Log
+from logproof.model.cluster.producer_state import ProducerStateManager
+from logproof.model.controller.quorum import ControllerQuorum
+from logproof.model.quorum.quorum import Quorum
+
+ALONE = Order(shape=Shape(groups=0))
+PLANTED = [
+    (
+        ControllerQuorum.claim_or_renounce, "node.epoch, []", "node.epoch, controller.heartbeats",
+        Order("replication"), 7, "a broker was fenced before its session had ended",
+    ),
+    (
+        ProducerStateManager.replay, "start <= header", "start < header",
+        ALONE, 16, "a replica has restored other batches of a producer than its log has",
+    ),
+    (
+        Position.handle_epoch_end, "result.leader_epoch, FetchState", "self.offset_epoch, FetchState",
+        ALONE, 36, "the position of a consumer has an epoch that begins after it",
+    ),
+    (
+        Quorum.leave_role, "sorted(self.parked[number])", "()",
+        Order("controllers"), 1, "a deposed controller has left a fetch without an answer",
+    ),
+    (
+        Log.apply_retention, "<= retention_ms", "<= 0",
+        Order(shape=Shape(2, 2, 1)), 67, "has skipped records",
+    ),
+]  # fmt: skip
+"""A method, a piece of it, what takes its place, the runs, the seed that is tried first, and what a judge says."""
+
+
+@pytest.mark.parametrize("planted", PLANTED, ids=lambda planted: planted[0].__qualname__)
+def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, planted: Any) -> None:
+    method, right, wrong, order, seed, problem = planted
+    source, names = dedent(getsource(method)), dict[str, Any]()
+    assert right in source
+    exec(f"from __future__ import annotations\n{source.replace(right, wrong)}", method.__globals__, names)  # noqa: S102
+    monkeypatch.setattr(f"{method.__module__}.{method.__qualname__}", names[method.__name__])
+    found = ((number, simulate(number, order).wrong) for number in (seed, *range(1000)))
+    print(next(number for number, it in found if it and problem in it.problem))

@@ -1,1 +1,0 @@
-"""Tests of the clients of a simulated cluster."""

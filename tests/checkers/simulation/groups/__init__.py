@@ -1,1 +1,0 @@
-"""Tests of simulated consumer groups."""

@@ -1,0 +1,161 @@
+"""How a consumer reads, event by event."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from logproof.model.client.fetcher import ConsumerSettings, ConsumerSwitches, Fetcher, FetchState, Position
+from logproof.model.client.metadata import ClientMetadata
+from logproof.model.log.records.batch import Batch, encode, set_offset_and_epoch
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    EARLIEST,
+    LATEST,
+    EpochQuery,
+    Error,
+    Fetched,
+    FetchPartition,
+    FetchResponse,
+    FoundOffset,
+    Leader,
+    OffsetQuery,
+)
+
+FROM_START = ConsumerSettings("earliest")
+
+
+def batch(base_offset: int, *values: bytes, epoch: int = 0) -> bytes:
+    data = encode(Batch(0, [Record(at, 0, None, value) for at, value in enumerate(values)]))
+    return set_offset_and_epoch(data, base_offset, epoch)
+
+
+ABC = Fetched(Error.NONE, batch(0, b"a", b"b") + batch(2, b"c"), 3)
+
+
+def connected(settings: ConsumerSettings, offset: int = 0) -> Position:
+    position = Position(0, settings, offset)
+    position.update_leader(Leader(0, 0))
+    return position
+
+
+def answer(position: Position, result: Fetched | FoundOffset, now: int = 0) -> list[bytes | None]:
+    """Answer the next query, and let the application take what comes."""
+    position.handle_result(position.next_query(now)[1], result, now)
+    return [record.value for record in position.take(100)]
+
+
+def with_new_leader(settings: ConsumerSettings, read: Fetched = ABC) -> Position:
+    position = connected(settings)
+    answer(position, read)
+    position.update_leader(Leader(1, 6))
+    return position
+
+
+def test_records_come_in_order_from_the_position_on() -> None:
+    position = connected(FROM_START, offset=1)
+    assert position.next_query(0) == (0, FetchPartition(0, 1, 0))
+    assert answer(position, ABC) == [b"b", b"c"]
+    assert position.next_query(0) == (0, FetchPartition(0, 3, 0))
+
+
+def test_each_broker_has_one_fetch_for_all_its_partitions_and_a_late_response_is_ignored() -> None:
+    fetcher = Fetcher(FROM_START, ClientMetadata())
+    fetcher.metadata.leaders = {0: Leader(0, 0), 1: Leader(1, 0), 2: Leader(0, 0)}
+    for partition in range(3):
+        fetcher.add(partition)
+    (_, both), (_, one) = fetcher.next_requests(0)
+    assert ([query.partition for query in both.partitions], fetcher.next_requests(0)) == ([0, 2], [])
+    fetcher.handle_response(1, one, None, 1000)
+    assert (fetcher.next_requests(1000), fetcher.wake_ms, len(fetcher.next_requests(1100))) == ([], 1100, 1)
+    fetcher.handle_response(1, one, FetchResponse(Error.NONE, (ABC,)), 1100)
+    assert fetcher.take_records(10) == []
+
+
+def test_after_a_change_of_the_leader_the_position_is_checked() -> None:
+    position = with_new_leader(FROM_START)
+    assert position.next_query(0) == (1, EpochQuery(0, 0, 6))
+    answer(position, FoundOffset(Error.NONE, 5, 0))
+    assert position.next_query(0) == (1, FetchPartition(0, 3, 6))
+
+
+@pytest.mark.parametrize(
+    ("reset", "state", "offset"), [("earliest", FetchState.FETCHING, 2), ("none", FetchState.STOPPED, 3)]
+)
+def test_a_truncated_log_is_noticed(reset: str, state: FetchState, offset: int) -> None:
+    position = with_new_leader(replace(FROM_START, auto_offset_reset=reset))
+    answer(position, FoundOffset(Error.NONE, 2, 0))
+    assert (position.state, position.offset, position.uncertain_checks) == (state, offset, [])
+
+
+@pytest.mark.parametrize(("end_offset", "goes_on_at", "epoch"), [(5, 3, 2), (3, 3, 2), (2, 2, 1)])
+def test_a_log_that_lacks_the_epoch_may_diverge_before_the_offset_where_the_consumer_goes_on(
+    end_offset: int, goes_on_at: int, epoch: int
+) -> None:
+    position = with_new_leader(FROM_START, Fetched(Error.NONE, batch(0, b"a", b"b", b"c", epoch=2), 3))
+    answer(position, FoundOffset(Error.NONE, end_offset, 1))
+    assert (position.state, position.offset, position.offset_epoch) == (FetchState.FETCHING, goes_on_at, epoch)
+    assert position.uncertain_checks == [(1, goes_on_at)]
+
+
+def test_before_kip_320_a_truncated_log_was_not_noticed() -> None:
+    position = with_new_leader(replace(FROM_START, switches=ConsumerSwitches(position_not_validated=True)))
+    assert position.next_query(0) == (1, FetchPartition(0, 3, 6))
+
+
+def test_an_answer_about_an_older_leader_does_not_count() -> None:
+    position = with_new_leader(FROM_START)
+    _, query = position.next_query(0)
+    position.update_leader(Leader(2, 7))
+    position.handle_result(query, FoundOffset(Error.NONE, 5, 0), 0)
+    assert position.state is FetchState.AWAIT_VALIDATION
+
+
+@pytest.mark.parametrize(("reset", "timestamp", "offset"), [("earliest", EARLIEST, 4), ("latest", LATEST, 9)])
+def test_a_position_out_of_range_is_reset(reset: str, timestamp: int, offset: int) -> None:
+    position = connected(replace(FROM_START, auto_offset_reset=reset), offset=77)
+    answer(position, Fetched(Error.OFFSET_OUT_OF_RANGE))
+    assert position.next_query(100) == (0, OffsetQuery(0, timestamp, 0))
+    answer(position, FoundOffset(Error.NONE, offset), 100)
+    assert position.next_query(100) == (0, FetchPartition(0, offset, 0))
+
+
+def test_without_a_reset_policy_the_application_must_choose_another_position() -> None:
+    position = connected(replace(FROM_START, auto_offset_reset="none"), offset=77)
+    answer(position, Fetched(Error.OFFSET_OUT_OF_RANGE))
+    assert position.state is FetchState.STOPPED
+    position.seek(3)
+    assert position.next_query(5000) == (0, FetchPartition(0, 3, 0))
+
+
+def reading_from_a_follower(switches: ConsumerSwitches) -> Position:
+    position = connected(replace(FROM_START, client_rack=2, switches=switches))
+    answer(position, Fetched(Error.NONE, preferred_read_replica=2))
+    return position
+
+
+def test_a_consumer_reads_from_the_replica_that_the_leader_names_until_this_expires() -> None:
+    position = reading_from_a_follower(ConsumerSwitches())
+    assert [position.next_query(now)[0] for now in (0, 300_000, 300_001)] == [2, 2, 0]
+
+
+@pytest.mark.parametrize(
+    ("switches", "error", "expected"),
+    [
+        (ConsumerSwitches(), Error.OFFSET_OUT_OF_RANGE, (0, FetchPartition(0, 0, 0))),
+        (ConsumerSwitches(), Error.NOT_LEADER_OR_FOLLOWER, (0, FetchPartition(0, 0, 0))),
+        (
+            ConsumerSwitches(follower_out_of_range_resets=True),
+            Error.OFFSET_OUT_OF_RANGE,
+            (0, OffsetQuery(0, EARLIEST, 0)),
+        ),
+        (ConsumerSwitches(preferred_replica_kept=True), Error.NOT_LEADER_OR_FOLLOWER, (2, FetchPartition(0, 0, 0))),
+    ],
+)
+def test_a_follower_that_can_not_serve_the_position_is_left(
+    switches: ConsumerSwitches, error: Error, expected: object
+) -> None:
+    position = reading_from_a_follower(switches)
+    answer(position, Fetched(error))
+    assert position.next_query(100) == expected

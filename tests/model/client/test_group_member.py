@@ -1,0 +1,38 @@
+"""Where a consumer begins to read, and what it commits, whatever the protocol of its group."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from logproof.model.protocol import (
+    Error,
+    OffsetCommitRequest,
+    OffsetCommitResponse,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    PartitionOffset,
+)
+from tests.model.client.test_modern_member import consumer_with
+
+
+def test_a_consumer_that_gets_a_partition_back_reads_on_where_others_have_stopped() -> None:
+    """While it does not have the partition, it hears of an older offset."""
+    consumer = consumer_with(0b11)
+    consumer.awaited = dict.fromkeys((1, 2), OffsetFetchRequest(0, 1, 0b01))
+    consumer.lose_partitions()
+    consumer.handle_response(1, OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 5),)), 3)
+    consumer.add_partitions(0b01)
+    consumer.handle_response(2, OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 7),)), 4)
+    assert {p: it.offset for p, it in consumer.positions.items()} == {0: 7}
+
+
+def test_a_position_is_committed_until_that_has_succeeded() -> None:
+    consumer = consumer_with(0b01)
+    consumer.settings = replace(consumer.settings, commits_old_positions=False)
+    for error in (Error.NOT_COORDINATOR, Error.NONE):
+        consumer.poll(consumer.commit_ms)
+        assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(0, 5),))] == consumer.requests
+        consumer.awaited[1] = consumer.requests.pop()
+        consumer.handle_response(1, OffsetCommitResponse(error), consumer.now)
+    consumer.poll(consumer.commit_ms)
+    assert consumer.requests == []

@@ -1,0 +1,118 @@
+"""A consumer of a KIP-848 group commits its positions, gives up partitions, and tells the coordinator at once.
+
+Random runs hardly notice if it does not: the coordinator expels it in time, and others go on.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+
+from logproof.model.client.group_member import Identity
+from logproof.model.client.modern_member import ModernMember
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import PartitionSet
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import (
+    JOINS,
+    LEAVES,
+    LEAVES_FOR_A_WHILE,
+    ConsumerGroupHeartbeatRequest,
+    ConsumerGroupHeartbeatResponse,
+    Error,
+    OffsetCommitRequest,
+    PartitionOffset,
+    Request,
+    Response,
+)
+from tests.model.client.answers import answer_all, new_fetcher
+
+
+def assign(partitions: PartitionSet) -> Callable[[Request], Response]:
+    """The answers of a coordinator that gives a member these partitions."""
+    return lambda _: ConsumerGroupHeartbeatResponse(Error.NONE, 1, partitions)
+
+
+def consumer_with(assignment: PartitionSet) -> ModernMember:
+    """A consumer that has got and read some partitions."""
+    settings = Settings(Protocol.CONSUMER, "server-uniform")
+    consumer = ModernMember(Identity(0, range(99), None), settings, Observer(), new_fetcher())
+    for now in range(3):
+        consumer.poll(now)
+        answer_all(consumer, assign(assignment), now)
+    assert (assignment, []) == (consumer.owned, consumer.requests)
+    return consumer
+
+
+def test_a_consumer_gives_up_a_partition_after_committing_its_position() -> None:
+    consumer = consumer_with(0b11)
+    consumer.heartbeat(3)
+    answer_all(consumer, assign(0b01), 3)
+    consumer.poll(4)
+    assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(1, 5),))] == consumer.requests
+    assert consumer.owned == 0b11
+    assert [ConsumerGroupHeartbeatRequest(0, None, 1, 0b01)] == answer_all(consumer, assign(0b01), 4)
+    assert consumer.owned == 0b01
+
+
+def test_a_consumer_gives_up_a_partition_in_time_even_if_it_cannot_commit() -> None:
+    consumer = consumer_with(0b11)
+    consumer.heartbeat(3)
+    answer_all(consumer, assign(0b01), 3)
+    limit_ms = 4 + consumer.settings.max_poll_interval_ms
+    for now in (4, limit_ms - 1):
+        consumer.poll(now)
+        assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(1, 5),))] == consumer.requests
+        consumer.awaited[now] = consumer.requests.pop()
+        consumer.give_up(now, now)
+        assert consumer.owned == 0b11
+    consumer.poll(limit_ms)
+    assert consumer.owned == 0b01
+
+
+@pytest.mark.parametrize("assignment", [0b00, 0b11])
+def test_a_consumer_that_is_closed_leaves_the_group(assignment: PartitionSet) -> None:
+    consumer = consumer_with(assignment)
+    consumer.is_closing = True
+    consumer.poll(3)
+    if assignment:
+        assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(0, 5), PartitionOffset(1, 5)))] == consumer.requests
+        answer_all(consumer, assign(assignment), 3)
+    assert [ConsumerGroupHeartbeatRequest(0, None, LEAVES, 0)] == consumer.requests
+    assert consumer.is_closed
+
+
+def test_a_static_member_that_is_closed_is_only_away_for_a_while() -> None:
+    consumer = ModernMember(
+        Identity(0, range(99), 0), Settings(Protocol.CONSUMER, "server-uniform"), Observer(), new_fetcher()
+    )
+    consumer.is_closing = True
+    consumer.poll(0)
+    assert [ConsumerGroupHeartbeatRequest(0, 0, LEAVES_FOR_A_WHILE, 0)] == consumer.requests
+
+
+def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
+    consumer = consumer_with(0b11)
+    limit_ms = consumer.polled_ms + consumer.settings.max_poll_interval_ms
+    consumer.heartbeat(limit_ms)
+    assert [ConsumerGroupHeartbeatRequest(0, None, 1, 0b11)] == consumer.requests
+    answer_all(consumer, assign(0b11), limit_ms)
+    consumer.heartbeat(limit_ms + 1)
+    assert [ConsumerGroupHeartbeatRequest(0, None, LEAVES, 0)] == consumer.requests
+    assert consumer.owned == 0
+
+
+@pytest.mark.parametrize(
+    ("error", "is_closed"),
+    [
+        (Error.FENCED_MEMBER_EPOCH, False),
+        (Error.UNKNOWN_MEMBER_ID, False),
+        (Error.FENCED_INSTANCE_ID, True),
+    ],
+)
+def test_a_fenced_consumer_loses_its_partitions(error: Error, *, is_closed: bool) -> None:
+    consumer = consumer_with(0b11)
+    consumer.heartbeat(3)
+    answer_all(consumer, lambda _: ConsumerGroupHeartbeatResponse(error), 3)
+    assert (0, JOINS, is_closed) == (consumer.owned, consumer.generation, consumer.is_closed)
