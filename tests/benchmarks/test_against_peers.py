@@ -6,7 +6,7 @@ Each figure is of a whole process, and each tool must count the same states. Wha
 for logproof: its cache has the spec, but it starts Python and generates the code. TLC and stateright keep only hashes
 of states, as `--compact 64` does. SPIN searches depth first on one core, its fastest exact mode here.
 
-It needs cc, spin, cargo, java, mvn and git. A tool that is missing is skipped.
+It needs GNU time, cc, spin, cargo, java, mvn and git. A tool that is missing is skipped.
 """
 
 import os
@@ -53,11 +53,14 @@ class Run:
 
 
 def measure(command, pattern, folder):
-    """Run a command, whose output has the number of states in the group of a pattern."""
+    """Run a command, whose output has the number of states in the group of a pattern.
+
+    GNU time tells its memory, since a child of this process would inherit the peak of pytest.
+    """
     with (folder / "output").open("w+") as output:
         started = now()
         process = subprocess.Popen(  # noqa: S603
-            [needed("timeout"), str(SECONDS_MAX), *map(str, command)],
+            [needed("time"), "-qf%M", "-opeak", needed("timeout"), str(SECONDS_MAX), *map(str, command)],
             cwd=folder,
             stdout=output,
             stderr=output,
@@ -68,7 +71,7 @@ def measure(command, pattern, folder):
         text = output.read(1 << 24)
     assert process.returncode in (0, 124), text
     states = None if process.returncode else int(re.findall(pattern, text)[-1].replace(",", "") if pattern else 0)
-    return Run(wall, usage.ru_utime + usage.ru_stime, usage.ru_maxrss >> 10, states)
+    return Run(wall, usage.ru_utime + usage.ru_stime, int((folder / "peak").read_text()) >> 10, states)
 
 
 def needed(program):

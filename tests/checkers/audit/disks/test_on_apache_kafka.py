@@ -38,13 +38,14 @@ def write_and_read(address, stop):
     """Transactions over all topics, every third of them aborted, that commit the offsets of a group, too."""
     kafka = library()
     common = {"bootstrap.servers": address, "log_level": 0}
-    producer = kafka.Producer(common | {"transactional.id": "audited", "compression.type": "lz4"})
+    transactional = common | {"transactional.id": "audited", "compression.type": "lz4"}
+    producer = kafka.Producer(transactional)
     plain = kafka.Producer(common | {"enable.idempotence": True})
     consumer = kafka.Consumer(
         common | {"group.id": "readers", "auto.offset.reset": "earliest", "enable.auto.commit": False}
     )
     consumer.subscribe(["plain"])
-    producer.init_transactions()
+    producer.init_transactions(60)
     for round_ in count():
         if stop.wait(0.02):
             break
@@ -54,13 +55,14 @@ def write_and_read(address, stop):
                 producer.produce(topic, None if k == 4 else b"value" * 20, f"key {(round_ * 3 + k) % 40}")
             plain.produce(topic, b"plain", f"once {round_}")
         try:
-            producer.flush()
+            producer.flush(5)
             if consumer.consume(100, 0.01):
                 positions = [one for one in consumer.position(consumer.assignment()) if one.offset >= 0]
                 producer.send_offsets_to_transaction(positions, consumer.consumer_group_metadata())
-            producer.commit_transaction() if round_ % 3 else producer.abort_transaction()
+            producer.commit_transaction(10) if round_ % 3 else producer.abort_transaction(10)
         except kafka.KafkaException:
-            producer.abort_transaction()
+            producer = kafka.Producer(transactional)
+            producer.init_transactions(60)
     consumer.close()
 
 
