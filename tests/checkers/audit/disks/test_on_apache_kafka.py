@@ -58,7 +58,7 @@ def write_and_read(address, stop):
             producer.flush(5)
             if consumer.consume(100, 0.01):
                 positions = [one for one in consumer.position(consumer.assignment()) if one.offset >= 0]
-                producer.send_offsets_to_transaction(positions, consumer.consumer_group_metadata())
+                producer.send_offsets_to_transaction(positions, consumer.consumer_group_metadata(), 10)
             producer.commit_transaction(10) if round_ % 3 else producer.abort_transaction(10)
         except kafka.KafkaException:
             producer = kafka.Producer(transactional)
