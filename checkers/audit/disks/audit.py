@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -160,7 +159,7 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
             if commit.offset > end:
                 where = f"{commit.partition.directory}, which ends at {end}"
                 text = f"group {commit.group} has committed {commit.offset} for {where}"
-                is_certain = any(is_complete_at(log, commit.time_ms) for log in logs)
+                is_certain = any(is_complete_at(log, commit.time_ms) for log in logs if log.end == end)
                 kind = "committed offset beyond the log" if is_certain else "not decided"
                 why = "" if is_certain else ", but its copies may be older than that commit"
                 source.findings.add(Finding(kind, commit.place[0], text + why, *commit.place[1:]))
@@ -168,6 +167,4 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
 
 def is_complete_at(audit: CopyAudit, time_ms: int) -> bool:
     """Whether a copy has all that its broker had at some time: the broker has stopped, or the files are newer."""
-    with suppress(OSError, IndexError):
-        return audit.copy.directory.is_clean or audit.copy.file(audit.segments[-1]).stat().st_mtime * 1000 >= time_ms
-    return False
+    return audit.copy.directory.is_clean or audit.written_ms >= time_ms

@@ -37,6 +37,8 @@ class CopyAudit:
         self.start = self.end = self.segments[0] if self.segments else 0
         """The first offset that the copy is for, and the one after the last batch that was read."""
         self.epoch, self.batches = -1, 0
+        self.written_ms = 0.0
+        """When the last of the bytes that were read was written."""
         self.is_after_break = False
         self.gaps = Findings()
         """Offsets without a batch. Whether that is damage is known only when it is known what is compacted."""
@@ -67,6 +69,7 @@ class CopyAudit:
         is_open = base_offset == self.segments[-1] and not self.copy.directory.is_clean
         indexes = Indexes(self.copy, base_offset, is_open=is_open)
         with path.open("rb", buffering=0) as file:
+            self.written_ms = path.stat().st_mtime * 1000
             for part in reader.read(file, path.stat().st_size, base_offset):
                 if isinstance(part, Break):
                     reader.report(part, path, self.findings, may_be_unfinished=is_open)

@@ -1,6 +1,7 @@
 """Every kind of planted damage is found, with its place; what healthy brokers leave behind is not."""
 
 import json
+import os
 import struct
 import zlib
 from dataclasses import replace
@@ -257,3 +258,15 @@ def test_the_command_says_where_and_changes_nothing(brokers, tmp_path, capsys):
     assert files == {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in files}
     assert main(["audit", str(tmp_path)]) == main(["audit", str(tmp_path / "none")]) == 2
     assert "has no partition: name a broker's log directory" in capsys.readouterr().err
+
+
+def test_a_commit_of_records_that_were_written_during_the_audit_is_no_damage(tmp_path):
+    brokers = Brokers(tmp_path)
+    brokers.write_commits(commit(0, 24))
+    brokers.kill()
+    last = brokers.file(base=LAST)
+    os.utime(last, (1, 1))
+    sizes = sum(path.stat().st_size for path in brokers.paths[1].glob("*/*.log"))
+    result = audit_disks([brokers.paths[1]], AuditOptions(progress=lambda read, _: read == sizes and last.touch()))
+    assert result.verdict == "unknown"
+    assert audit_disks([brokers.paths[1]], AuditOptions()).verdict == "violated"
