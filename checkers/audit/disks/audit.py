@@ -129,7 +129,7 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
     for audit in result.audits:
         for gap in () if topic in compacted else audit.gaps.shown:
             hint = f"if the topic is compacted, add --compacted {topic}"
-            is_known = audit.copy.directory.offsets[CLEANER] is not None
+            is_known = audit.copy.directory.offsets[CLEANER] is not None and not audit.copy.has_changed
             audit.findings.add(replace(gap, kind=gap.kind if is_known else "not decided", text=f"{gap.text}; {hint}"))
         if audit.end < result.committed and audit.findings.is_faithful:
             text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"

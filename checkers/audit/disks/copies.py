@@ -74,6 +74,11 @@ class Copy:
         return (self.directory.offsets[name] or {}).get(self.partition)
 
     @property
+    def has_changed(self) -> bool:
+        """Whether it has other segments by now. Then its broker may have compacted what was read."""
+        return {self.file(base_offset) for base_offset in self.segments} != set(self.path.glob(f"{'[0-9]' * 20}.log"))
+
+    @property
     def size_bytes(self) -> int:
         """The size of its segments."""
         total = 0

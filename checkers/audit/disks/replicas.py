@@ -112,7 +112,7 @@ class Comparison:
         cleanable = max(audit.segments[-1] for audit in self.audits if audit.segments) if self.lacking else 0
         for (one, other), row in self.lacking.items():
             audit = self.audits[other]
-            if cleanable <= row[BASE] < audit.end and not audit.findings.has("damage"):
+            if cleanable <= row[BASE] < audit.end and audit.findings.is_faithful and not audit.copy.has_changed:
                 text = f"it lacks {describe(row)}, which is in {self.audits[one].copy.file(row[SEGMENT])}"
                 audit.findings.add(
                     Finding("records are missing", audit.copy.file(audit.segments[-1]), text, None, row[BASE])

@@ -27,6 +27,7 @@ from tests.checkers.audit.disks.brokers import (
     orders,
     position,
     write_checkpoint,
+    write_partition,
 )
 
 ALL = (1, 2, 3)
@@ -270,3 +271,14 @@ def test_a_commit_of_records_that_were_written_during_the_audit_is_no_damage(tmp
     result = audit_disks([brokers.paths[1]], AuditOptions(progress=lambda read, _: read == sizes and last.touch()))
     assert result.verdict == "unknown"
     assert audit_disks([brokers.paths[1]], AuditOptions()).verdict == "violated"
+
+
+def test_a_segment_that_is_compacted_away_during_the_audit_is_no_damage(tmp_path):
+    brokers = Brokers(tmp_path)
+    brokers.note_compaction()
+    brokers.kill()
+    write_partition(brokers.folder(), orders(), (0, 10, 11))
+    gone = brokers.file(base=18)
+    assert (
+        audit_disks(brokers.paths, AuditOptions(progress=lambda *_: gone.unlink(missing_ok=True))).verdict == "unknown"
+    )
