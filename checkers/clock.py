@@ -5,6 +5,11 @@ from __future__ import annotations
 import time  # noqa: TID251 - this is the module that owns it
 
 
+def epoch_ms() -> int:
+    """The date in ms since 1970, for brokers whose clients put it into records."""
+    return time.time_ns() // 1_000_000
+
+
 def now() -> float:
     """Seconds since an arbitrary moment. Only differences are meaningful."""
     return time.perf_counter()

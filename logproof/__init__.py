@@ -7,6 +7,7 @@ This module has what a program needs to write a spec and to have it checked:
 - `assert_holds(spec)` does the same for a test, whose message then draws the counterexample.
 - `assert_in_step(spec, class)` tries all short programs of a spec on a class of your own, and
   `state_machine(spec, class)` tries long ones that Hypothesis draws.
+- `assert_app_holds(command, input=..., output=...)` searches for a fault that makes an application lose messages.
 - `check_history(history)` judges a recorded history.
 - `replay(path)` takes the steps of a saved counterexample again.
 
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from logproof.checkers.history.check_history import CheckResult
     from logproof.checkers.verdict import Holds, Unknown, UserError, Violated
     from logproof.reports.api import check_history, explore, replay
+    from logproof.reports.testing.application_assertion import assert_app_holds
     from logproof.reports.testing.in_step import assert_in_step
     from logproof.reports.testing.recorded_history import RecordedHistory
     from logproof.reports.testing.spec_assertion import assert_holds
@@ -129,6 +131,7 @@ __all__ = [
     "action",
     "add",
     "append",
+    "assert_app_holds",
     "assert_holds",
     "assert_in_step",
     "bound",
@@ -164,6 +167,7 @@ _MODULES = {
     "explore": "logproof.reports.api",
     "replay": "logproof.reports.api",
     "RecordedHistory": "logproof.reports.testing.recorded_history",
+    "assert_app_holds": "logproof.reports.testing.application_assertion",
     "assert_holds": "logproof.reports.testing.spec_assertion",
     "assert_in_step": "logproof.reports.testing.in_step",
     "state_machine": "logproof.reports.testing.state_machine",

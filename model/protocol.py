@@ -350,7 +350,8 @@ class JoinGroupRequest(GroupRequest, frozen=True):
     """A consumer joins or rejoins. `owned` has the partitions that it got in `generation` and still owns (KIP-792).
 
     `spare` is the member id that it gets if it has none. The ids of a static member increase. Apache Kafka's
-    coordinator draws the id when the request arrives.
+    coordinator draws the id when the request arrives. `timeouts_ms` are those of sessions and of rebalances, if they
+    are not those of the group's settings. They apply to all members from then on.
     """
 
     member_id: int
@@ -359,6 +360,7 @@ class JoinGroupRequest(GroupRequest, frozen=True):
     generation: int
     owned: PartitionSet
     user_data: UserData = NO_USER_DATA
+    timeouts_ms: tuple[int, int] | None = None
 
 
 class ClaimingMember(NamedTuple):
@@ -369,6 +371,8 @@ class ClaimingMember(NamedTuple):
     generation: int
     owned: PartitionSet
     user_data: UserData = NO_USER_DATA
+    topics: tuple[str, ...] | None = None
+    """None: those of the group's settings."""
 
 
 class JoinGroupResponse(Response, frozen=True):
@@ -419,13 +423,15 @@ class LeaveGroupResponse(Response, frozen=True):
 class ConsumerGroupHeartbeatRequest(GroupRequest, frozen=True):
     """A consumer joins, lives on, or leaves (KIP-848). Its epoch says which.
 
-    `owned` has the partitions that it reads, and those that it was told to take.
+    `owned` has the partitions that it reads, and those that it was told to take. `topics` is its subscription, if that
+    is not the one of the group's settings.
     """
 
     member_id: int
     instance_id: int | None
     member_epoch: int
     owned: PartitionSet
+    topics: tuple[str, ...] | None = None
 
 
 class ConsumerGroupHeartbeatResponse(Response, frozen=True):

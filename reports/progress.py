@@ -134,19 +134,21 @@ def status_line() -> Iterator[Callable[[str], None]]:
 
 
 @contextmanager
-def byte_progress() -> Iterator[Callable[[int, int], None]]:
-    """A function that is told how many bytes of how many were read. A short read shows nothing."""
-    read = [0, 0]
-
-    def note(done: int, total: int) -> None:
-        read[:] = done, total
-
+def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]:
+    """A function that is told how far a command is, and one that returns this. A short command shows nothing."""
+    latest = ["starting"]
     with status_line() as show:
         is_terminal = sys.stderr.isatty()
         tell = show if is_terminal else partial(print, file=sys.stderr, flush=True)
-        seconds = 0.2 if is_terminal else SECONDS_BETWEEN_LINES
-        with repeated(lambda: tell(f"{read[0] >> 20:,} of {read[1] >> 20:,} MiB read"), seconds):
-            yield note
+        with repeated(lambda: tell(latest[0]), 0.2 if is_terminal else SECONDS_BETWEEN_LINES):
+            yield partial(latest.__setitem__, 0), lambda: latest[0]
+
+
+@contextmanager
+def byte_progress() -> Iterator[Callable[[int, int], None]]:
+    """A function that is told how many bytes of how many were read."""
+    with text_progress() as (tell, _):
+        yield lambda done, total: tell(f"{done >> 20:,} of {total >> 20:,} MiB read")
 
 
 @contextmanager

@@ -18,13 +18,17 @@ LAYERS = {
 }
 """What each package may import of the others: the direction in which knowledge flows."""
 FUNCTION_LINES_MAX = 45
-EXAMPLE = "reports/testing/replicated_log"
-"""A project as a user would write it, which imports what users import."""
+EXAMPLES = {Path("reports/testing/replicated_log"), Path("reports/testing/kafka_worker")}
+"""Projects as a user would write them, which import what users import."""
 TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks"), Path("guarantees"), Path("released")}
 """Folders of tests that belong to no package."""
 CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
-OWNERS = {("checkers/clock.py", "time"), ("checkers/files/atomic_write.py", "secrets")}
-"""The modules that own the clock and, for names of temporary files, chance."""
+OWNERS = {
+    ("checkers/clock.py", "time"),
+    ("checkers/files/atomic_write.py", "secrets"),
+    ("systems/wire/codec.py", "datetime"),
+}
+"""The modules that own the clock and, for names of temporary files, chance. The codec only has durations."""
 LOADERS_OF_CODE = {"pickle", "marshal", "shelve", "dill"}
 RUNNERS_OF_CODE = {"eval", "exec", "compile", "__import__"}
 RUN_SPECS = {"checkers/explore/translation/source.py", "checkers/explore/translation/overflow.py"}
@@ -35,7 +39,10 @@ RUN_SPECS = {"checkers/explore/translation/source.py", "checkers/explore/transla
 def sources() -> dict[str, list[ast.AST]]:
     """The nodes of every module of the packages, by its path. The first node of each is the module."""
     paths = sorted(
-        path for package in LAYERS for path in (ROOT / package).rglob("*.py") if path.parent != ROOT / EXAMPLE
+        path
+        for package in LAYERS
+        for path in (ROOT / package).rglob("*.py")
+        if path.parent.relative_to(ROOT) not in EXAMPLES
     )
     return {
         path.relative_to(ROOT).as_posix(): list(ast.walk(ast.parse(path.read_text(encoding="utf-8")))) for path in paths
@@ -129,7 +136,7 @@ def test_every_folder_of_code_is_a_layer() -> None:
 def test_tests_are_in_the_same_folders_as_what_they_test() -> None:
     files = [path.relative_to(ROOT / "tests") for path in (ROOT / "tests").rglob("*.py")]
     files = [file for file in files if not file.is_relative_to("released") or len(file.parts) == 2]  # not their files
-    packages = {Path(path).parent for path in sources()} | {Path(EXAMPLE)}
+    packages = {Path(path).parent for path in sources()} | EXAMPLES
     with_tests = {file.parent for file in files if file.name.startswith("test_")}
     in_use = {folder for file in files if file.name != "__init__.py" for folder in file.parents}
     wrong = [f"there is tests/{folder}, but no {folder}" for folder in with_tests - packages - TESTS_OF_THE_WHOLE]

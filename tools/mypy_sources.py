@@ -29,7 +29,7 @@ def copy_sources() -> list[str]:
     names = []
     for folder, place in places.items():
         for source in sorted((ROOT / folder).rglob("*.py")):
-            if source.parent.name != "replicated_log":  # a project as a user would write it
+            if source.parent.name not in ("replicated_log", "kafka_worker"):  # projects as a user would write them
                 path = Path(place, source.relative_to(ROOT / folder))
                 (COPIES / path.parent).mkdir(parents=True, exist_ok=True)
                 shutil.copy2(source, COPIES / path)

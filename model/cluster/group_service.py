@@ -183,6 +183,7 @@ class GroupService:
         else:
             groups = [group for group in self.settings.groups if index_of(group.group_id, count) == index]
             coordinator = Coordinator(epoch, log, broker.metadata, groups, broker.around.observer.observe_group)
+            coordinator.defaults = self.settings.group_defaults
             broker.effects.append(Timer(broker.number, 1, LoadGroups(broker.number, index, epoch)))
         self.offices[index] = Office(coordinator)
         replica.watchers[self] = partial(self.tell_high_watermark, index)

@@ -29,7 +29,9 @@ class Settings:
     topics: tuple[Topic, ...] = (Topic(),)
     """The topics that the cluster begins with. Their partitions are numbered from 0, in this order."""
     groups: tuple[GroupSettings, ...] = ()
-    """The configuration of groups. Any other group has the defaults."""
+    """The configuration of groups."""
+    group_defaults: GroupSettings = GroupSettings()  # noqa: RUF009 - it is frozen
+    """That of any other group, as long as it has the classic protocol."""
     offsets_topic: Topic = Topic(OFFSETS_TOPIC, is_compacted=True)  # noqa: RUF009 - it is frozen
     """It is there from the start if groups are configured, and is created whenever somebody needs it."""
     disk: DiskSettings | None = None

@@ -16,6 +16,8 @@ from logproof.checkers.verdict import UserError
 
 EXAMPLE = Path(logproof.reports.testing.__file__).parent / "replicated_log"
 FILES = ("replicated_log.py", "replicated_log_spec.py", "test_replicated_log.py")
+APPLICATION = EXAMPLE.with_name("kafka_worker")
+APPLICATION_FILES = ("worker.py", "test_worker.py")
 FOLDER = Path("tests/logproof_example")
 WORKFLOW = Path(".github/workflows/logproof.yml")
 PLACEHOLDER = "./path/to/logproof"
@@ -39,7 +41,7 @@ jobs:
           key: logproof-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: logproof-
       - run: |
-          pip install pytest hypothesis $source
+          pip install pytest $needs $source
       - run: |
           pytest $folder
       - uses: actions/cache/save@v6
@@ -61,6 +63,7 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "folder", nargs="?", type=Path, default=FOLDER, help=f"the folder for the example ({FOLDER.as_posix()})"
     )
+    parser.add_argument("--app", action="store_true", help="write tests for an application that uses Kafka instead")
 
 
 def run(arguments: Namespace) -> int:
@@ -68,7 +71,12 @@ def run(arguments: Namespace) -> int:
     folder: Path = arguments.folder
     source, remark = find_source()
     files = {folder / name: (EXAMPLE / name).read_text(encoding="utf-8") for name in FILES}
-    files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(source=quote(source), folder=quote(folder.as_posix()))
+    if arguments.app:
+        files = {folder / name: (APPLICATION / name).read_text(encoding="utf-8") for name in APPLICATION_FILES}
+    needs = "kio confluent-kafka" if arguments.app else "hypothesis"
+    files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(
+        needs=needs, source=quote(source), folder=quote(folder.as_posix())
+    )
     there = [path.as_posix() for path in files if path.exists()]
     if there:
         raise UserError(
@@ -78,10 +86,12 @@ def run(arguments: Namespace) -> int:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text.encode())
         print(f"wrote {path.as_posix()}")
-    print(
-        f"\npytest {quote(folder.as_posix())}\n\nfinds one bug in five ways. With BATCH = 1 in {FILES[0]}, "
-        "all tests pass. Then put your own code in its place."
-    )
+    finds = f"finds one bug in five ways. With BATCH = 1 in {FILES[0]}"
+    if arguments.app:
+        finds = (
+            f"needs {needs.replace(' ', ' and ')}, and finds a lost message. With CHECKS_DELIVERY = True in worker.py"
+        )
+    print(f"\npytest {quote(folder.as_posix())}\n\n{finds}, all tests pass. Then put your own code in its place.")
     if remark:
         print(remark)
     return 0

@@ -29,6 +29,8 @@ COMMANDS: Mapping[str, str] = {
     "prove": "run proofs of properties that hold for every input and any number of steps",
     "model": "ask a mathematical model: CAP, queues, throughput, durability",
     "verify": "run the checks for all guarantees, or for the named ones, and show which evidence is missing",
+    "app": "search for the fault that makes your application lose or repeat messages",
+    "serve": "run the reference cluster for real clients, without Java or Docker",
     "record": "record a history of a real system, for `logproof check`",
     "recipes": "list recipes: questions of people who run Kafka, and the commands that answer them",
     "systems": "list the systems that can be recorded, or install one",
@@ -65,12 +67,17 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
         "verify REP-3 txn",
         "verify --format github --junit results.xml --max-seconds 600",
     ),
+    "app": (
+        "app --input in --output out --promise at-least-once -- python worker.py",
+        "app --scenario lost.json -- python worker.py",
+    ),
+    "serve": ("serve --port 9092 --topic orders:3", "serve --out history.jsonl"),
     "record": ("record cluster --out history.jsonl", "record kafka --out history.jsonl --set acks=all"),
     "recipes": ("recipes", "recipes acks-1"),
     "systems": ("systems list", "systems install kafka"),
     "groups": ("groups --seeds 300", "groups /var/kafka/__consumer_offsets-13"),
     "audit": ("audit /copies/broker-1 /copies/broker-2 /copies/broker-3", "audit /var/kafka/orders-0 --html page.html"),
-    "init": ("init", "init tests/logproof"),
+    "init": ("init", "init --app tests/logproof"),
 }
 """What the help of each command shows after `logproof`."""
 EXIT_CODES = """\

@@ -1,4 +1,4 @@
-"""The pytest plugin: the fixtures `history` and `crashing_disk`, and the files that failed tests keep.
+"""The pytest plugin: the fixtures `history`, `kafka_cluster` and `crashing_disk`, and the files that failed tests keep.
 
 pytest loads this module in every project where logproof is installed. So it imports nothing of logproof until a test
 uses a fixture.
@@ -15,6 +15,7 @@ import pytest
 
 if TYPE_CHECKING:
     from logproof.reports.testing.crashing_disk import CrashingDisk
+    from logproof.reports.testing.kafka_cluster import KafkaCluster
     from logproof.reports.testing.recorded_history import RecordedHistory
 
 FAILED = pytest.StashKey[bool]()
@@ -96,6 +97,20 @@ def history(request: pytest.FixtureRequest) -> Iterator[RecordedHistory]:
             keep = False
     finally:
         recorded.close(keep=keep)
+
+
+@pytest.fixture
+def kafka_cluster(request: pytest.FixtureRequest) -> Iterator[KafkaCluster]:
+    """Three brokers for any Kafka client, at `kafka_cluster.bootstrap_servers`, with faults on demand.
+
+    kafka_cluster.lose_next_answer("Produce"); ...; kafka_cluster.history.assert_no("duplicate")
+    """
+    from logproof.reports.testing.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
+
+    cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"))
+    request.node.stash.setdefault(KEPT, {})["kafka_cluster"] = cluster.history.describe
+    yield cluster
+    cluster.close(keep=FAILED in request.node.stash)
 
 
 @pytest.fixture

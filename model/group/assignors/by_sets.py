@@ -1,4 +1,4 @@
-"""Runs an assignor for a group whose members all read the same topics, with partitions as sets of numbers."""
+"""Runs an assignor for a group, with partitions as sets of numbers."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def run_assignor(assignor: Assignor, members: Iterable[ClaimingMember], topics: 
         tuple(
             Member(
                 name,
-                tuple(topics),
+                tuple(topics if member.topics is None else subscribed(topics, member.topics)),
                 tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
                 None if member.generation == NO_GENERATION else member.generation,
                 None if member.instance is None else name_of(member.instance),

@@ -10,6 +10,7 @@ Left out: protocols to vote for; groups without subscriptions.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 from msgspec import structs
@@ -57,6 +58,9 @@ class ClassicGroup(Generations):
     def join(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
         """Let a consumer join, or a member rejoin."""
         member_id, instance = request.member_id, request.instance_id
+        if request.timeouts_ms is not None:
+            session_ms, rebalance_ms = request.timeouts_ms
+            self.settings = replace(self.settings, session_timeout_ms=session_ms, max_poll_interval_ms=rebalance_ms)
         if not self.has_room_for(request):
             self.expected.pop(member_id, None)
             if member_id in self.members:

@@ -5,7 +5,7 @@ gives the member its next assignment (see `reconciliation`). All that the coordi
 
 Source: GroupMetadataManager.consumerGroupHeartbeat, ConsumerGroup and TargetAssignmentBuilder of Apache Kafka; KIP-848,
 KIP-1251.
-Left out: subscriptions; answers without an assignment; the interval between two runs of the assignor.
+Left out: answers without an assignment; the interval between two runs of the assignor.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from logproof.model.protocol import (
     LEAVES,
     LEAVES_FOR_A_WHILE,
     NO_GENERATION,
+    NO_MEMBER,
     ClaimingMember,
     ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
@@ -82,11 +83,15 @@ class ConsumerGroup:
             response = ConsumerGroupHeartbeatResponse(error or Error.NONE, request.member_epoch)
             self.outbox.answers.append((request_id, response))
             return
+        member = self.members[request.member_id]
+        if request.topics != member.topics:
+            member.topics = request.topics
+            self.write_member(request.member_id, member)
+            self.begin_epoch()
         if self.target_epoch == self.epoch and self.is_outdated():
             self.begin_epoch()
         if self.target_epoch < self.epoch:
             self.run_assignor()
-        member = self.members[request.member_id]
         self.advance(request.member_id, member, request.owned, now)
         member.session_end = now + self.settings.session_timeout_ms
         self.observer.handle_heartbeat(self, request.member_id, Error.NONE)
@@ -95,7 +100,12 @@ class ConsumerGroup:
 
     def is_outdated(self) -> bool:
         """Whether the topics have other partitions than those that the assignor has assigned."""
-        return sum(self.target.values()) != all_of(subscribed(self.topics, self.settings.topics))
+        return sum(self.target.values()) != all_of(self.subscriptions())
+
+    def subscriptions(self) -> Topics:
+        """The topics that members read."""
+        own = (name for member in self.members.values() for name in member.topics or ())
+        return subscribed(self.topics, (*self.settings.topics, *own))
 
     def epoch_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Why a heartbeat is refused. One of the previous epoch is not, since the last answer may have been lost."""
@@ -123,8 +133,8 @@ class ConsumerGroup:
         if needs_room and len(self.members) >= self.settings.group_max_size:
             return Error.GROUP_MAX_SIZE_REACHED
         if old is None:
-            self.members[request.member_id] = Member(request.instance_id)
-            self.outbox.records.append(Record(Key(Kind.MEMBER, request.member_id), MemberMetadata(request.instance_id)))
+            self.members[request.member_id] = member = Member(request.instance_id, topics=request.topics)
+            self.write_member(request.member_id, member)
             self.begin_epoch()
             self.observer.add_member(self, request.member_id)
         elif self.members[old].epoch == LEAVES_FOR_A_WHILE:
@@ -145,10 +155,10 @@ class ConsumerGroup:
     def run_assignor(self) -> None:
         """Assign all partitions to the members."""
         claims = [
-            ClaimingMember(number, member.instance, NO_GENERATION, self.target.get(number, 0))
+            ClaimingMember(number, member.instance, NO_GENERATION, self.target.get(number, 0), topics=member.topics)
             for number, member in sorted(self.members.items())
         ]
-        target = assign(self.settings.assignor, claims, subscribed(self.topics, self.settings.topics))
+        target = assign(self.settings.assignor, claims, self.subscriptions())
         for number, partitions in target.items():
             if self.target.get(number) != partitions:
                 self.outbox.records.append(Record(Key(Kind.TARGET, number), partitions))
@@ -168,6 +178,10 @@ class ConsumerGroup:
             self.write_assignment(number, member)
             waits = member.pending_revocation != 0
             member.revocation_end = now + self.settings.max_poll_interval_ms if waits else NEVER
+
+    def write_member(self, number: int, member: Member) -> None:
+        """Write to the log who a member is."""
+        self.outbox.records.append(Record(Key(Kind.MEMBER, number), MemberMetadata(member.instance, member.topics)))
 
     def write_assignment(self, number: int, member: Member) -> None:
         """Write to the log what a member has."""
@@ -215,17 +229,17 @@ class ConsumerGroup:
         self.forget(old)
         member.epoch = member.previous_epoch = 0
         self.members[new], self.target[new] = member, target
-        self.outbox.records += (
-            Record(Key(Kind.MEMBER, new), MemberMetadata(member.instance)),
-            Record(Key(Kind.TARGET, new), target),
-        )
+        self.write_member(new, member)
+        self.outbox.records.append(Record(Key(Kind.TARGET, new), target))
         self.write_assignment(new, member)
         self.observer.return_member(self, old, new)
 
     # -- offsets
 
     def fetch_error(self, request: OffsetFetchRequest) -> Error | None:
-        """Why a member does not get committed offsets. Its epoch must be the present one."""
+        """Why a member does not get committed offsets. Its epoch must be the present one. Others may always ask."""
+        if request.member_id == NO_MEMBER and request.generation < 0:
+            return None
         member = self.members.get(request.member_id)
         if member is None:
             return Error.UNKNOWN_MEMBER_ID
@@ -283,7 +297,7 @@ class ConsumerGroup:
             del self.members[number]
             return
         if kind is Kind.MEMBER:
-            member.instance = value.instance
+            member.instance, member.topics = value
         else:
             member.epoch, member.previous_epoch, member.assigned, member.pending_revocation, since = value
             member.since = dict(since)

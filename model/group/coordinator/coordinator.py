@@ -7,15 +7,15 @@ that the coordinator had written before, since a new coordinator might not know 
 While the log accepts no writes, the coordinator refuses each request that would need one, and nothing has changed.
 
 Source: CoordinatorRuntime.CoordinatorContext, CoordinatorLoaderImpl and GroupCoordinatorShard of Apache Kafka.
-Left out: groups that change their protocol; the removal of groups.
+Left out: groups that change their protocol while they have members; the removal of groups.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from copy import deepcopy
-from dataclasses import fields
+from dataclasses import fields, replace
 from typing import Final
 
 from logproof.model.controller.metadata import Metadata
@@ -33,6 +33,7 @@ from logproof.model.protocol import (
     ConsumerGroupHeartbeatRequest,
     Error,
     GroupRequest,
+    JoinGroupRequest,
     OffsetCommitRequest,
     OffsetCommitResponse,
     OffsetDeleteRequest,
@@ -45,6 +46,8 @@ from logproof.model.protocol import (
 
 RETRY_MS: Final = 500
 """After so long, a coordinator tries again what the log has refused. Nobody else may ask for it."""
+IS_MODERN: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
+"""The requests that tell the protocol of a group."""
 
 Group = ClassicGroup | ConsumerGroup
 
@@ -141,6 +144,7 @@ class Coordinator:
         """Begin to read the log. Groups that are not configured have the default settings."""
         self.epoch, self.log, self.metadata, self.observe = epoch, log, metadata, observe
         self.groups = {it.group_id: HostedGroup(it, metadata, observe(it.group_id)) for it in groups}
+        self.configured, self.defaults = frozenset(self.groups), Settings()
         self.position = 0
         """The offset up to which the log was read."""
         self.end_offset = log.end_offset
@@ -154,14 +158,19 @@ class Coordinator:
         self.sent: list[tuple[RequestId, Response]] = []
         """The answers that are ready."""
 
-    def group_of(self, group_id: str, *, is_modern: bool) -> HostedGroup:
-        """A group. A new one has the protocol of its first request or record."""
-        if group_id not in self.groups:
-            settings = (
-                Settings(Protocol.CONSUMER, "server-uniform", group_id) if is_modern else Settings(group_id=group_id)
-            )
-            self.groups[group_id] = HostedGroup(settings, self.metadata, self.observe(group_id))
-        return self.groups[group_id]
+    def group_of(self, group_id: str, *, is_modern: bool | None) -> HostedGroup:
+        """A group. Unless it is configured or has members, it takes the protocol of a request or record, if any."""
+        old = self.groups.get(group_id)
+        if old is not None:
+            is_other = is_modern is not None and is_modern != isinstance(old.group, ConsumerGroup)
+            if not (is_other and old.group.is_empty) or group_id in self.configured:
+                return old
+        settings = replace(self.defaults, group_id=group_id)
+        if is_modern:
+            settings = replace(settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
+        new = self.groups[group_id] = HostedGroup(settings, self.metadata, self.observe(group_id))
+        new.offsets = new.offsets if old is None else old.offsets
+        return new
 
     # -- loading
 
@@ -171,7 +180,7 @@ class Coordinator:
         for self.position, group_id, records in batches:
             for record in records:
                 if (kind := record.key.kind) is not Kind.LEADER_EPOCH:
-                    is_modern = Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
+                    is_modern = None if kind is Kind.OFFSET else Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
                     self.group_of(group_id, is_modern=is_modern).replay(record, self.position)
         self.commit(now)
 
@@ -200,7 +209,7 @@ class Coordinator:
         if not (self.is_active or (is_too_early and isinstance(request, OffsetFetchRequest))):
             self.sent.append((request_id, kind(Error.COORDINATOR_LOAD_IN_PROGRESS)))
             return
-        hosted = self.group_of(request.group_id, is_modern=isinstance(request, ConsumerGroupHeartbeatRequest))
+        hosted = self.group_of(request.group_id, is_modern=IS_MODERN.get(type(request)))
         if isinstance(request, OffsetFetchRequest):
             refusal = hosted.group.fetch_error(request)
             offsets = hosted.offsets.fetch(request.partitions) if refusal is None else ()

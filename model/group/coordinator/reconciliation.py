@@ -30,6 +30,8 @@ class Member:
     session_end: int = NEVER
     revocation_end: int = NEVER
     """Until when it must have given up the partitions that go to others."""
+    topics: tuple[str, ...] | None = None
+    """None: those of the group's settings."""
 
 
 def next_assignment(

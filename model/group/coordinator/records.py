@@ -75,6 +75,7 @@ class MemberMetadata(NamedTuple):
     """A member of a group of KIP-848."""
 
     instance: int | None
+    topics: tuple[str, ...] | None = None
 
 
 class CurrentAssignment(NamedTuple):

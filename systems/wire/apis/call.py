@@ -1,0 +1,219 @@
+"""One request of a client, and what the translations share: the numbers that stand for names, and for opaque bytes."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby
+from typing import Any, Final, Generic, NamedTuple, TypeVar, cast
+from uuid import UUID
+
+from logproof.model.controller.metadata import Metadata
+from logproof.model.protocol import (
+    GROUP_RESPONSES,
+    NO_MEMBER,
+    Error,
+    Fetched,
+    FetchRequest,
+    FetchResponse,
+    PartitionId,
+    Produced,
+    ProduceRequest,
+    ProduceResponse,
+    Request,
+    Response,
+)
+from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.live_cluster import LiveCluster
+
+T = TypeVar("T", bound=Hashable)
+FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
+"""The id of a topic is this, plus the number of its first partition."""
+
+
+class Numbering(Generic[T]):
+    """Gives each value a number, in the order in which they come."""
+
+    def __init__(self, *first: T) -> None:
+        self.values = list(first)
+        self._numbers = {value: number for number, value in enumerate(first)}
+
+    def number(self, value: T) -> int:
+        """The number of a value."""
+        if value not in self._numbers:
+            self._numbers[value] = len(self.values)
+            self.values.append(value)
+        return self._numbers[value]
+
+
+class Offer(NamedTuple):
+    """What a member of a classic group joins with: the type of its protocols, and the name and metadata of each."""
+
+    protocol_type: str
+    protocols: tuple[tuple[str, bytes], ...]
+
+
+@dataclass(slots=True)
+class Heard:
+    """What a member has last said. A heartbeat of KIP-848 leaves out what has not changed."""
+
+    client_id: str = ""
+    topics: Sequence[str] = ()
+    pattern: str = ""
+    owned: int = 0
+
+
+@dataclass(slots=True)
+class Registry:
+    """What the brokers' door has only as numbers, or not at all. All brokers share it, and no fault touches it."""
+
+    members: Numbering[str] = field(default_factory=Numbering)
+    instances: Numbering[str] = field(default_factory=Numbering)
+    offers: Numbering[Offer] = field(default_factory=Numbering)
+    assignments: Numbering[bytes] = field(default_factory=lambda: Numbering(b""))
+    heard: dict[int, Heard] = field(default_factory=lambda: defaultdict(Heard))
+    protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
+    """The last generation of each classic group, with the type and the name of its protocol."""
+    deleted_groups: set[str] = field(default_factory=set)
+    offset_metadata: dict[tuple[str, PartitionId, int], str] = field(default_factory=dict)
+    configs: dict[PartitionId, dict[str, str]] = field(default_factory=lambda: defaultdict(dict))
+    """What was set for each topic, by its first partition."""
+
+    def member(self, member_id: str | None) -> int:
+        """The number of a member id."""
+        return self.members.number(member_id) if member_id else NO_MEMBER
+
+    def member_id(self, number: int | None) -> str:
+        """The member id of a number."""
+        return "" if number is None or number == NO_MEMBER else self.members.values[number]
+
+    def new_member(self, prefix: str) -> int:
+        """The number of a member id that nobody has had."""
+        return self.members.number(f"{prefix}-{UUID(int=len(self.members.values))}")
+
+    def instance(self, instance_id: str | None) -> int | None:
+        """The number of an instance id."""
+        return None if instance_id is None else self.instances.number(instance_id)
+
+    def instance_id(self, number: int | None) -> str | None:
+        """The instance id of a number."""
+        return None if number is None else self.instances.values[number]
+
+
+@dataclass(slots=True)
+class Site:
+    """A cluster as some clients reach it."""
+
+    cluster: LiveCluster
+    registry: Registry
+    addresses: list[tuple[str, int]] = field(default_factory=list)
+    members: set[tuple[str, int]] = field(default_factory=set)
+    """The groups that these clients have joined, with the numbers of their member ids."""
+    fetch_bytes_max: int = 1 << 30
+    """So much of a partition a fetch gets at most, but always one batch."""
+
+
+class Named(NamedTuple):
+    """A partition in a request: the fields of its topic, its own, and its number if the broker knows it."""
+
+    topic: Fields
+    fields: Fields
+    number: int
+    partition: PartitionId | None
+
+    @property
+    def unknown(self) -> Error:
+        """The error if the broker does not know it."""
+        return Error.UNKNOWN_TOPIC_OR_PARTITION if self.topic["name"] else Error.UNKNOWN_TOPIC_ID
+
+
+@dataclass(slots=True)
+class Call:
+    """A request, and where it has arrived."""
+
+    site: Site
+    broker: int
+    api: str
+    version: int
+    client_id: str
+    body: Fields
+    refusal: int = 0
+    """An error code with which the broker answers, whatever it would have said."""
+    is_carried_out: bool = True
+    """Whether the broker gets the request before it is refused."""
+
+    @property
+    def registry(self) -> Registry:
+        """That of the cluster."""
+        return self.site.registry
+
+    @property
+    def metadata(self) -> Metadata:
+        """What the broker has read of the metadata log."""
+        return self.site.cluster.model.brokers[self.broker].metadata
+
+    async def ask(self, request: Request) -> Any:
+        """The response of the broker's door."""
+        response = await self.site.cluster.ask(self.broker, request) if self.is_carried_out else None
+        return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
+
+    def address(self, broker: int) -> Fields:
+        """Where the client finds a broker."""
+        host, port = self.site.addresses[broker]
+        return {"node_id": broker, "broker_id": broker, "host": host, "port": port, "rack": None}
+
+    def topic_name(self, topic: Fields) -> str:
+        """The name of the topic in some fields, whether they have its name or its id. Empty if the id is unknown."""
+        if (topic_id := topic.get("topic_id")) is None:
+            return str(topic.get("name") or topic.get("topic") or "")
+        state = self.metadata.partitions.get(topic_id.int - FIRST_TOPIC_ID)
+        return "" if state is None or state.index else state.topic.name
+
+    def partitions(self, topics: Iterable[Fields], key: str, index: str = "partition_index") -> list[Named]:
+        """The partitions of a request. Each topic has them under a key, as numbers or as fields with an index."""
+        found = list[Named]()
+        for topic in topics:
+            name = self.topic_name(topic)
+            ids = self.metadata.topics.get(name, ())
+            label = {"name": name, "topic": name, "topic_id": topic.get("topic_id")}
+            for part in topic[key]:
+                fields, number = (part, part[index]) if isinstance(part, dict) else ({}, part)
+                found.append(Named(label, fields, number, ids[number] if 0 <= number < len(ids) else None))
+        return found
+
+    def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:
+        """Topics with the indexes of some partitions, as far as these exist."""
+        known = self.metadata.partitions
+        places = sorted((known[p].topic.name, known[p].index) for p in partitions if p in known)
+        for name, same in groupby(places, key=lambda place: place[0]):
+            label = {"name": name, "topic_name": name, "topic_id": topic_id_of(self.metadata.topics[name])}
+            yield label | {"partitions": [index for _, index in same]}
+
+
+def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
+    """The id of the topic with these partitions."""
+    return UUID(int=FIRST_TOPIC_ID + partitions[0])
+
+
+def paired(named: Iterable[Named], results: Iterable[Any]) -> Iterator[tuple[Named, Any]]:
+    """Each partition with its result. There are only results for those that the broker knows; the others get None."""
+    left = iter(results)
+    return ((one, None if one.partition is None else next(left)) for one in named)
+
+
+def by_topic(answers: Iterable[tuple[Named, Fields]], key: str = "partitions") -> list[Fields]:
+    """The topics of a response, each with the answers for its partitions under a key."""
+    return [
+        topic | {key: [dict.fromkeys(("index", "partition", "partition_index"), n.number) | it for n, it in same]}
+        for topic, same in groupby(answers, key=lambda answer: answer[0].topic)
+    ]
+
+
+def refusal_of(request: Request, error: Error) -> Response:
+    """The response that refuses all of a request."""
+    if isinstance(request, ProduceRequest):
+        return ProduceResponse(Error.NONE, (Produced(error),) * len(request.batches))
+    if isinstance(request, FetchRequest):
+        return FetchResponse(Error.NONE, (Fetched(error),) * len(request.partitions))
+    return GROUP_RESPONSES[type(request)](error)

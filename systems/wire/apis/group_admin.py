@@ -1,0 +1,131 @@
+"""ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups. They read the state of the coordinators.
+
+Source: GroupMetadataManager of Apache Kafka; KIP-518, KIP-848, KIP-1043.
+"""
+
+from __future__ import annotations
+
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import Group
+from logproof.model.group.coordinator.generations import State
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.protocol import Error, OffsetDeleteRequest
+from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.membership import hosted_group
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+CLIENT_HOST = "/127.0.0.1"
+
+
+def find(call: Call, group_id: str) -> Group | ErrorCode:
+    """A group that has had members or has offsets, or why the broker has none."""
+    coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
+    if coordinator is None or not coordinator.is_active:
+        return ErrorCode.not_coordinator if coordinator is None else ErrorCode.coordinator_load_in_progress
+    if (hosted := hosted_group(call, group_id)) is not None:
+        group = hosted.group
+        was_used = group.generation if isinstance(group, ClassicGroup) else group.epoch
+        if group.members or hosted.offsets.latest or (was_used and group_id not in call.registry.deleted_groups):
+            return group
+    return ErrorCode.group_id_not_found
+
+
+def state_of(group: Group) -> str:
+    """The state of a group by Kafka's name."""
+    if isinstance(group, ClassicGroup):
+        return group.state.name.title().replace("_", "")
+    if group.is_empty or group.target_epoch < group.epoch:
+        return "Empty" if group.is_empty else "Assigning"
+    is_stable = all(it.epoch == group.epoch and it.assigned == group.target[n] for n, it in group.members.items())
+    return "Stable" if is_stable else "Reconciling"
+
+
+def summary_of(call: Call, group_id: str, group: Group) -> Fields:
+    """What all responses tell of a group."""
+    is_classic = isinstance(group, ClassicGroup)
+    protocol_type = call.registry.protocols.get(group_id, (0, ""))[1] if is_classic else "consumer"
+    kind = "classic" if is_classic else "consumer"
+    return {"group_id": group_id, "group_state": state_of(group), "group_type": kind, "protocol_type": protocol_type}
+
+
+async def list_groups(call: Call) -> Fields:
+    """The groups that this broker coordinates."""
+    offices = call.site.cluster.model.brokers[call.broker].groups.offices.values()
+    found = ((name, find(call, name)) for office in offices for name in office.coordinator.groups)
+    groups = [summary_of(call, name, group) for name, group in found if not isinstance(group, ErrorCode)]
+    for key, field in (("states_filter", "group_state"), ("types_filter", "group_type")):
+        if wanted := [value.lower() for value in call.body.get(key, ())]:
+            groups = [group for group in groups if group[field].lower() in wanted]
+    return {"groups": groups}
+
+
+def member_of(call: Call, number: int, instance: int | None) -> Fields:
+    """What both protocols tell of a member."""
+    registry = call.registry
+    return {
+        "member_id": registry.member_id(number),
+        **dict.fromkeys(("group_instance_id", "instance_id"), registry.instance_id(instance)),
+        "client_id": registry.heard[number].client_id,
+        "client_host": CLIENT_HOST,
+    }
+
+
+async def describe_groups(call: Call) -> Fields:
+    """Describe classic groups. Before version 6, any other one is called dead."""
+    registry, groups = call.registry, list[Fields]()
+    for group_id in call.body["groups"]:
+        group = find(call, group_id)
+        if not isinstance(group, ClassicGroup):
+            error = group if isinstance(group, ErrorCode) else ErrorCode.group_id_not_found
+            is_silent = error == ErrorCode.group_id_not_found and call.version < 6
+            groups.append({"group_id": group_id, "group_state": "Dead", "error_code": 0 if is_silent else error})
+            continue
+        name = registry.protocols[group_id][2] if group.state is State.STABLE else ""
+        members = [
+            member_of(call, number, member.instance)
+            | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(name, b"")}
+            | {"member_assignment": registry.assignments.values[member.assignment] if name else b""}
+            for number, member in group.members.items()
+        ]
+        groups.append(summary_of(call, group_id, group) | {"protocol_data": name, "members": members})
+    return {"groups": groups}
+
+
+async def consumer_group_describe(call: Call) -> Fields:
+    """Describe groups of KIP-848."""
+    groups = list[Fields]()
+    for group_id in call.body["group_ids"]:
+        group = find(call, group_id)
+        if not isinstance(group, ConsumerGroup):
+            error = group if isinstance(group, ErrorCode) else ErrorCode.group_id_not_found
+            groups.append({"group_id": group_id, "error_code": error})
+            continue
+        members = [
+            member_of(call, number, member.instance)
+            | {"member_epoch": member.epoch, "subscribed_topic_names": member.topics or (), "member_type": 1}
+            | {
+                name: {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
+                for name, partitions in (("assignment", member.assigned), ("target_assignment", group.target[number]))
+            }
+            for number, member in group.members.items()
+        ]
+        epochs = {"group_epoch": group.epoch, "assignment_epoch": group.target_epoch, "assignor_name": "uniform"}
+        groups.append(summary_of(call, group_id, group) | epochs | {"members": members})
+    return {"groups": groups}
+
+
+async def delete_groups(call: Call) -> Fields:
+    """Delete groups without members, with their offsets."""
+    results = list[Fields]()
+    for group_id in call.body["groups_names"]:
+        group = find(call, group_id)
+        if isinstance(group, ErrorCode):
+            error: int = group
+        else:
+            error = (await call.ask(OffsetDeleteRequest(set_of(call.metadata.partitions), group_id=group_id))).error
+        if not error:
+            call.registry.deleted_groups.add(group_id)
+        error = ErrorCode.non_empty_group if error == Error.GROUP_SUBSCRIBED_TO_TOPIC else error
+        results.append({"group_id": group_id, "error_code": error})
+    return {"results": results}

@@ -1,0 +1,224 @@
+"""FindCoordinator, and the requests with which consumers join and leave groups of both protocols.
+
+What a member of a classic group subscribes to and is assigned is opaque. The coordinator gets a number for it, where
+its own clients give a set of partitions.
+
+Source: GroupMetadataManager and ClassicGroup (selectProtocol, supportsProtocols) of Apache Kafka; KIP-394, KIP-848.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec import structs
+
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.coordinator import HostedGroup
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.protocol import (
+    JOINS,
+    NO_GENERATION,
+    NO_MEMBER,
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    FindCoordinatorRequest,
+    HeartbeatRequest,
+    JoinGroupRequest,
+    JoinGroupResponse,
+    LeaveGroupRequest,
+    SyncGroupRequest,
+)
+from logproof.systems.wire.apis.call import Call, Offer
+from logproof.systems.wire.apis.topics import is_internal
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+SESSION_TIMEOUTS_MS: Final = range(6_000, 1_800_001)
+HEARTBEAT_INTERVAL_MS: Final = 200
+"""What members of KIP-848 are told. Apache Kafka tells them 5 s."""
+ASSIGNORS: Final = (None, "uniform", "range")
+GROUP: Final = 0
+
+
+async def find_coordinator(call: Call) -> Fields:
+    """Tell the coordinator of each key."""
+    found = list[Fields]()
+    for key in call.body.get("coordinator_keys", [call.body.get("key")]):
+        result: Fields = {"key": key, "node_id": -1, "port": -1, "error_message": None}
+        if call.body.get("key_type", GROUP) != GROUP:
+            found.append(result | {"error_code": ErrorCode.invalid_request})
+            continue
+        response = await call.ask(FindCoordinatorRequest(key))
+        found.append(result | ({"error_code": response.error} if response.error else call.address(response.node_id)))
+    return {"coordinators": found, **(found[0] if found else {})}
+
+
+def hosted_group(call: Call, group_id: str) -> HostedGroup | None:
+    """A group as the broker has it, if it is its coordinator and has heard of it."""
+    coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
+    return None if coordinator is None else coordinator.groups.get(group_id)
+
+
+def offers_in(call: Call, group_id: str) -> dict[int, Offer]:
+    """What each member of a classic group has joined with."""
+    hosted = hosted_group(call, group_id)
+    members = hosted.group.members if hosted and isinstance(hosted.group, ClassicGroup) else {}
+    return {number: call.registry.offers.values[member.owned] for number, member in members.items()}
+
+
+def elected(offers: Sequence[Offer]) -> str | None:
+    """Of the protocols that all members have, the one that most of them prefer. None if they have none in common."""
+    if len({offer.protocol_type for offer in offers}) != 1 or not offers[0].protocol_type:
+        return None
+    common = set.intersection(*({name for name, _ in offer.protocols} for offer in offers))
+    votes = Counter(next(name for name, _ in offer.protocols if name in common) for offer in offers if common)
+    return votes.most_common(1)[0][0] if votes else None
+
+
+async def join_group(call: Call) -> Fields:
+    """Let a member join a classic group. A client of an old version need not ask for its member id first."""
+    body, registry, group_id = call.body, call.registry, call.body["group_id"]
+    offer = Offer(body["protocol_type"], tuple((it["name"], bytes(it["metadata"])) for it in body["protocols"]))
+    member, instance_id = registry.member(body["member_id"]), body.get("group_instance_id")
+    others = [other for number, other in offers_in(call, group_id).items() if number != member]
+    refused = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": ""}
+    if not group_id:
+        return refused | {"error_code": ErrorCode.invalid_group_id}
+    if body["session_timeout"] not in SESSION_TIMEOUTS_MS:
+        return refused | {"error_code": ErrorCode.invalid_session_timeout}
+    if elected([offer, *others]) is None:
+        return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
+    spare = registry.new_member(instance_id or call.client_id) if member == NO_MEMBER else member
+    call.site.members.add((group_id, spare))
+    registry.heard[spare].client_id = call.client_id
+    registry.deleted_groups.discard(group_id)
+    request = JoinGroupRequest(
+        *(member, spare, registry.instance(instance_id), NO_GENERATION, registry.offers.number(offer)),
+        timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
+        group_id=group_id,
+    )
+    response: JoinGroupResponse = await call.ask(request)
+    if response.error == Error.MEMBER_ID_REQUIRED and call.version < 4:
+        response = await call.ask(structs.replace(request, member_id=spare))
+    if response.error == Error.MEMBER_ID_REQUIRED:
+        refused["member_id"] = registry.member_id(spare)
+    return refused | {"error_code": response.error} if response.error else joined(call, offer, response)
+
+
+def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
+    """The response to a member that has joined. All members of a generation are told the same protocol."""
+    registry, group_id = call.registry, call.body["group_id"]
+    hosted = hosted_group(call, group_id)
+    if registry.protocols.get(group_id, (None,))[0] != response.generation or len(response.members or ()) == 1:
+        name = elected([*offers_in(call, group_id).values()] or [offer]) or ""
+        registry.protocols[group_id] = response.generation, offer.protocol_type, name
+    _, protocol_type, name = registry.protocols[group_id]
+    leader = hosted.group.leader if hosted and isinstance(hosted.group, ClassicGroup) else None
+    if response.members is None and leader == response.member_id:
+        leader = None
+    members = [
+        {
+            "member_id": registry.member_id(member.member),
+            "group_instance_id": registry.instance_id(member.instance),
+            "metadata": dict(registry.offers.values[member.owned].protocols).get(name, b""),
+        }
+        for member in response.members or ()
+    ]
+    return {
+        "generation_id": response.generation,
+        "protocol_type": protocol_type,
+        "protocol_name": name,
+        "leader": registry.member_id(response.member_id if members else leader),
+        "member_id": registry.member_id(response.member_id),
+        "members": members,
+    }
+
+
+def identity(call: Call, fields: Fields) -> tuple[int, int | None]:
+    """The numbers of the member id and the instance id in some fields."""
+    instance_id = fields.get("group_instance_id", fields.get("instance_id"))
+    return call.registry.member(fields.get("member_id")), call.registry.instance(instance_id)
+
+
+async def sync_group(call: Call) -> Fields:
+    """Take the assignments of the leader, and tell a member its own."""
+    body, registry = call.body, call.registry
+    given = {
+        registry.member(it["member_id"]): registry.assignments.number(bytes(it["assignment"]))
+        for it in body["assignments"]
+    }
+    request = SyncGroupRequest(*identity(call, body), body["generation_id"], given, group_id=body["group_id"])
+    response = await call.ask(request)
+    if response.error:
+        return {"error_code": response.error}
+    _, protocol_type, name = registry.protocols[body["group_id"]]
+    assignment = registry.assignments.values[response.assignment]
+    return {"protocol_type": protocol_type, "protocol_name": name, "assignment": assignment}
+
+
+async def heartbeat(call: Call) -> Fields:
+    """Tell a member of a classic group whether it must join again."""
+    request = HeartbeatRequest(*identity(call, call.body), call.body["generation_id"], group_id=call.body["group_id"])
+    return {"error_code": (await call.ask(request)).error}
+
+
+async def leave_group(call: Call) -> Fields:
+    """Let members of a classic group go, by their member ids or their instance ids."""
+    group_id, results = call.body["group_id"], list[Fields]()
+    for asked in call.body.get("members", [call.body]):
+        (member, instance), hosted = identity(call, asked), hosted_group(call, group_id)
+        group = hosted.group if hosted and isinstance(hosted.group, ClassicGroup) else None
+        if group and member == NO_MEMBER and instance is not None:
+            member = found if (found := group.member_of(instance)) is not None else NO_MEMBER
+        error = group.identity_error(member, instance, known=member in group.expected) if group else None
+        request = LeaveGroupRequest(NO_MEMBER if error else member, group_id=group_id)
+        if refusal := (await call.ask(request)).error:
+            return {"error_code": refusal}
+        results.append(asked | {"error_code": (error or Error.NONE) if group else Error.UNKNOWN_MEMBER_ID})
+    return {"members": results} if "members" in call.body else results[0]
+
+
+async def consumer_group_heartbeat(call: Call) -> Fields:
+    """Let a member of KIP-848 join, live on or leave, and tell it its partitions."""
+    body, registry = call.body, call.registry
+    if body["server_assignor"] not in ASSIGNORS:
+        return {"error_code": ErrorCode.unsupported_assignor, "error_message": "there are uniform and range"}
+    member, instance = identity(call, body)
+    member = registry.new_member(call.client_id) if member == NO_MEMBER else member
+    try:
+        topics = hear(call, member)
+    except re.error as error:
+        return {"error_code": ErrorCode.invalid_regular_expression, "error_message": str(error)}
+    call.site.members.add((body["group_id"], member))
+    registry.deleted_groups.discard(body["group_id"])
+    request = ConsumerGroupHeartbeatRequest(
+        member, instance, body["member_epoch"], registry.heard[member].owned, topics, group_id=body["group_id"]
+    )
+    response = await call.ask(request)
+    if response.error:
+        is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
+        return {"error_code": ErrorCode.group_id_not_found if is_classic else response.error}
+    assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
+    return {
+        "member_id": registry.member_id(member),
+        "member_epoch": response.member_epoch,
+        "heartbeat_interval": HEARTBEAT_INTERVAL_MS,
+        "assignment": assignment if response.member_epoch > JOINS else None,
+    }
+
+
+def hear(call: Call, member: int) -> tuple[str, ...]:
+    """Note what a heartbeat has changed. Returns the topics of the member. Raises re.error."""
+    body, heard = call.body, call.registry.heard[member]
+    heard.client_id = call.client_id
+    if body["subscribed_topic_names"] is not None:
+        heard.topics = body["subscribed_topic_names"]
+    if body.get("subscribed_topic_regex") is not None:
+        heard.pattern = re.compile(body["subscribed_topic_regex"]).pattern
+    if body["topic_partitions"] is not None:
+        named = call.partitions(body["topic_partitions"], "partitions")
+        heard.owned = set_of(one.partition for one in named if one.partition is not None)
+    matches = (name for name in call.metadata.topics if heard.pattern and re.fullmatch(heard.pattern, name))
+    return tuple(sorted({*heard.topics, *(name for name in matches if not is_internal(name))}))

@@ -1,0 +1,98 @@
+"""OffsetCommit, OffsetFetch and OffsetDelete.
+
+Source: OffsetMetadataManager of Apache Kafka; KIP-496, KIP-709.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from logproof.model.group.partitions import set_of
+from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_GENERATION,
+    NO_OFFSET,
+    OffsetCommitRequest,
+    OffsetDeleteRequest,
+    OffsetFetchRequest,
+    PartitionOffset,
+)
+from logproof.systems.wire.apis.call import Call, Named, by_topic
+from logproof.systems.wire.apis.membership import identity
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+METADATA_MAX: Final = 4096
+
+
+def refusal_of_offset(one: Named) -> int:
+    """Why an offset does not get to the coordinator, if it does not."""
+    if one.partition is None:
+        return one.unknown
+    return ErrorCode.offset_metadata_too_large if len(one.fields["committed_metadata"] or "") > METADATA_MAX else 0
+
+
+def offsets_in(named: Sequence[Named]) -> tuple[PartitionOffset, ...]:
+    """The offsets of a commit that get to the coordinator."""
+    return tuple(
+        PartitionOffset(one.partition, fields["committed_offset"], fields.get("committed_leader_epoch", NO_EPOCH))
+        for one in named
+        if one.partition is not None and not refusal_of_offset(one)
+        for fields in (one.fields,)
+    )
+
+
+def committed(call: Call, named: Sequence[Named], error: int) -> Fields:
+    """The response to a commit. The metadata of its offsets are noted."""
+    for one in named:
+        if one.partition is not None and not error and not refusal_of_offset(one):
+            key = call.body["group_id"], one.partition, one.fields["committed_offset"]
+            call.registry.offset_metadata[key] = one.fields["committed_metadata"] or ""
+    return {"topics": by_topic((one, {"error_code": refusal_of_offset(one) or error}) for one in named)}
+
+
+async def offset_commit(call: Call) -> Fields:
+    """Commit offsets."""
+    body, named = call.body, call.partitions(call.body["topics"], "partitions")
+    generation = body["generation_id_or_member_epoch"]
+    request = OffsetCommitRequest(*identity(call, body), generation, offsets_in(named), group_id=body["group_id"])
+    return committed(call, named, (await call.ask(request)).error)
+
+
+async def offset_fetch(call: Call) -> Fields:
+    """Tell the committed offsets of one group, or of several."""
+    if "groups" in call.body:
+        return {"groups": [await offsets_of(call, group) for group in call.body["groups"]]}
+    return await offsets_of(call, call.body)
+
+
+async def offsets_of(call: Call, group: Fields) -> Fields:
+    """The offsets of some partitions, or all that a group has."""
+    group_id, wants_all = group["group_id"], group["topics"] is None
+    if wants_all:
+        named = call.partitions(call.as_topics(call.metadata.partitions), "partitions")
+    else:
+        named = call.partitions(group["topics"], "partition_indexes")
+    wanted = set_of(one.partition for one in named if one.partition is not None)
+    member, epoch = call.registry.member(group.get("member_id")), group.get("member_epoch", NO_GENERATION)
+    response = await call.ask(OffsetFetchRequest(member, epoch, wanted, group_id=group_id))
+    if response.error and call.version >= 2:
+        return {"group_id": group_id, "error_code": response.error}
+    found, answers = {it.partition: it for it in response.offsets}, list[tuple[Named, Fields]]()
+    for one in named:
+        partition, offset, leader_epoch = found.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
+        if offset != NO_OFFSET or not wants_all:
+            text = call.registry.offset_metadata.get((group_id, partition, offset), "")
+            fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
+            answers.append((one, fields | {"error_code": response.error}))
+    return {"group_id": group_id, "topics": by_topic(answers)}
+
+
+async def offset_delete(call: Call) -> Fields:
+    """Delete offsets of a group without members."""
+    named = call.partitions(call.body["topics"], "partitions")
+    wanted = set_of(one.partition for one in named if one.partition is not None)
+    error = (await call.ask(OffsetDeleteRequest(wanted, group_id=call.body["group_id"]))).error
+    if error and error != ErrorCode.group_subscribed_to_topic:
+        return {"error_code": error}
+    return {"topics": by_topic((one, {"error_code": one.unknown if one.partition is None else error}) for one in named)}

@@ -1,0 +1,172 @@
+"""Produce, Fetch, ListOffsets and OffsetForLeaderEpoch.
+
+Source: KafkaApis of Apache Kafka; KIP-227 for fetches without a session; KIP-734.
+Left out: fetch sessions, fetch.min.bytes, fetching from followers, hints at the new leader.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from logproof.model.log.records.batch import read_header, records
+from logproof.model.log.records.header import LENGTH_AT, LENGTH_END
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    EARLIEST,
+    LATEST,
+    NO_EPOCH,
+    NO_OFFSET,
+    OFFSETS_TOPIC,
+    EpochQuery,
+    Error,
+    Fetched,
+    FetchPartition,
+    FetchRequest,
+    FoundOffset,
+    ListOffsetsRequest,
+    OffsetForLeaderEpochRequest,
+    OffsetQuery,
+    PartitionId,
+    Produced,
+    ProduceRequest,
+)
+from logproof.systems.wire.apis.call import Call, Named, by_topic, paired
+from logproof.systems.wire.codec import Fields
+
+MAX_TIMESTAMP, EARLIEST_LOCAL = -3, -4
+FETCH_WAIT_MAX_MS: Final = 30_000
+
+
+async def produce(call: Call) -> Fields | None:
+    """Append batches. With acks=0, there is no response."""
+    body = call.body
+    named = [
+        (one, refusal_of_batch(call, one)) for one in call.partitions(body["topic_data"], "partition_data", "index")
+    ]
+    batches = tuple((one.partition or 0, bytes(one.fields["records"])) for one, error in named if not error)
+    request = ProduceRequest(body["acks"], body["timeout"], batches)
+    if not request.acks:
+        if call.is_carried_out:
+            call.site.cluster.ask(call.broker, request).cancel()
+        return None
+    results = iter((await call.ask(request)).partitions)
+    answers = [(one, produced(call, one, Produced(error) if error else next(results))) for one, error in named]
+    return {"responses": by_topic(answers, "partition_responses")}
+
+
+def refusal_of_batch(call: Call, one: Named) -> Error:
+    """Why a batch does not get to the broker's door, if it does not."""
+    if one.partition is None:
+        return one.unknown
+    if one.topic["name"] == OFFSETS_TOPIC:
+        return Error.INVALID_TOPIC_EXCEPTION
+    data = one.fields["records"] or b""
+    if len(data) < LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END]):
+        return Error.INVALID_RECORD
+    limit = call.registry.configs[call.metadata.topics[one.topic["name"]][0]].get("max.message.bytes")
+    return Error.MESSAGE_TOO_LARGE if limit and len(data) > int(limit) else Error.NONE
+
+
+def produced(call: Call, one: Named, result: Produced) -> Fields:
+    """What became of a batch."""
+    if result.error:
+        return {"error_code": result.error, "base_offset": NO_OFFSET}
+    replica = call.site.cluster.model.brokers[call.broker].replicas.get(one.partition or 0)
+    return {"base_offset": result.base_offset, "log_start_offset": replica.log.start_offset if replica else NO_OFFSET}
+
+
+async def fetch(call: Call) -> Fields:
+    """Read batches, or wait for some."""
+    named = call.partitions(call.body["topics"], "partitions", "partition")
+    parts = tuple(
+        FetchPartition(
+            one.partition,
+            one.fields["fetch_offset"],
+            one.fields.get("current_leader_epoch", NO_EPOCH),
+            min(one.fields["partition_max_bytes"], call.body["max_bytes"], call.site.fetch_bytes_max),
+        )
+        for one in named
+        if one.partition is not None
+    )
+    is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
+    response = await call.ask(FetchRequest(parts, 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)))
+    answers = ((one, fetched(it or Fetched(one.unknown))) for one, it in paired(named, response.partitions))
+    return {"responses": by_topic(answers)}
+
+
+def fetched(result: Fetched) -> Fields:
+    """What was read of a partition."""
+    return {
+        "error_code": result.error,
+        "high_watermark": result.high_watermark,
+        "last_stable_offset": result.high_watermark,
+        "log_start_offset": result.log_start_offset,
+        "aborted_transactions": None,
+        "records": result.records,
+    }
+
+
+def has_records(response: Fields | None) -> bool:
+    """Whether the response to a fetch has any."""
+    return response is not None and any(it["records"] for topic in response["responses"] for it in topic["partitions"])
+
+
+async def list_offsets(call: Call) -> Fields:
+    """Find offsets by time."""
+    named = call.partitions(call.body["topics"], "partitions")
+    queries = [
+        OffsetQuery(one.partition, time_of(call, one), one.fields.get("current_leader_epoch", NO_EPOCH))
+        for one in named
+        if one.partition is not None
+    ]
+    answers = list[tuple[Named, Fields]]()
+    for one, result in paired(named, (await call.ask(ListOffsetsRequest(tuple(queries)))).partitions):
+        found, time = result or FoundOffset(one.unknown), -1
+        if found.offset != NO_OFFSET and time_of(call, one) >= 0:
+            time = next(committed_records(call, one.partition or 0, found.offset)).timestamp
+        fields = {"error_code": found.error, "offset": found.offset, "leader_epoch": found.leader_epoch}
+        answers.append((one, fields | {"timestamp": time}))
+    return {"topics": by_topic(answers)}
+
+
+def time_of(call: Call, one: Named) -> int:
+    """The time that a client asks for. Offsets in tiered storage are asked for as a time that never comes."""
+    time: int = one.fields["timestamp"]
+    if time == MAX_TIMESTAMP:
+        return max((record.timestamp for record in committed_records(call, one.partition or 0, 0)), default=0)
+    return EARLIEST if time == EARLIEST_LOCAL else time if time >= 0 or time in (EARLIEST, LATEST) else 1 << 62
+
+
+def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterator[Record]:
+    """The records from an offset on that the broker knows as committed."""
+    replica = call.site.cluster.model.brokers[call.broker].replicas.get(partition)
+    if replica is not None:
+        log = replica.log
+        for batch in log.read(max(offset, log.start_offset), len(log.batches), replica.high_watermark):
+            yield from (record for record in records(batch.data) if record.offset >= offset)
+
+
+def batches_in(data: bytes) -> Iterator[bytes]:
+    """The batches of a response."""
+    at = 0
+    while at < len(data):
+        size = read_header(data, at).size_bytes
+        yield data[at : at + size]
+        at += size
+
+
+async def offset_for_leader_epoch(call: Call) -> Fields:
+    """Tell where leader epochs end."""
+    named = call.partitions(call.body["topics"], "partitions", "partition")
+    queries = tuple(
+        EpochQuery(one.partition, one.fields["leader_epoch"], one.fields["current_leader_epoch"])
+        for one in named
+        if one.partition is not None
+    )
+    results = paired(named, (await call.ask(OffsetForLeaderEpochRequest(queries))).partitions)
+    found = ((one, result or FoundOffset(one.unknown)) for one, result in results)
+    answers = (
+        (one, {"error_code": f.error, "leader_epoch": f.leader_epoch, "end_offset": f.offset}) for one, f in found
+    )
+    return {"topics": by_topic(answers)}

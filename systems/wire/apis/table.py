@@ -1,0 +1,74 @@
+"""The APIs that the brokers serve, with their versions, and ApiVersions, which tells them."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Final, NamedTuple
+
+from logproof.checkers.verdict import UserError
+from logproof.systems.wire.apis import configs, group_admin, membership, offsets, producers, records, topics
+from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+API_VERSIONS: Final = 18
+REFUSABLE: Final = (
+    *("Produce", "Fetch", "OffsetCommit", "OffsetFetch"),
+    *("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat"),
+)
+"""The requests that a fault can answer with any error."""
+
+
+class Api(NamedTuple):
+    """Its name, its lowest and highest version, and who answers it."""
+
+    name: str
+    lowest: int
+    highest: int
+    handle: Callable[[Call], Awaitable[Fields | None]]
+
+
+def error_code(error: str | int) -> int:
+    """The code of an error, which may be given by its name. Raises UserError."""
+    found = next((code for code in ErrorCode if code and error in (code.value, code.name.upper())), None)
+    if found is None:
+        raise UserError(f"{error!r} is no error of Kafka's protocol, such as NOT_ENOUGH_REPLICAS or 19")
+    return int(found)
+
+
+async def api_versions(_call: Call) -> Fields:
+    """Tell the versions. Produce is offered from version 0, as in Apache Kafka, or librdkafka would not compress."""
+    keys = [
+        {"api_key": key, "min_version": api.lowest if key else 0, "max_version": api.highest}
+        for key, api in APIS.items()
+    ]
+    return {"api_keys": keys}
+
+
+APIS: Final[Mapping[int, Api]] = {
+    0: Api("Produce", 3, 13, records.produce),
+    1: Api("Fetch", 4, 18, records.fetch),
+    2: Api("ListOffsets", 1, 11, records.list_offsets),
+    3: Api("Metadata", 0, 13, topics.metadata),
+    8: Api("OffsetCommit", 2, 9, offsets.offset_commit),
+    9: Api("OffsetFetch", 1, 9, offsets.offset_fetch),
+    10: Api("FindCoordinator", 0, 6, membership.find_coordinator),
+    11: Api("JoinGroup", 0, 9, membership.join_group),
+    12: Api("Heartbeat", 0, 4, membership.heartbeat),
+    13: Api("LeaveGroup", 0, 5, membership.leave_group),
+    14: Api("SyncGroup", 0, 5, membership.sync_group),
+    15: Api("DescribeGroups", 0, 6, group_admin.describe_groups),
+    16: Api("ListGroups", 0, 5, group_admin.list_groups),
+    API_VERSIONS: Api("ApiVersions", 0, 4, api_versions),
+    19: Api("CreateTopics", 2, 7, topics.create_topics),
+    20: Api("DeleteTopics", 1, 6, topics.delete_topics),
+    22: Api("InitProducerId", 0, 5, producers.init_producer_id),
+    23: Api("OffsetForLeaderEpoch", 2, 4, records.offset_for_leader_epoch),
+    32: Api("DescribeConfigs", 1, 4, configs.describe_configs),
+    37: Api("CreatePartitions", 0, 3, topics.create_partitions),
+    42: Api("DeleteGroups", 0, 2, group_admin.delete_groups),
+    44: Api("IncrementalAlterConfigs", 0, 1, configs.alter_configs),
+    47: Api("OffsetDelete", 0, 0, offsets.offset_delete),
+    60: Api("DescribeCluster", 0, 2, topics.describe_cluster),
+    68: Api("ConsumerGroupHeartbeat", 0, 1, membership.consumer_group_heartbeat),
+    69: Api("ConsumerGroupDescribe", 0, 1, group_admin.consumer_group_describe),
+}

@@ -1,0 +1,135 @@
+"""Requests and responses of any version as dicts, with kio as the codec.
+
+kio has one class for each version of a message. Here, a request has the fields of its version, and a response may have
+those of all versions: each version takes what it needs. Durations are numbers of ms.
+
+Source: Apache Kafka's protocol guide; KIP-511 for an ApiVersions request that is too new.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import struct
+import typing
+from collections.abc import Mapping
+from datetime import timedelta  # noqa: TID251 - it reads no clock
+from functools import cache
+from io import BytesIO
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.verdict import UserError
+
+try:
+    from kio.index import load_request_schema, load_response_schema
+    from kio.schema.errors import ErrorCode
+    from kio.serial import entity_reader, entity_writer
+    from kio.serial.errors import SerialError
+except ImportError as error:
+    raise UserError("real clients need the extra `wire` of logproof: pip install 'kio>=0.6.5'") from error
+
+__all__ = ["ErrorCode", "Fields", "Header", "Malformed", "decode_request", "encode_response", "read_header"]
+
+Fields = dict[str, Any]
+HEADER: Final = struct.Struct(">hhi")
+MILLISECOND: Final = timedelta(milliseconds=1)
+BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"", "uuid": None, "datetime_i64": None}
+"""What a field of a response has if nobody sets it, and the protocol has no default. For other types, it is 0."""
+
+
+class Malformed(Exception):
+    """A frame is no request that a broker can answer. Its connection is closed."""
+
+
+class Header(NamedTuple):
+    """How every request begins."""
+
+    api_key: int
+    version: int
+    correlation_id: int
+
+
+def read_header(frame: bytes) -> Header:
+    """The header of a frame without its size. Raises Malformed."""
+    if len(frame) < HEADER.size:
+        raise Malformed(f"a frame of {len(frame)} bytes is too short for the header of a request")
+    return Header(*HEADER.unpack_from(frame))
+
+
+def decode_request(header: Header, frame: bytes) -> tuple[str, Fields]:
+    """The client id and the fields of a request. Raises Malformed."""
+    schema: Any = load_request_schema(header.api_key, header.version)
+    try:
+        head, size = entity_reader(schema.__header_schema__)(frame, 0)
+        body, _ = entity_reader(schema)(frame, size)
+    except (SerialError, ValueError, LookupError, OverflowError, TypeError) as error:
+        reason = str(error) or type(error).__name__
+        raise Malformed(f"no {schema.__name__} of version {header.version}: {reason}") from error
+    return head.client_id or "", plain(body)
+
+
+def plain(value: Any) -> Any:
+    """An entity of kio, or a part of one, as dicts, lists and numbers."""
+    if dataclasses.is_dataclass(value):
+        return {field.name: plain(getattr(value, field.name)) for field in dataclasses.fields(value)}
+    if isinstance(value, tuple):
+        return [plain(item) for item in value]
+    return value // MILLISECOND if isinstance(value, timedelta) else value
+
+
+def encode_response(header: Header, fields: Fields) -> bytes:
+    """The frame, with its size, that answers a request."""
+    schema: Any = load_response_schema(header.api_key, header.version)
+    buffer = BytesIO()
+    entity_writer(schema.__header_schema__)(buffer, schema.__header_schema__(correlation_id=header.correlation_id))
+    entity_writer(schema)(buffer, entity_of(schema, fields))
+    return buffer.tell().to_bytes(4) + buffer.getvalue()
+
+
+class Field(NamedTuple):
+    """A field of an entity: its type in the protocol, or the entity that it holds."""
+
+    name: str
+    kind: str
+    nested: type | None
+    is_array: bool
+    has_default: bool
+
+
+@cache
+def layout_of(schema: type) -> tuple[Field, ...]:
+    """The fields of an entity."""
+    found = list[Field]()
+    for field in dataclasses.fields(schema):
+        options = (field.type, *typing.get_args(field.type))
+        parts = (*options, *(inner for option in options for inner in typing.get_args(option)))
+        nested = next((part for part in parts if isinstance(part, type) and dataclasses.is_dataclass(part)), None)
+        is_array = any(typing.get_origin(option) is tuple for option in options)
+        kind = field.metadata.get("kafka_type", "")
+        found.append(Field(field.name, kind, nested, is_array, field.default is not dataclasses.MISSING))
+    return tuple(found)
+
+
+def entity_of(schema: type, fields: Fields) -> Any:
+    """An entity with those fields that its version has."""
+    values: Fields = {}
+    for field in layout_of(schema):
+        if field.name in fields:
+            value = fields[field.name]
+        elif field.has_default:
+            continue
+        else:
+            value = () if field.is_array else {} if field.nested else BLANKS.get(field.kind, 0)
+        is_array = field.is_array and value is not None
+        values[field.name] = tuple(typed(field, item) for item in value) if is_array else typed(field, value)
+    return schema(**values)
+
+
+def typed(field: Field, value: Any) -> Any:
+    """A value as kio wants it."""
+    if value is None:
+        return None
+    if field.nested is not None:
+        return entity_of(field.nested, value)
+    if field.kind == "error_code":
+        return ErrorCode(int(value))
+    return value * MILLISECOND if field.kind.startswith("timedelta") else value

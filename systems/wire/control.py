@@ -1,0 +1,190 @@
+"""What a test does to a live cluster without a client: it creates topics, writes, reads, and disturbs groups."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from logproof.checkers.verdict import UserError
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.coordinator import HostedGroup
+from logproof.model.log.records.batch import Batch, encode, records
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    ACKS_ALL,
+    JOINS,
+    LEAVES,
+    NO_GENERATION,
+    NO_MEMBER,
+    ConsumerGroupHeartbeatRequest,
+    GroupRequest,
+    JoinGroupRequest,
+    LeaveGroupRequest,
+    PartitionId,
+    ProduceRequest,
+)
+from logproof.systems.wire.apis.call import Call, Registry, Site
+from logproof.systems.wire.apis.configs import complaint_about, topic_of
+from logproof.systems.wire.apis.topics import PARTITIONS_MAX, REPLICAS, create
+from logproof.systems.wire.codec import ErrorCode
+from logproof.systems.wire.live_cluster import SETTINGS, LiveCluster
+
+WAIT_SECONDS: Final = 10.0
+VISIT_SECONDS: Final = 0.7
+"""So long a member stays that only joins a group of KIP-848 to move its partitions."""
+RIGHT: Final[Mapping[int, str]] = {
+    ErrorCode.invalid_topic_exception: "a name has 1 to 249 letters, digits, dots, hyphens and underscores",
+    ErrorCode.topic_already_exists: "it exists already",
+    ErrorCode.invalid_replication_factor: f"it can have 1 to {REPLICAS} replicas",
+    **dict.fromkeys(
+        (ErrorCode.invalid_partitions, ErrorCode.policy_violation),
+        f"it needs a partition, and the cluster has room for {PARTITIONS_MAX:,}",
+    ),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class StoredRecord:
+    """A record of a topic."""
+
+    partition: int
+    offset: int
+    timestamp: int
+    key: bytes | None
+    value: bytes | None
+    headers: Sequence[tuple[str, bytes | None]]
+
+
+class Control:
+    """A live cluster. Its methods raise UserError for what does not exist."""
+
+    def __init__(self) -> None:
+        self.cluster, self.registry = LiveCluster(), Registry()
+
+    def new_site(self) -> Site:
+        """For clients that get ports of their own."""
+        return Site(self.cluster, self.registry)
+
+    async def start(self) -> None:
+        """Create the topics of the coordinators, so that no client has to wait for them."""
+        await create(self._call(), SETTINGS.offsets_topic, {"cleanup.policy": "compact"})
+        await until(lambda: self.cluster.model.active_coordinator("") is not None, "the coordinator to load")
+
+    def _call(self) -> Call:
+        return Call(self.new_site(), self.cluster.running, "", 0, "", {})
+
+    # -- topics
+
+    async def create_topic(
+        self, name: str, partitions: int = 1, replicas: int = REPLICAS, config: Mapping[str, str] | None = None
+    ) -> None:
+        """Create a topic."""
+        config = config or {}
+        if complaint := complaint_about(config):
+            raise UserError(f"topic {name!r}: {complaint}")
+        if error := await create(self._call(), topic_of(name, partitions, replicas, config), config):
+            reason = RIGHT.get(error, ErrorCode(error).name)
+            raise UserError(f"topic {name!r} with {partitions} partitions and {replicas} replicas: {reason}")
+
+    def partitions(self, topic: str) -> tuple[PartitionId, ...]:
+        """Those of a topic."""
+        topics = self.cluster.model.metadata.topics
+        if topic not in topics:
+            raise UserError(f"there is no topic {topic!r}; there are: {', '.join(topics)}")
+        return topics[topic]
+
+    def partition(self, topic: str, index: int) -> PartitionId:
+        """One of a topic."""
+        partitions = self.partitions(topic)
+        if index not in range(len(partitions)):
+            raise UserError(f"topic {topic!r} has partitions 0 to {len(partitions) - 1}, not {index!r}")
+        return partitions[index]
+
+    def leader(self, topic: str, index: int) -> int:
+        """The broker that leads a partition."""
+        leader = self.cluster.model.metadata.partitions[self.partition(topic, index)].leader
+        if leader is None:
+            raise UserError(f"{topic}-{index} has no leader; restart or reconnect a broker first")
+        return leader
+
+    # -- records
+
+    def batch_of(self, entries: Sequence[tuple[bytes | None, bytes | None]]) -> bytes:
+        """A batch with some keys and values, and the present time."""
+        return encode(Batch(0, [Record(n, self.cluster.now, key, value) for n, (key, value) in enumerate(entries)]))
+
+    async def write(self, topic: str, index: int, batch: bytes) -> int:
+        """Append a batch with acks=all. Returns its offset."""
+        request = ProduceRequest(ACKS_ALL, round(WAIT_SECONDS * 1000), ((self.partition(topic, index), batch),))
+        (result,) = (await self.cluster.ask(self.leader(topic, index), request)).partitions
+        if result.error:
+            raise UserError(f"{topic}-{index}: the leader answers {result.error.name}")
+        return int(result.base_offset)
+
+    def read(self, topic: str, index: int) -> list[StoredRecord]:
+        """All records that a consumer can read now."""
+        replica = self.cluster.model.partitions[self.partition(topic, index)].replicas[self.leader(topic, index)]
+        log = replica.log
+        return [
+            StoredRecord(index, it.offset, it.timestamp, it.key, it.value, it.headers)
+            for batch in log.read(log.start_offset, len(log.batches), replica.high_watermark)
+            for it in records(batch.data)
+        ]
+
+    # -- groups
+
+    def group(self, group_id: str) -> HostedGroup | None:
+        """A group as its coordinator has it."""
+        coordinator = self.cluster.model.active_coordinator(group_id)
+        return None if coordinator is None else coordinator.groups.get(group_id)
+
+    def committed(self, group_id: str, topic: str) -> dict[int, int]:
+        """The committed offsets of a group, by the indexes of the partitions."""
+        hosted = self.group(group_id)
+        known = hosted.offsets.committed if hosted else {}
+        return {i: known[p].offset for i, p in enumerate(self.partitions(topic)) if p in known and known[p].offset >= 0}
+
+    def _ask_coordinator(self, request: GroupRequest) -> asyncio.Future[Any]:
+        partition = self.cluster.model.offsets_partition(request.group_id)
+        assert partition is not None
+        return self.cluster.ask(partition.state.leader or 0, request)
+
+    def expel(self, group_id: str, member: int) -> None:
+        """Remove a member as if its session had ended."""
+        if (hosted := self.group(group_id)) is None:
+            return
+        request: GroupRequest = LeaveGroupRequest(member, group_id=group_id)
+        if not isinstance(hosted.group, ClassicGroup):
+            request = ConsumerGroupHeartbeatRequest(member, None, LEAVES, 0, group_id=group_id)
+        self._ask_coordinator(request).cancel()
+
+    def rebalance(self, group_id: str) -> bool:
+        """Let another member join and leave. Returns False if the group has no members."""
+        hosted = self.group(group_id)
+        if hosted is None or not hosted.group.members:
+            return False
+        group, visitor = hosted.group, self.registry.new_member("visitor")
+        if isinstance(group, ClassicGroup):
+            offer = next(iter(group.members.values())).owned
+            for member in (NO_MEMBER, visitor):
+                join = JoinGroupRequest(member, visitor, None, NO_GENERATION, offer, group_id=group_id)
+                self._ask_coordinator(join).cancel()
+            self.expel(group_id, visitor)
+        else:
+            topics = next(iter(group.members.values())).topics
+            self._ask_coordinator(
+                ConsumerGroupHeartbeatRequest(visitor, None, JOINS, 0, topics, group_id=group_id)
+            ).cancel()
+            self.cluster.loop.call_later(VISIT_SECONDS, self.expel, group_id, visitor)
+        return True
+
+
+async def until(is_so: Callable[[], bool], what: str) -> None:
+    """Wait for something that the cluster does by itself. Raises TimeoutError."""
+    for _ in range(round(WAIT_SECONDS * 1000)):
+        if is_so():
+            return
+        await asyncio.sleep(0.001)
+    raise TimeoutError(f"waited {WAIT_SECONDS:.0f} s for {what}")

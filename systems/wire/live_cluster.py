@@ -1,0 +1,217 @@
+"""The reference cluster in real time, on an event loop, with the specs as its judges.
+
+Messages between nodes arrive at once. So a request is replicated and answered before `ask` returns, unless a fault is
+in its way. The controller fences a broker as soon as it is killed or cut off, so that tests don't wait for its session.
+
+Left out: the specs of groups, which judge the inner state of consumers.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter, deque
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from itertools import count
+from typing import Any, Final
+
+from logproof.checkers.clock import epoch_ms
+from logproof.checkers.refinement.cluster_states import PartitionStates
+from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.verdict import UserError
+from logproof.model.cluster import events
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.settings import KAFKA
+from logproof.model.events import CLIENT, NEVER, Event, Message
+from logproof.model.group.settings import Protocol
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import PartitionId, Request, RequestId
+
+SETTINGS: Final = replace(
+    KAFKA,
+    topics=(),
+    group_defaults=GroupSettings(Protocol.COOPERATIVE, topics=(), group_initial_rebalance_delay_ms=0),
+    replica_fetch_backoff_ms=10,
+    replica_fetch_wait_max_ms=1_000,
+    fetch_size=8,
+    load_batches=1_000,
+    log_cleanup_interval_ms=30_000,
+)
+"""To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
+LOSS_SECONDS: Final = 0.2
+"""After so long, a node notices that a message is lost."""
+JUDGEMENT_SECONDS: Final = 1.0
+JOURNAL_MAX: Final = 1 << 20
+"""A partition is judged until its journal has so many numbers."""
+
+
+class Judges(Observer):
+    """Lets an instance of the spec of replication judge each partition."""
+
+    def __init__(self) -> None:
+        self.cluster: Cluster | None = None
+        self.judges: list[tuple[str, SpecJudge]] = []
+        self.wrong: list[str] = []
+        """The steps that the spec has refused. Each is a bug of the reference cluster."""
+
+    def create_partition(self, partition: Partition) -> None:
+        """Begin a journal."""
+        assert self.cluster is not None
+        states = PartitionStates(partition, self.cluster.metadata, ())
+        self.judges.append((f"{partition.state.topic.name}-{partition.state.index}", SpecJudge("cluster", states)))
+
+    def judge(self, *, is_last: bool = False) -> None:
+        """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""
+        for name, judge in self.judges:
+            states = judge.states
+            assert isinstance(states, PartitionStates)
+            if (is_last or len(states.journal) > judge.judged) and (step := judge.find_wrong_step(is_last=is_last)):
+                wrong = judge.describe(step)
+                self.wrong.append(f"{name}: {wrong.step}: {wrong.problem}")
+                states.stop("the spec has refused a step")
+            elif len(states.journal) > JOURNAL_MAX and not states.stopped:
+                states.stop("its journal is full")
+
+    @property
+    def steps(self) -> int:
+        """How many steps were judged."""
+        return sum(judge.judgement.steps for _, judge in self.judges)
+
+    @property
+    def unjudged(self) -> list[str]:
+        """The partitions that were not judged to the end, and why."""
+        return [f"{name}: {judge.states.stopped}" for name, judge in self.judges if judge.states.stopped]
+
+
+class LiveCluster:
+    """Three brokers and a controller. It must be created and used on a running event loop."""
+
+    def __init__(self) -> None:
+        self.loop, self.judges = asyncio.get_running_loop(), Judges()
+        self.model = self.judges.cluster = Cluster(SETTINGS, self.judges)
+        self.brokers = range(SETTINGS.brokers)
+        self.down, self.cut = set[int](), set[int]()
+        self.on_kill: list[Callable[[int], None]] = []
+        self.failure: BaseException | None = None
+        """The first exception of the brokers' own code."""
+        self._zero_ms = epoch_ms() - round(self.loop.time() * 1000)
+        self._numbers, self._lives = count(), Counter[int]()
+        self._waiting: dict[RequestId, asyncio.Future[Any]] = {}
+        self._arrivals = deque[Message]()
+        self._is_closed = False
+        self._settle()
+        self._judge_regularly()
+
+    @property
+    def now(self) -> int:
+        """The time in ms, as the timestamps of records have it."""
+        return self._zero_ms + round(self.loop.time() * 1000)
+
+    @property
+    def running(self) -> int:
+        """A broker that serves, if there is one. Raises UserError otherwise."""
+        for broker in self.brokers:
+            if broker not in self.down | self.cut:
+                return broker
+        raise UserError("all brokers are killed or cut off; restart or reconnect one first")
+
+    def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
+        """Take a request to the door of a broker. Cancel the future if no response is to come."""
+        request_id, answer = RequestId(CLIENT, next(self._numbers)), self.loop.create_future()
+        self._waiting[request_id] = answer
+        answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))
+        if broker not in self.down:
+            self.model.handle(broker, request_id, request, self.now)
+            self._settle()
+        return answer
+
+    def perform(self, event: Event) -> bool:
+        """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
+        is_possible = self.model.perform(event, self.now)
+        self._settle()
+        return is_possible
+
+    def close(self) -> None:
+        """Stop all timers. Raises an exception of the brokers, or AssertionError if they have broken their spec."""
+        self._is_closed = True
+        if self.failure is not None:
+            raise self.failure
+        self.judges.judge(is_last=True)
+        assert not self.judges.wrong, f"the reference cluster has broken its spec: {self.judges.wrong[0]}"
+
+    # -- faults
+
+    def kill(self, broker: int) -> None:
+        """Stop a broker. Its connections close, and its log stays."""
+        self.down.add(broker)
+        self._lives[broker] += 1
+        for tell in self.on_kill:
+            tell(broker)
+        self.perform(events.Fence(broker))
+
+    def restart(self, broker: int) -> None:
+        """Start a broker that was killed."""
+        if broker in self.down:
+            self.down.remove(broker)
+            self.perform(events.Restart(broker))
+
+    def cut_off(self, broker: int) -> None:
+        """Cut a broker off from the other nodes. Clients still reach it, and it does not learn that it is deposed."""
+        self.cut.add(broker)
+        self.perform(events.Fence(broker))
+
+    def reconnect(self, broker: int) -> None:
+        """End a cut."""
+        self.cut.discard(broker)
+        if broker not in self.down:
+            self.perform(events.Unfence(broker))
+
+    def move_leader(self, partition: PartitionId) -> int | None:
+        """Let the next replica that is in sync lead. Returns it, or None if there is none."""
+        state = self.model.metadata.partitions[partition]
+        first = state.replicas.index(state.leader) + 1 if state.leader is not None else 0
+        others = (*state.replicas[first:], *state.replicas[:first])
+        return next((broker for broker in others if self.perform(events.Elect(partition, broker))), None)
+
+    # -- time
+
+    def _settle(self) -> None:
+        """Deliver messages until none is on its way, start the timers, and hand out the responses."""
+        model = self.model
+        while model.effects or self._arrivals:
+            for effect in model.effects:
+                if isinstance(effect, Message):
+                    self._arrivals.append(effect)
+                elif effect.delay_ms < NEVER // 2:
+                    end = partial(self._end_timer, effect.event, effect.node, self._lives[effect.node])
+                    self.loop.call_later(effect.delay_ms / 1000 + 0.001 * (effect.delay_ms > 0), end)
+            model.effects.clear()
+            if self._arrivals:
+                self._deliver(self._arrivals.popleft())
+        for answer in model.answers:
+            future = self._waiting.get(answer.request_id)
+            if future is not None and not future.done() and answer.broker not in self.down:
+                future.set_result(answer.response)
+        model.answers.clear()
+
+    def _deliver(self, message: Message) -> None:
+        ends = {message.sender, message.receiver}
+        if ends.isdisjoint(self.down) and (ends.isdisjoint(self.cut) or len(ends) == 1):
+            self.model.perform(message.delivery, self.now)
+        elif message.loss is not None:
+            self.loop.call_later(LOSS_SECONDS, self._end_timer, message.loss)
+
+    def _end_timer(self, event: Event, node: int | None = None, life: int = 0) -> None:
+        if not self._is_closed and (node is None or (node not in self.down and life == self._lives[node])):
+            try:
+                self.perform(event)
+            except Exception as error:  # noqa: BLE001 - `close` raises it
+                self.failure = self.failure or error
+
+    def _judge_regularly(self) -> None:
+        if not self._is_closed:
+            self.judges.judge()
+            self.loop.call_later(JUDGEMENT_SECONDS, self._judge_regularly)

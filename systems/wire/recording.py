@@ -1,0 +1,145 @@
+"""Records a history on the brokers' side: what was sent to them, what they acknowledged, and what they served.
+
+A message is named by a number and the beginning of its value. A record that comes again before it was acknowledged is
+the producer's retry of the same message, so its send lasts until one attempt is acknowledged. A broker can't see a
+consumer seek, so polls belong to one process only as long as each begins where the last one has ended.
+
+Left out: commits of offsets; the outcome of transactions, whose sends stay unknown.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterable, Iterator
+from itertools import count
+from typing import Final, NamedTuple
+
+from logproof.checkers.history.formats.json_lines_writer import Event
+from logproof.checkers.history.history import Json
+from logproof.model.log.records.batch import CorruptBatch, read_header, records
+from logproof.model.log.records.record import Record
+from logproof.systems.wire.apis.call import Call, Named
+from logproof.systems.wire.apis.records import batches_in
+from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.control import StoredRecord
+from logproof.systems.wire.listeners import Serve
+
+TEXT_MAX: Final = 40
+Content = tuple[str, int, bytes | None, bytes | None]
+"""What the attempts to send a message have in common: the key of the history, the timestamp, the key and the value."""
+
+
+class Send(NamedTuple):
+    """A message that was not acknowledged yet."""
+
+    content: Content
+    message: str
+    process: int
+
+
+def content_of(key: str, record: Record | StoredRecord) -> Content:
+    """That of a record in the log with a key."""
+    return key, record.timestamp, record.key, record.value
+
+
+class Recording:
+    """Writes the events of a history."""
+
+    def __init__(self, record: Callable[[Event], object]) -> None:
+        self.record = record
+        self._messages, self._processes = count(1), count()
+        self._idle: list[int] = []
+        self._unanswered: dict[Content, deque[Send]] = defaultdict(deque)
+        self._latest: dict[Content, str] = {}
+        self._places: dict[tuple[Content, int], str] = {}
+        """The message of which the broker has said that it has an offset."""
+        self._readers: dict[tuple[str, str, int], int] = {}
+        """The process that has polled up to an offset, by client id, key and offset."""
+        self._topics: dict[str, list[int]] = defaultdict(list)
+        """The ids that each name has had."""
+
+    def key_of(self, topic: str, topic_id: int, index: int) -> str:
+        """The name of a partition: t-0, and t.2-0 if the topic was created for the second time."""
+        ids = self._topics[topic]
+        if topic_id not in ids:
+            ids.append(topic_id)
+        return f"{topic}{f'.{ids.index(topic_id) + 1}' if ids.index(topic_id) else ''}-{index}"
+
+    def send(self, key: str, batch: bytes) -> list[Send]:
+        """A batch has arrived."""
+        sends = list[Send]()
+        for content in (content_of(key, record) for record in records(batch)):
+            if self._unanswered[content]:
+                sends.append(self._unanswered[content].popleft())
+                continue
+            text = (content[3] or b"")[:TEXT_MAX].decode(errors="replace")
+            message = self._latest[content] = f"{next(self._messages)}: {text}"
+            sends.append(Send(content, message, self._idle.pop() if self._idle else next(self._processes)))
+            self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
+        return sends
+
+    def answer(self, sends: Iterable[Send], offset: int, *, is_acknowledged: bool) -> None:
+        """The broker has put a batch at an offset, or (-1) does not say so."""
+        for place, send in enumerate(sends, offset):
+            if offset >= 0:
+                self._places[send.content, place] = send.message
+            if offset >= 0 and is_acknowledged:
+                self.record(Event("ok", send.process, "send", [["send", send.content[0], [place, send.message]]]))
+                self._idle.append(send.process)
+            else:
+                self._unanswered[send.content].append(send)
+
+    def poll(self, client: str, key: str, offset: int, found: Iterable[Record | StoredRecord]) -> None:
+        """A client has got records from an offset on."""
+        contents = [(content_of(key, it), it.offset) for it in found if it.offset >= offset]
+        polled: list[Json] = [[at, self._places.get((it, at)) or self._latest.get(it, "")] for it, at in contents]
+        if polled:
+            process = self._readers.pop((client, key, offset), None) or next(self._processes)
+            self._readers[client, key, contents[-1][1] + 1] = process
+            self.record(Event("invoke", process, "poll", [["poll"]]))
+            self.record(Event("ok", process, "poll", [["poll", {key: polled}]]))
+
+    # -- requests
+
+    async def intercept(self, call: Call, serve: Serve, *, is_answered: bool = True) -> Fields | None:
+        """Serve a request, and record it. `is_answered` is whether the client will get the response."""
+        if call.api == "Produce":
+            return await self._produce(call, serve, is_answered=is_answered)
+        response = await serve()
+        if call.api == "Fetch" and response is not None and is_answered:
+            asked = call.partitions(call.body["topics"], "partitions", "partition")
+            for one, answer in zip(asked, answers_in(response, "partitions"), strict=True):
+                if answer["records"] and (key := self._key(call, one)):
+                    batches = (batch for batch in batches_in(answer["records"]) if not read_header(batch).is_control)
+                    found = (record for batch in batches for record in records(batch))
+                    self.poll(call.client_id, key, one.fields["fetch_offset"], found)
+        return response
+
+    async def _produce(self, call: Call, serve: Serve, *, is_answered: bool) -> Fields | None:
+        sends = [self._send(call, one) for one in call.partitions(call.body["topic_data"], "partition_data", "index")]
+        offsets = [-1] * len(sends)
+        try:
+            response = await serve()
+            if response is not None:
+                offsets = [answer["base_offset"] for answer in answers_in(response, "partition_responses")]
+            return response
+        finally:
+            for batch, offset in zip(sends, offsets, strict=True):
+                self.answer(batch, offset, is_acknowledged=is_answered and call.body["transactional_id"] is None)
+
+    def _send(self, call: Call, one: Named) -> list[Send]:
+        try:
+            return self.send(key, bytes(one.fields["records"] or b"")) if (key := self._key(call, one)) else []
+        except CorruptBatch:
+            return []
+
+    def _key(self, call: Call, one: Named) -> str | None:
+        name = one.topic["name"]
+        if one.partition is None or name.startswith("__"):
+            return None
+        return self.key_of(name, call.metadata.topics[name][0], one.number)
+
+
+def answers_in(response: Fields, key: str) -> Iterator[Fields]:
+    """Those for the partitions of a Produce or a Fetch, in the order of the request."""
+    return (answer for topic in response["responses"] for answer in topic[key])

@@ -1,0 +1,128 @@
+"""The search catches applications with common mistakes, accuses no corrected twin, and gives no verdict on others."""
+
+import json
+import os
+import signal
+import sqlite3
+import subprocess
+import sys
+import threading
+from contextlib import closing, suppress
+from pathlib import Path
+
+import pytest
+
+from logproof import assert_app_holds
+from logproof.reports.application_search import as_page, lines_of
+from logproof.reports.cli.main import main
+from logproof.systems.applications.application import Application, Task, default_values, messages_of
+from logproof.systems.applications.faults import Fault, Point
+from logproof.systems.applications.search import REPEATS, SearchOptions, search_application
+
+WORKERS = Path(__file__).with_name("workers")
+MISTAKES = {
+    "confluent commits_before_flush": ("at-least-once", "lost"),
+    "confluent ignores_delivery_errors": ("at-least-once", "lost"),
+    "confluent stores_offsets_at_poll": ("at-least-once", "lost"),
+    "confluent commits_the_whole_poll": ("at-least-once", "lost"),
+    "confluent retries_without_idempotence": ("at-most-once", "repeated"),
+    "confluent inserts_again": ("exactly-once", "repeated"),
+    "aiokafka awaits_only_the_buffer": ("at-least-once", "lost"),
+    "aiokafka logs_and_goes_on": ("at-least-once", "lost"),
+    "aiokafka sends_before_it_commits": ("at-most-once", "repeated"),
+    "aiokafka retries_at_the_end": ("order", "reordered"),
+    "aiokafka loses_its_task": ("at-least-once", "stuck"),
+    "kafka_python trusts_flush": ("at-least-once", "lost"),
+    "kafka_python commits_in_finally": ("at-least-once", "lost"),
+    "kafka_python commits_first": ("at-least-once", "lost"),
+    "kafka_python does_not_wait_for_its_commit": ("at-most-once", "repeated"),
+}
+
+
+def command_of(name, *more):
+    client, mistake = name.split()
+    return (sys.executable, str(WORKERS / f"with_{client}.py"), mistake, *more)
+
+
+def rows_in(directory):
+    with closing(sqlite3.connect(directory / "orders.db")) as database, suppress(sqlite3.OperationalError):
+        return [payload for (payload,) in database.execute("select payload from orders")]
+    return []
+
+
+def search(name, *more, scenarios=None):
+    has_database = name.endswith("inserts_again")
+    task = Task("in", () if has_database else ("out",), MISTAKES[name][:1], messages_of(default_values(), None, None))
+    application = Application(command_of(name, *more), rows_in if has_database else None)
+    return search_application(application, task, SearchOptions(scenarios=scenarios))
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_mistake_is_caught_and_its_scenario_repeats(name):
+    found = search(name)
+    print(*lines_of(found), sep="\n")
+    assert (found.verdict, found.violation.breach.kind, found.repeats) == ("violated", MISTAKES[name][1], REPEATS)
+    again = search(name, scenarios=[found.violation.scenario])
+    assert (again.verdict, again.repeats) == ("violated", REPEATS)
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("name", MISTAKES)
+def test_no_corrected_twin_is_accused(name):
+    found = search(name, "fixed")
+    assert found.verdict == "holds", "\n".join(lines_of(found))
+    assert found.ran.total() > 20
+
+
+def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr("logproof.systems.applications.search.REPEATS", 0)
+    saved, page = tmp_path / "lost.json", tmp_path / "page.html"
+    fault = {"action": "refuse", "at": {"request": "Produce", "number": 1}, "error": "INVALID_RECORD"}
+    task = {"input": "in", "outputs": ["out"], "promises": ["at-least-once"], "id": None}
+    records = [{"key": "k", "value": "<b>one</b>"}]
+    saved.write_text(
+        json.dumps({"format": "logproof-scenario", "version": 1, "faults": [fault], "records": records} | task)
+    )
+    worker = command_of("confluent ignores_delivery_errors")
+    assert main(["app", "--scenario", str(saved), "--json", "--html", str(page), "--", *worker]) == 1
+    violation = json.loads(capsys.readouterr().out)["violation"]
+    assert (violation["kind"], violation["messages"]) == ("lost", ["<b>one</b>"])
+    assert "&lt;b&gt;one" in page.read_text()
+    assert "<b>one" not in page.read_text()
+    assert main(["app", "--scenario", str(saved), "--", *worker, "fixed"]) == 0
+    assert capsys.readouterr().out == "holds: at-least-once in 1 scenarios, with 1 messages\n  refuse 1\n"
+
+
+@pytest.mark.deep
+def test_a_fault_that_never_happens_is_no_pass():
+    found = search("confluent commits_before_flush", scenarios=[(Fault("kill before", Point("Produce", 99)),)])
+    assert (found.verdict, found.unreached) == ("unknown", 1)
+    assert "unknown" in as_page(found)
+
+
+def test_an_application_that_never_connects_gets_no_verdict_but_its_output():
+    with pytest.raises(AssertionError, match=r"(?s)unknown: the application never connected.*no such \\x1b module"):
+        assert_app_holds(
+            ["sh", "-c", r"printf 'no such \033 module\n'; exit 3"], input="in", output="out", patience=0.2
+        )
+
+
+@pytest.mark.deep
+def test_outputs_that_are_like_no_input_get_no_verdict():
+    with pytest.raises(AssertionError, match="unknown: no output is like an input: the first is other"):
+        assert_app_holds(command_of("confluent inserts_again"), input="in", effects=lambda _: ["other"], patience=3)
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+def test_no_process_is_left_behind(tmp_path, number):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    arguments = ["app", "--input", "in", "--output", "out", "--", "sh", "-c", f"sleep 600 > {pipe} & sleep 600"]
+    program = [sys.executable, "-m", "logproof.reports.cli.program", *arguments]
+    with subprocess.Popen(program, cwd=tmp_path) as logproof, pipe.open() as child:  # noqa: S603
+        logproof.send_signal(number)
+        reader = threading.Thread(target=child.read, daemon=True)
+        reader.start()
+        reader.join(10)
+        assert not reader.is_alive()

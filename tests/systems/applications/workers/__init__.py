@@ -1,0 +1,1 @@
+"""Applications for the search, with mistakes and without."""

@@ -1,0 +1,140 @@
+"""A bad frame closes its own connection and disturbs nothing else, and the spec judges what real clients cause."""
+
+import asyncio
+import json
+import signal
+import subprocess
+import sys
+from contextlib import suppress
+
+import numpy as np
+import pytest
+
+from logproof.reports.cli.main import main
+from logproof.systems.wire.apis.table import APIS
+from logproof.systems.wire.control import Control
+from logproof.systems.wire.listeners import Listeners
+from logproof.systems.wire.recording import Recording
+from tests.systems.wire.scripts import Client, batch, frame_of
+
+PARTITION = {"records": batch(), "partition_max_bytes": 99, "committed_metadata": ""}
+TOPIC = {"name": "t", "topic": "t", "partitions": [PARTITION], "partition_data": [PARTITION], "num_partitions": 1}
+FIELDS = {
+    "acks": 1,
+    "group_id": "g",
+    "session_timeout": 9000,
+    "protocol_type": "consumer",
+    "protocols": [{"name": "range"}],
+    "topics": [TOPIC],
+    "topic_data": [TOPIC],
+    "resources": [{"resource_type": 2, "resource_name": "t", "configs": [{"name": "segment.ms", "value": "1"}]}],
+    "members": [{}],
+    "subscribed_topic_names": ["t"],
+    **{name: ["g"] for name in ("groups_names", "group_ids", "coordinator_keys")},
+}
+
+
+async def answers_to(frames):
+    """The beginning of the answer to each frame, each on a connection of its own, and the complaints."""
+    control, complaints, answers = Control(), [], []
+    listeners = Listeners(control.new_site(), Recording(lambda _: None).intercept, complaints.append)
+    await control.start()
+    await control.create_topic("t")
+    await control.create_topic("calm")
+    await listeners.open()
+    for frame in frames:
+        reader, writer = await asyncio.open_connection(*listeners.site.addresses[control.leader("calm", 0)])
+        writer.write(frame)
+        writer.write_eof()
+        with suppress(OSError, TimeoutError):
+            answers.append(await asyncio.wait_for(reader.read(), 0.3))
+        writer.close()
+    assert await control.write("calm", 0, batch()) == 0
+    await listeners.close()
+    control.cluster.close()
+    return answers, complaints
+
+
+@pytest.mark.parametrize(
+    ("frame", "complaint"),
+    [
+        (b"GET / HTTP/1.1\r\n", "begins with b'GET ', which claims 1,195,725,856 bytes"),
+        (b"\xff\xff\xff\xff", "the limit is 104,857,600"),
+        (b"\x16\x03\x01\x02", "speaks TLS"),
+        (bytes(4), "too short"),
+        (b"\0\0\0\x08\0\x63" + bytes(6), "API with key 99"),
+        (b"\0\0\0\x08" + bytes(8), "Produce has versions 3 to 13, not 0"),
+        (b"\0\0\0\x0e\0\3\0\1\0\0\0\0\0\0\x7f\xff\xff\xff", "no MetadataRequest of version 1"),
+    ],
+)
+def test_a_malformed_frame_closes_its_connection(frame, complaint):
+    answers, (told,) = asyncio.run(answers_to([frame]))
+    assert not any(answers)
+    assert complaint in told
+
+
+def test_a_newer_api_versions_request_is_refused_in_version_0():
+    answers, _ = asyncio.run(answers_to([b"\0\0\0\x08\0\x12\0\x09\0\0\0\x07"]))
+    assert answers == [bytes.fromhex("00000010 00000007 0023 00000001 0012 0000 0004")]
+
+
+@pytest.mark.parametrize("rounds", [1, pytest.param(40, marks=pytest.mark.deep)])
+def test_no_damaged_request_causes_an_internal_error(rounds):
+    random, frames = np.random.default_rng(rounds), []
+    for api in APIS.values():
+        for version in range(api.lowest, api.highest + 1) if rounds > 1 else (api.lowest, api.highest):
+            frame = frame_of(api.name, version, FIELDS)
+            for _ in range(rounds):
+                damaged = bytearray(frame)
+                for at in random.integers(12, len(frame), random.integers(1, 3)):
+                    damaged[at] = random.choice([0, 1, 2, 127, 128, 255, random.integers(256)])
+                frames.append(bytes(damaged))
+            frames.append(frame)
+    answers, complaints = asyncio.run(answers_to(frames))
+    assert complaints
+    assert any(answers)
+
+
+def test_the_spec_refuses_a_broker_that_commits_too_early():
+    async def write():
+        control = Control()
+        await control.create_topic("t")
+        for broker in set(control.cluster.brokers) - {control.leader("t", 0)}:
+            control.cluster.cut.add(broker)
+        control.cluster.model.partitions[0].replicas[control.leader("t", 0)].high_watermark = 1
+        with suppress(TimeoutError):
+            await asyncio.wait_for(control.write("t", 0, batch()), 0.01)
+        control.cluster.close()
+
+    with pytest.raises(AssertionError, match="has broken its spec: t-0"):
+        asyncio.run(write())
+
+
+def test_serve_keeps_a_history_until_ctrl_c(tmp_path, capsys):
+    out = tmp_path / "history.jsonl"
+    command = [sys.executable, "-m", "logproof.reports.cli.program", "serve", "--port", "0", "--topic", "t:2"]
+    with subprocess.Popen([*command, "--out", out], stdout=subprocess.PIPE, text=True) as server:  # noqa: S603
+        try:
+            client = Client(server.stdout.readline().strip().partition("=")[2], "t")
+            assert client.servers.startswith("127.0.0.1:")
+            assert client.send([b"a"], partition=1) == [0]
+            assert client.read(1)[0].value() == b"a"
+        finally:
+            server.send_signal(signal.SIGINT)
+        assert "4 events are in" in server.stdout.read()
+    assert main(["check", str(out), "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["verdict"] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["--topic", "t:x"], "as in orders:3"),
+        (["--topic", "a b"], "letters, digits"),
+        (["--port", "70000"], "port 70000: must be 1 to 65533"),
+        (["--host", "::"], "--advertise"),
+    ],
+)
+def test_serve_refuses_bad_arguments(arguments, message, capsys):
+    assert main(["serve", *arguments]) == 2
+    assert message in capsys.readouterr().err
