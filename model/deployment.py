@@ -15,6 +15,7 @@ from logproof.model.client import events
 from logproof.model.client.applications import Applications, Consumer, Membership, Operator, Sender
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.processor import Processor, Reader, Supervisor
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
@@ -27,9 +28,13 @@ from logproof.model.protocol import (
     JoinGroupRequest,
     OffsetCommitRequest,
     OffsetFetchRequest,
+    Request,
     RequestId,
     SyncGroupRequest,
+    TxnOffsetCommitRequest,
 )
+from logproof.model.transactions.assumptions import may_answer, may_arrive_late
+from logproof.model.transactions.settings import TransactionSettings
 
 MEMBER_IDS: Final = 1 << 40
 ABOUT_MEMBERSHIP: Final = JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest
@@ -44,6 +49,8 @@ class System:
     consumers: tuple[ConsumerSettings, ...] = ()
     delivers_abandoned: bool = False
     """Whether requests about membership may arrive after their senders have given them up. All others always may."""
+    processors: tuple[str, ...] = ()
+    """The transactional ids of applications that consume, transform and produce. They and their reader come last."""
 
 
 class Deployment:
@@ -67,6 +74,29 @@ class Deployment:
         if self.clients:
             self.clients[self.operator] = Operator(self.operator, shared)
         self.metadata_offset, self.broker_epochs = 0, [0] * system.cluster.brokers
+        self.supervisor: Supervisor | None = None
+        self.processors: list[Processor] = []
+        if system.cluster.transactions is not None:
+            self.add_processors(system.cluster.transactions)
+        elif system.processors:
+            raise ValueError("processors need a cluster with transactions")
+
+    def add_processors(self, settings: TransactionSettings) -> None:
+        """Add the applications with transactions and their reader. For transactions, brokers are clients, too."""
+        cluster = self.system.cluster
+        if cluster.topics != settings.topics_beside(cluster.topics[0], cluster.offsets_topic) or cluster.groups:
+            raise ValueError("a cluster with transactions has their topics, one of inputs, and no other group")
+        if any(topic.removes_records for topic in cluster.topics):
+            raise ValueError("a cluster with transactions has neither retention nor compaction")
+        supervisor = self.supervisor = Supervisor(
+            settings, self.applications, self.cluster.observer.observe_transactions()
+        )
+        names, first = self.system.processors, self.operator + 1
+        self.processors = [
+            Processor(first + n, name, supervisor, range(n, MEMBER_IDS, len(names))) for n, name in enumerate(names)
+        ]
+        services = [broker.transactions for broker in self.cluster.brokers if broker.transactions is not None]
+        self.clients |= {it.number: it for it in (*self.processors, Reader(first + len(names), supervisor), *services)}
 
     def membership(self, index: int) -> Membership | None:
         """The group of a consumer."""
@@ -90,7 +120,9 @@ class Deployment:
         elif isinstance(event, events.HandleRequest):
             is_possible = self.handle_request(self.clients[event.client], event.correlation_id, event.broker, now)
         else:
-            return bool(getattr(self.clients[event.client], event.method)(*astuple(event)[1:], now))
+            is_possible = bool(getattr(self.clients[event.client], event.method)(*astuple(event)[1:], now))
+            if cluster.around.failed:
+                cluster.stop_failed_brokers()
         if cluster.answers:
             self.send_answers()
         return is_possible
@@ -100,7 +132,11 @@ class Deployment:
         last = client.exchanges.get(correlation_id)
         if last is None or last.has_arrived:
             return False
-        if isinstance(last.request, GroupRequest) and not self.announce(client, correlation_id, broker):
+        transactions = self.system.cluster.transactions
+        if transactions is not None and last.done is None and not may_arrive_late(transactions, last.request):
+            return False
+        is_of_member = isinstance(last.request, GroupRequest) and not isinstance(last.request, TxnOffsetCommitRequest)
+        if is_of_member and not self.announce(client, correlation_id, broker):
             return False
         for number, exchange in client.in_order(correlation_id):
             if not exchange.has_arrived:
@@ -129,6 +165,14 @@ class Deployment:
         partition = coordinator and self.cluster.offsets_partition(group_id)
         return bool(coordinator and partition and coordinator.epoch < partition.committed_epoch)
 
+    def is_assumed_lost(self, client: int, broker: int, request: Request) -> bool:
+        """Whether an answer is one of a replaced coordinator that runs do without."""
+        if isinstance(request, ABOUT_MEMBERSHIP) or (
+            isinstance(request, OffsetFetchRequest) and client > self.operator
+        ):
+            return self.is_former_coordinator(broker, request.group_id)
+        return self.supervisor is not None and not may_answer(self.cluster, broker, request)
+
     def send_answers(self) -> None:
         """Put the responses of brokers on their way."""
         for answer in self.cluster.answers:
@@ -137,7 +181,7 @@ class Deployment:
             if exchange is None or exchange.done is None:
                 continue
             request = exchange.request
-            if isinstance(request, ABOUT_MEMBERSHIP) and self.is_former_coordinator(answer.broker, request.group_id):
+            if self.is_assumed_lost(client, answer.broker, request):
                 continue
             exchange.response = answer.response
             loss = events.GiveUp(client, number) if exchange.connection is None else None

@@ -38,7 +38,11 @@ JOINS: Final = 0
 LEAVES: Final = -1
 LEAVES_FOR_A_WHILE: Final = -2
 """The member epoch of a static member that stops, but will come back."""
+NO_PRODUCER_ID: Final = -1
 OFFSETS_TOPIC: Final = "__consumer_offsets"
+TRANSACTIONS_TOPIC: Final = "__transaction_state"
+OUTPUT_TOPIC: Final = "out"
+"""Where the applications with transactions write."""
 
 
 class Error(IntEnum):
@@ -71,6 +75,9 @@ class Error(IntEnum):
     OUT_OF_ORDER_SEQUENCE_NUMBER = 45
     DUPLICATE_SEQUENCE_NUMBER = 46
     INVALID_PRODUCER_EPOCH = 47
+    INVALID_TXN_STATE = 48
+    CONCURRENT_TRANSACTIONS = 51
+    TRANSACTION_COORDINATOR_FENCED = 52
     KAFKA_STORAGE_ERROR = 56
     FENCED_LEADER_EPOCH = 74
     UNKNOWN_LEADER_EPOCH = 75
@@ -80,12 +87,15 @@ class Error(IntEnum):
     FENCED_INSTANCE_ID = 82
     GROUP_SUBSCRIBED_TO_TOPIC = 86
     INVALID_RECORD = 87
+    UNSTABLE_OFFSET_COMMIT = 88
+    PRODUCER_FENCED = 90
     INVALID_UPDATE_VERSION = 95
     UNKNOWN_TOPIC_ID = 100
     INELIGIBLE_REPLICA = 107
     FENCED_MEMBER_EPOCH = 110
     UNRELEASED_INSTANCE_ID = 111
     STALE_MEMBER_EPOCH = 113
+    TRANSACTION_ABORTABLE = 120
 
 
 class RequestId(NamedTuple):
@@ -253,6 +263,7 @@ class FetchRequest(Request, frozen=True):
     partitions: tuple[FetchPartition, ...]
     max_wait_ms: int
     rack_id: int | None = None
+    is_read_committed: bool = False
 
 
 class Fetched(Struct, frozen=True):
@@ -264,6 +275,8 @@ class Fetched(Struct, frozen=True):
     log_start_offset: int = NO_OFFSET
     preferred_read_replica: int | None = None
     current_leader: Leader = NO_HINT
+    aborted_transactions: tuple[tuple[int, int], ...] = ()
+    """With read_committed: the producer id and the first offset of each that the batches are part of."""
 
 
 class FetchResponse(Response, frozen=True):
@@ -486,6 +499,79 @@ class OffsetDeleteResponse(Response, frozen=True):
     """All offsets are deleted, or none."""
 
 
+# --------------------------------------------------------------------------------------------------------- transactions
+
+ProducerIdAndEpoch = tuple[int, int]
+
+
+class FindTransactionCoordinatorRequest(Request, frozen=True):
+    """FindCoordinator for a transactional id."""
+
+    key: str
+
+
+class TransactionRequest(Request, frozen=True):
+    """A request for the coordinator of a transactional id."""
+
+    transactional_id: str
+    producer: ProducerIdAndEpoch
+
+
+class InitTransactionsRequest(TransactionRequest, frozen=True):
+    """InitProducerId with a transactional id. A new process has `NO_PRODUCER_ID`."""
+
+
+class AddPartitionsToTxnRequest(TransactionRequest, frozen=True):
+    """Adds a partition to a transaction, or asks whether it is a part of it."""
+
+    partition: PartitionId
+    verify_only: bool = False
+
+
+class AddOffsetsToTxnRequest(TransactionRequest, frozen=True):
+    """Adds the partition that has the offsets of a group."""
+
+    group_id: str
+
+
+class EndTxnRequest(TransactionRequest, frozen=True):
+    """Commits or aborts."""
+
+    committed: bool
+
+
+class TransactionResponse(Response, frozen=True):
+    """The id and the epoch with which the producer goes on."""
+
+    producer_id: int = NO_PRODUCER_ID
+    producer_epoch: int = NO_EPOCH
+
+
+class TransactionalProduceRequest(Request, frozen=True):
+    """Produce with a transactional id: one batch, with acks=all."""
+
+    transactional_id: str
+    timeout_ms: int
+    partition: PartitionId
+    batch: bytes
+
+
+class TxnOffsetCommitRequest(OffsetCommitRequest, frozen=True):
+    """Stages offsets, which are committed with a transaction."""
+
+    transactional_id: str
+    producer: ProducerIdAndEpoch
+
+
+class WriteTxnMarkerRequest(Request, frozen=True):
+    """A coordinator ends a transaction in a partition. The response is that to Produce."""
+
+    partition: PartitionId
+    producer: ProducerIdAndEpoch
+    committed: bool
+    coordinator_epoch: int
+
+
 GROUP_RESPONSES: Final[dict[type[Request], type[Response]]] = {
     JoinGroupRequest: JoinGroupResponse,
     SyncGroupRequest: SyncGroupResponse,
@@ -493,6 +579,7 @@ GROUP_RESPONSES: Final[dict[type[Request], type[Response]]] = {
     LeaveGroupRequest: LeaveGroupResponse,
     ConsumerGroupHeartbeatRequest: ConsumerGroupHeartbeatResponse,
     OffsetCommitRequest: OffsetCommitResponse,
+    TxnOffsetCommitRequest: OffsetCommitResponse,
     OffsetFetchRequest: OffsetFetchResponse,
     OffsetDeleteRequest: OffsetDeleteResponse,
 }

@@ -21,6 +21,8 @@ from logproof.checkers.evidence import (
     schedules,
     stated_rules,
     storage,
+    transactions,
+    watched_runs,
 )
 from logproof.checkers.evidence.check import Check
 
@@ -39,6 +41,8 @@ COSTLY: Final = {
     "proof-range_any_subscriptions",
     "proof-replication",
     "proof-replication_elections",
+    "processors-each_input_is_processed_once-version_1",
+    "processors-each_input_is_processed_once-version_2",
     "quorum_snapshots",
     "quorum_snapshots-snapshot_id_off_by_one-snapshots_replace_their_prefix",
     "quorum_voter_changes",
@@ -79,5 +83,7 @@ def engine_checks() -> Iterator[Check]:
     yield from clients.checks()
     yield from controllers.checks()
     yield from groups.checks()
+    yield from transactions.checks()
+    yield from watched_runs.checks()
     yield from mathematics.checks()
     yield from larger_bounds.checks()

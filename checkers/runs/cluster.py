@@ -20,21 +20,26 @@ from logproof.checkers.runs.judges import complaints, convergence
 from logproof.checkers.runs.judges.group_history import CLOCK_ERROR_MS, HistoryWriter, complaints_of
 from logproof.checkers.runs.judges.groups import GroupJudges, states_of
 from logproof.checkers.runs.judges.rules import Rules, WatchedQuorum
+from logproof.checkers.runs.judges.transaction_history import anomalies_of_transactions
+from logproof.checkers.runs.judges.transactions import TransactionJudge
 from logproof.checkers.runs.users import ClusterUsers
 from logproof.checkers.simulation.choices import Choices
 from logproof.checkers.simulation.world.links import NO_LINKS, both_ways
 from logproof.checkers.simulation.world.world import World
+from logproof.model.client.applications import Polled
 from logproof.model.client.events import Vanish
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
 from logproof.model.controller.quorum import ControllerQuorum
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CONTROLLER
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.observer import Observer as GroupObserver
-from logproof.model.protocol import OFFSETS_TOPIC
+from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC
 from logproof.model.quorum.observer import Observer as QuorumObserver
+from logproof.model.transactions.observer import Observer as TransactionObserver
 
 HEALING_EVENTS, HEALING_EVENTS_PER_PARTITION = 15_000, 3_000
 MEMBERS_LEFT_MIN: Final = 2
@@ -51,6 +56,8 @@ class Watchers(Rules):
         self.quorum: WatchedQuorum | None = None
         if has_specs and system.cluster.quorum is not None:
             self.quorum = WatchedQuorum(oracle_for(system.cluster.quorum.voters), run.events, run.complain)
+        transactions = system.cluster.transactions
+        self.transactions = None if transactions is None else TransactionJudge(transactions, run.complain)
         self.groups = {
             group.group_id: GroupJudges(
                 group, states_of(system, group, run.events) if has_specs else None, HistoryWriter(self, group.group_id)
@@ -66,6 +73,8 @@ class Watchers(Rules):
         if self.quorum is not None and isinstance(cluster.controllers, ControllerQuorum):
             self.quorum.begin(cluster.controllers.quorum)
             judges.append(SpecJudge("quorum", self.quorum))
+        if self.transactions is not None and system.supervisor is not None:
+            self.transactions.attempts = system.supervisor.attempts
         for name, group in self.groups.items():
             instances = [it.group_instance_id for it in system.system.consumers if it.group_id == name]
             group.history.has_rivals = len(set(instances)) < len(instances)
@@ -82,9 +91,25 @@ class Watchers(Rules):
         """The judges of a group."""
         return self.groups[group_id].audience if group_id in self.groups else GroupObserver()
 
+    def observe_transactions(self) -> TransactionObserver:
+        """Their judge."""
+        return self.transactions or TransactionObserver()
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A marker must not move the last stable offset before it is replicated."""
+        super().append(partition, batch)
+        if self.transactions is not None and batch.header.is_transactional:
+            self.transactions.check_stable_offset(partition)
+
+    def reload_producers(self, replica: Replica) -> None:
+        """The rule knows no markers."""
+        if self.transactions is None or replica.partition in self.topics:
+            super().reload_producers(replica)
+
     def create_partition(self, partition: Partition) -> None:
         """Let another instance of the spec judge a new partition."""
-        super().create_partition(partition)
+        if partition.state.topic.name not in (TRANSACTIONS_TOPIC, OUTPUT_TOPIC):  # they have a judge of their own
+            super().create_partition(partition)
         if self.is_running and self.has_specs:
             states = PartitionStates(partition, self.run.cluster.metadata, self.run.events)
             self.run.judges.append(SpecJudge("cluster", states))
@@ -109,6 +134,8 @@ class Watchers(Rules):
         """Tell groups of new records, and of what counts of their own."""
         super().commit_first(partition, batch)
         header = batch.header
+        if self.transactions is not None:
+            self.transactions.commit(partition, batch)
         for name, group in self.groups.items():
             if partition.id in self.exact and partition.state.topic.name in group.settings.topics:
                 for offset in range(header.base_offset, header.next_offset):
@@ -144,8 +171,11 @@ class ClusterRun(JudgedRun):
 
     def pending(self, missing: Collection[int] = ()) -> str | None:
         """What a healthy system would still have to do. Clients count only if no node is missing."""
-        return convergence.pending(self.cluster, missing) or (
-            None if missing else convergence.clients_pending(self.system)
+        problem, judge = convergence.pending(self.cluster, missing), self.watchers.transactions
+        if problem or missing:
+            return problem
+        return convergence.clients_pending(self.system) or (
+            judge.pending(self.system, self.watchers) if judge else None
         )
 
     def excuse(self, missing: Collection[int] = ()) -> str:
@@ -194,9 +224,13 @@ class ClusterRun(JudgedRun):
             else wrong
         )
 
+    def read_all(self) -> list[Polled]:
+        """What another consumer would read now of what the producers have written."""
+        return [polled for polled in complaints.read_all(self.system) if polled.partition in self.watchers.keys]
+
     def anomalies(self) -> str:
         """What the history checkers say if somebody reads all that is committed now."""
-        seen = [*self.system.seen, *complaints.read_all(self.system)]
+        seen = [*self.system.seen, *self.read_all()]
         return complaints.anomalies_of(self.system, self.watchers, seen, is_drained=False)
 
     def complaints(self, *, is_drained: bool) -> Iterator[str]:
@@ -206,9 +240,11 @@ class ClusterRun(JudgedRun):
         is_read = is_drained and {topic.name for topic in ledger.topics.values()} <= {
             t for it in readers for t in it.settings.topics
         }
-        seen = system.seen if is_read else [*system.seen, *complaints.read_all(system)]
+        seen = system.seen if is_read else [*system.seen, *self.read_all()]
         yield complaints.anomalies_of(system, ledger, seen, is_drained=is_drained)
         yield complaints.find_misplaced(system, ledger) if system.senders else ""
+        if ledger.transactions is not None:
+            yield anomalies_of_transactions(system, ledger.keys, is_drained=is_drained)
         for reader in readers if is_drained else ():
             yield complaints.find_missed(
                 system, ledger, reader.settings.topics, complaints.polled_by(system, reader.number), reader

@@ -15,6 +15,7 @@ from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.switches import Switches
 from logproof.model.group.switches import Switches as GroupSwitches
 from logproof.model.quorum.switches import Switches as QuorumSwitches
+from logproof.model.transactions.settings import TransactionSwitches
 
 
 class Bugs(NamedTuple):
@@ -26,16 +27,46 @@ class Bugs(NamedTuple):
     state: ProducerStateSwitches = ProducerStateSwitches()
     quorum: QuorumSwitches = QuorumSwitches()
     group: GroupSwitches = GroupSwitches()
+    transactions: TransactionSwitches = TransactionSwitches()
 
 
 NO_BUGS: Final = Bugs()
 PARTS: Final[Mapping[str, str]] = {it.name: part for part in Bugs._fields for it in fields(getattr(NO_BUGS, part))}
 """The part that can have each bug."""
 PRESETS: Final[Mapping[str, str]] = {
-    name: {"cluster": "replication", "quorum": "controllers", "group": "groups"}.get(part, "cluster")
+    name: {"cluster": "replication", "quorum": "controllers", "group": "groups", "transactions": "transactions"}.get(
+        part, "cluster"
+    )
     for name, part in PARTS.items()
-} | {"unload_needs_later_epoch": "groups"}
+} | {
+    "aborted_list_missing": "transactions",
+    "stable_before_replication": "transactions",
+    "unload_needs_later_epoch": "groups",
+}
 """The way to draw runs that shows each bug soonest."""
+
+
+VERSIONS: Final = {
+    1: (
+        "verification_outlives_marker",
+        "timeout_keeps_epoch",
+        "late_end",
+        "late_marker",
+    ),
+    2: (
+        "marker_of_same_epoch",
+        "repeated_marker_refused",
+        "epoch_checked_while_ending",
+        "late_commit_is_invalid",
+        "timeout_keeps_exhausted_id",
+    ),
+}
+"""The bugs that only one version of transactions can have."""
+
+
+def version_for(bugs: Bugs) -> int | None:
+    """The version of transactions that some bugs need, if they need one."""
+    return next((n for n, names in VERSIONS.items() if any(getattr(bugs.transactions, name) for name in names)), None)
 
 
 def mutants_of(*presets: str) -> tuple[str, ...]:

@@ -86,6 +86,14 @@ class Vanish(ClientEvent, frozen=True):
     """The process of a member ends for good."""
 
 
+class AbortTransaction(ClientEvent, frozen=True):
+    """A processor gives its transaction up."""
+
+
+class TakeOver(ClientEvent, frozen=True):
+    """A processor starts in the place of another one with its transactional id."""
+
+
 class CreateTopic(ClientEvent, frozen=True):
     """An operator creates a topic."""
 

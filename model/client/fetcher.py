@@ -9,7 +9,7 @@ leader names a closer replica, the consumer reads from there for a while (KIP-39
 
 Source: org.apache.kafka.clients.consumer.internals.SubscriptionState, FetchCollector, AbstractFetch and
 OffsetFetcherUtils; KIP-320, KIP-392, KIP-951.
-Left out: fetch sessions; transactions.
+Left out: fetch sessions.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from typing import Any, Final, Literal, NamedTuple
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet
-from logproof.model.log.records.batch import read_header, records
+from logproof.model.log.records.batch import BatchHeader, read_header, records
 from logproof.model.protocol import (
     EARLIEST,
     LATEST,
@@ -91,6 +91,7 @@ class ConsumerSettings:
     """What it reads, unless it is a member of a group."""
     group_id: str | None = None
     group_instance_id: int | None = None
+    isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
     switches: ConsumerSwitches = ConsumerSwitches()
 
 
@@ -239,10 +240,11 @@ class Position:
         if result.preferred_read_replica is not None:
             self.preferred_read_replica = result.preferred_read_replica
             self.preferred_until_ms = now + self.settings.metadata_max_age_ms
+        aborted = list(result.aborted_transactions)
         while data:
             header = read_header(data)
             size, epoch = LENGTH_END + header[1], header.leader_epoch
-            found = records(data[:size])
+            found = () if header.is_transactional and is_hidden(header, aborted) else records(data[:size])
             self.buffer += [ConsumedRecord(r.offset, r.value, r.key, epoch) for r in found if r.offset >= self.offset]
             if header.next_offset > self.offset:
                 self.fetched = PartitionOffset(self.partition, header.next_offset, epoch)
@@ -262,6 +264,14 @@ class Position:
             self.state = FetchState.STOPPED
         else:
             self.offset, self.offset_epoch, self.state = result.offset, result.leader_epoch, FetchState.FETCHING
+
+
+def is_hidden(header: BatchHeader, aborted: list[tuple[int, int]]) -> bool:
+    """Whether a batch of a transaction is a marker, or is aborted. A marker takes its transaction off the list."""
+    begun = [it for it in aborted if it[0] == header.producer_id and it[1] <= header.base_offset]
+    if begun and header.is_control:
+        aborted.remove(begun[0])
+    return header.is_control or bool(begun)
 
 
 class Fetcher:
@@ -309,7 +319,9 @@ class Fetcher:
     def request_of(self, queries: tuple[Any, ...]) -> ReadRequest:
         """The request with some queries of one type."""
         if isinstance(queries[0], FetchPartition):
-            return FetchRequest(queries, self.settings.fetch_max_wait_ms, self.settings.client_rack)
+            settings = self.settings
+            is_read_committed = settings.isolation_level == "read_committed"
+            return FetchRequest(queries, settings.fetch_max_wait_ms, settings.client_rack, is_read_committed)
         return (OffsetForLeaderEpochRequest if isinstance(queries[0], EpochQuery) else ListOffsetsRequest)(queries)
 
     def handle_response(self, broker: int, request: ReadRequest, response: Response | None, now: int) -> None:

@@ -147,6 +147,8 @@ class GroupMember(ABC):
 
     def commit(self, partitions: PartitionSet) -> bool:
         """Commit what is processed of some partitions. Returns whether there was anything."""
+        if not self.settings.enable_auto_commit:
+            return False
         offsets = tuple(self.processed[p] for p in partitions_of(partitions) if p in self.processed)
         if self.settings.switches.commit_of_prefetched_records:
             offsets = tuple(self.positions[it.partition].fetched or it for it in offsets)

@@ -7,8 +7,7 @@ accepted record appears once, as acknowledged, failed or unknown. Jitter comes i
 
 Source: org.apache.kafka.clients.producer.KafkaProducer and its Sender, TransactionManager and RecordAccumulator;
 KIP-91 for delivery.timeout.ms, KIP-98, KIP-360, KIP-580, KIP-951.
-Left out: a new id after 32,767 epochs; transactions; compression;
-several partitions in one request.
+Left out: a new id after 32,767 epochs; compression; several partitions in one request.
 """
 
 from __future__ import annotations
@@ -215,7 +214,9 @@ class Producer:
                 sequences.restart(self.epoch)
             sequences.epoch = self.epoch
             sequences.number(batch)
-        encoded = batch.encode(self.producer_id if settings.enable_idempotence else -1)
+        encoded = batch.encode(
+            self.producer_id if settings.enable_idempotence else -1, is_transactional=settings.is_transactional
+        )
         self.requests_sent += 1
         number = self.requests_sent
         if settings.acks == 0:

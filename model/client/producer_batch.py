@@ -96,12 +96,12 @@ class ProducerBatch:
         self.is_resequenced = self.has_sequence
         self.producer_epoch, self.base_sequence = epoch, sequence
 
-    def encode(self, producer_id: int) -> EncodedBatch:
+    def encode(self, producer_id: int, *, is_transactional: bool = False) -> EncodedBatch:
         """The batch as bytes. After the first time, only the fields of the producer are written again."""
         self.is_closed, self.is_resequenced = True, False
         producer = Producer(producer_id, self.producer_epoch, self.base_sequence)
         if self.encoded is None:
-            data = encode(Batch(0, self.records, producer=producer))
+            data = encode(Batch(0, self.records, producer=producer, is_transactional=is_transactional))
         else:
             header = self.encoded.header
             if (header.producer_epoch, header.base_sequence) == (producer.epoch, producer.base_sequence):

@@ -54,6 +54,8 @@ class ProducerSettings:
     retry_backoff_ms: int = 100
     retry_backoff_max_ms: int = 1_000
     metadata_max_age_ms: int = 300_000
+    is_transactional: bool = False
+    """Whether its batches are marked as parts of transactions; see `transactional_producer`."""
     switches: ProducerSwitches = NO_BUGS
 
     def __post_init__(self) -> None:

@@ -25,6 +25,7 @@ from logproof.model.events import NOBODY, Message, Timer
 from logproof.model.protocol import (
     GROUP_RESPONSES,
     OFFSETS_TOPIC,
+    TRANSACTIONS_TOPIC,
     Answer,
     CreatePartitionsRequest,
     CreateTopicsRequest,
@@ -48,6 +49,7 @@ from logproof.model.protocol import (
     TopicsRequest,
     TopicsResponse,
 )
+from logproof.model.transactions.service import TransactionService
 
 FORWARDING_SESSIONS: Final = 2
 """A broker waits for the controller's answer to a forwarded request for so many session timeouts."""
@@ -77,6 +79,8 @@ class Broker:
         """How many it has given out."""
         self.replicas: dict[PartitionId, Replica] = {}
         self.described: MetadataResponse | None = None
+        transactions = self.settings.transactions
+        self.transactions = None if transactions is None else TransactionService(self, transactions)
         self.stop()
 
     # -- the door
@@ -103,9 +107,12 @@ class Broker:
 
     def init_producer_id(self, request_id: RequestId, _request: InitProducerIdRequest, _now: int) -> None:
         """Give out a producer id."""
-        producer_id = self.producer_ids * self.settings.brokers + self.number
+        self.answer(request_id, InitProducerIdResponse(Error.NONE, self.new_producer_id()))
+
+    def new_producer_id(self) -> int:
+        """An id that no producer has had."""
         self.producer_ids += 1
-        self.answer(request_id, InitProducerIdResponse(Error.NONE, producer_id))
+        return (self.producer_ids - 1) * self.settings.brokers + self.number
 
     def forward(self, request_id: RequestId, request: TopicsRequest, _now: int = 0) -> None:
         """Send a request on to the controller, unless it is on its way already."""
@@ -154,6 +161,8 @@ class Broker:
         """Begin or end the coordinator of a replica whose role may have changed."""
         if replica.state.topic.name == OFFSETS_TOPIC:
             self.groups.follow(replica, now, is_deleted=is_deleted)
+        elif replica.state.topic.name == TRANSACTIONS_TOPIC and self.transactions is not None:
+            self.transactions.follow(replica, now)
 
     def add_replica(self, partition: Partition) -> Replica:
         """The replica of a partition. Its log is created if the broker does not have it yet."""
@@ -224,6 +233,9 @@ class Broker:
             **dict.fromkeys(GROUP_RESPONSES, self.groups.handle),
             **dict.fromkeys((CreateTopicsRequest, CreatePartitionsRequest, DeleteTopicsRequest), self.forward),
         }
+        if self.transactions is not None:
+            self.transactions.forget()
+            self.handlers |= self.transactions.handlers
         for replica in self.replicas.values():
             replica.stop()
             replica.watchers.clear()

@@ -27,6 +27,7 @@ from logproof.model.group.assignors.java_hash_order import string_hash
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.group.coordinator.log import GroupBatch, Records, decode_batch, encode_batch
 from logproof.model.group.coordinator.records import Key, Kind, Record
+from logproof.model.log.records.batch import Producer
 from logproof.model.protocol import (
     ACKS_ALL,
     GROUP_RESPONSES,
@@ -83,9 +84,11 @@ class ReplicatedLog:
         """Up to so many batches from an offset on."""
         return [decode_batch(batch.data) for batch in self.replica.log.serve(offset, count)]
 
-    def append(self, group_id: str, records: Records, now: int, acks: int = ACKS_ALL) -> int:
+    def append(
+        self, group_id: str, records: Records, now: int, producer: Producer | None = None, acks: int = ACKS_ALL
+    ) -> int:
         """Append a batch. Returns its end offset."""
-        self.partition.append(self.replica, EncodedBatch.of(encode_batch(group_id, records, now)), acks)
+        self.partition.append(self.replica, EncodedBatch.of(encode_batch(group_id, records, now, producer)), acks)
         return self.end_offset
 
 
@@ -181,9 +184,11 @@ class GroupService:
             coordinator = self.former.pop(index)
             coordinator.epoch, coordinator.end_offset = epoch, log.end_offset
         else:
-            groups = [group for group in self.settings.groups if index_of(group.group_id, count) == index]
+            groups = [group for group in self.settings.all_groups if index_of(group.group_id, count) == index]
             coordinator = Coordinator(epoch, log, broker.metadata, groups, broker.around.observer.observe_group)
             coordinator.defaults = self.settings.group_defaults
+            if self.settings.transactions is not None:
+                coordinator.switches = self.settings.transactions.switches
             broker.effects.append(Timer(broker.number, 1, LoadGroups(broker.number, index, epoch)))
         self.offices[index] = Office(coordinator)
         replica.watchers[self] = partial(self.tell_high_watermark, index)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from logproof.model.group.observer import Observer as GroupObserver
 from logproof.model.quorum.observer import Observer as QuorumObserver
+from logproof.model.transactions.observer import Observer as TransactionObserver
 
 if TYPE_CHECKING:
     from logproof.model.client.fetcher import Position
@@ -30,6 +31,10 @@ class Observer:
         """The observer of a group. All its coordinators and members ask for it."""
         del group_id
         return GroupObserver()
+
+    def observe_transactions(self) -> TransactionObserver:
+        """The observer of all transaction coordinators, and of the applications that use them."""
+        return TransactionObserver()
 
     def create_partition(self, partition: Partition) -> None:
         """A partition exists, and has no leader yet. Whoever wants to know its steps sets `partition.observer`."""

@@ -12,11 +12,13 @@ Left out: producers that expire; snapshots that a crash loses.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.model.log.producers.state import (
+    CoordinatorFenced,
     InvalidProducerEpoch,
     OutOfOrderSequence,
     ProducerEntry,
@@ -24,6 +26,7 @@ from logproof.model.log.producers.state import (
     SentBatch,
 )
 from logproof.model.log.records.batch import BatchHeader
+from logproof.model.log.records.control import ControlType, EndTransaction
 from logproof.model.protocol import Error
 
 
@@ -44,9 +47,22 @@ class ProducerStateSwitches:
     """Before KAFKA-5494: a leader recognises only the last batch of a producer as a duplicate."""
     state_kept_on_truncation: bool = False
     """KAFKA-6683: the state is ahead of the log after a truncation, so that removed batches count as duplicates."""
+    aborted_list_missing: bool = False
+    """KAFKA-5376: the answer to a read_committed fetch does not list the aborted transactions."""
+    stable_before_replication: bool = False
+    """A transaction is stable as soon as its marker is appended."""
 
 
 NO_BUGS: Final = ProducerStateSwitches()
+
+
+class EndedTransaction(NamedTuple):
+    """The offsets of the first batch of a transaction and of its marker."""
+
+    producer_id: int
+    first_offset: int
+    marker_offset: int
+    is_aborted: bool
 
 
 class ProducerStateManager:
@@ -58,6 +74,10 @@ class ProducerStateManager:
         self.states = ProducerStates()
         self.snapshots: dict[int, dict[int, ProducerEntry]] = {0: {}}
         """The producers at some offsets of the log."""
+        self.markers: dict[int, EndTransaction] = {}
+        """What each control batch of the log says, by its offset. Its header does not tell."""
+        self.ended: list[EndedTransaction] = []
+        """The transactions that have their markers, in the order of these."""
 
     def find_duplicate(self, header: BatchHeader) -> SentBatch | None:
         """Where a batch was appended earlier, if that is remembered."""
@@ -83,9 +103,42 @@ class ProducerStateManager:
             return Error.OUT_OF_ORDER_SEQUENCE_NUMBER
         return Error.NONE
 
-    def append(self, header: BatchHeader) -> None:
-        """Note a batch that was appended, by a leader or by a follower."""
-        self.states.update(header, None)
+    def check_marker(self, header: BatchHeader, end: EndTransaction, version: int) -> Error:
+        """Whether a leader may append the marker of a transaction of some version."""
+        try:
+            self.states.validate(header, end, version)
+        except (InvalidProducerEpoch, CoordinatorFenced) as error:
+            is_of_producer = isinstance(error, InvalidProducerEpoch)
+            return Error.INVALID_PRODUCER_EPOCH if is_of_producer else Error.TRANSACTION_COORDINATOR_FENCED
+        return Error.NONE
+
+    def append(self, header: BatchHeader, end: EndTransaction | None = None) -> None:
+        """Note a batch that was appended, by a leader or by a follower. `end` is the marker in it, if any."""
+        if end is not None:
+            self.markers[header.base_offset] = end
+        entry = self.states.entries.get(header.producer_id)
+        if end is not None and entry is not None and entry.transaction_start is not None:
+            is_aborted = end.type is ControlType.ABORT
+            self.ended.append(
+                EndedTransaction(entry.producer_id, entry.transaction_start, header.base_offset, is_aborted)
+            )
+        self.states.update(header, end)
+
+    def ended_from(self, offset: int) -> list[EndedTransaction]:
+        """The transactions whose markers are at an offset or after it."""
+        return self.ended[bisect_left(self.ended, offset, key=lambda ended: ended.marker_offset) :]
+
+    def last_stable_offset(self, high_watermark: int) -> int:
+        """The first offset of a transaction without a marker below the high watermark, or else the high watermark."""
+        unreplicated = () if self.switches.stable_before_replication else self.ended_from(high_watermark)
+        return min((high_watermark, *self.states.ongoing, *(ended.first_offset for ended in unreplicated)))
+
+    def aborted_between(self, offset: int, end_offset: int) -> tuple[tuple[int, int], ...]:
+        """The producer id and the first offset of each aborted transaction that reaches into a part of the log."""
+        found = () if self.switches.aborted_list_missing else self.ended_from(offset)
+        return tuple(
+            (it.producer_id, it.first_offset) for it in found if it.is_aborted and it.first_offset < end_offset
+        )
 
     def take_snapshot(self, end_offset: int) -> None:
         """Store the state at the end of the log, as a clean shutdown does."""
@@ -111,10 +164,11 @@ class ProducerStateManager:
         states = ProducerStates.of(self.snapshots[start].values())
         for header in headers:
             if start <= header.base_offset < end_offset:
-                states.update(header, None)
+                states.update(header, self.markers[header.base_offset] if header.is_control else None)
         return states
 
     def reload(self, end_offset: int, headers: Iterable[BatchHeader]) -> None:
         """Forget what came after the end of the log, and restore the state there."""
         self.snapshots = {offset: entries for offset, entries in self.snapshots.items() if offset <= end_offset}
+        self.ended = [ended for ended in self.ended if ended.marker_offset < end_offset]
         self.states = self.replay(end_offset, headers)

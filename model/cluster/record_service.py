@@ -5,7 +5,7 @@ A request that can't be answered yet is parked: it watches its replicas until it
 
 Source: kafka.server.KafkaApis, kafka.server.ReplicaManager with DelayedProduce and DelayedFetch, and
 kafka.cluster.Partition of Apache Kafka; KIP-207, KIP-320, KIP-392, KIP-951.
-Left out: fetch.min.bytes and fetch.max.bytes; transactions.
+Left out: fetch.min.bytes and fetch.max.bytes; ListOffsets with read_committed.
 """
 
 from __future__ import annotations
@@ -124,9 +124,17 @@ class RecordService:
 
     # -- producers
 
-    def produce(self, request_id: RequestId, request: ProduceRequest, now: int) -> None:
-        """Append batches. With acks=all, answer when all of them are below the high watermark."""
-        results = [self.append(partition, data, request.acks) for partition, data in request.batches]
+    def produce(self, request_id: RequestId, request: ProduceRequest, now: int, *, is_verified: bool = False) -> None:
+        """Append batches. That of a transaction must have been verified with its coordinator."""
+        results = [
+            self.append(partition, data, request.acks, is_verified=is_verified) for partition, data in request.batches
+        ]
+        self.answer_when_replicated(request_id, request, results, now)
+
+    def answer_when_replicated(
+        self, request_id: RequestId, request: ProduceRequest, results: list[Produced], now: int
+    ) -> None:
+        """Tell what became of batches: with acks=all, when all that were appended are below the high watermark."""
         waiting = {
             place: self.broker.replicas[partition]
             for place, (partition, _) in enumerate(request.batches)
@@ -152,7 +160,7 @@ class RecordService:
         elif request.acks:
             self.broker.answer(request_id, respond())
 
-    def append(self, partition: PartitionId, data: bytes, acks: int) -> Produced:
+    def append(self, partition: PartitionId, data: bytes, acks: int, *, is_verified: bool = False) -> Produced:
         """Append a batch, recognise it as one that was appended earlier, or refuse it."""
         if error := self.check(partition, NO_EPOCH):
             return Produced(error, current_leader=self.leader_of(partition))
@@ -160,6 +168,8 @@ class RecordService:
         batch = read_batch(data, acks, replica)
         if isinstance(batch, Error):
             return Produced(batch)
+        if batch.header.is_transactional and not is_verified:
+            return Produced(Error.INVALID_TXN_STATE)
         if batch.header.producer_id >= 0:
             if (duplicate := replica.producers.find_duplicate(batch.header)) is not None:
                 return Produced(Error.NONE, duplicate.first_offset)
@@ -175,13 +185,13 @@ class RecordService:
         """Answer with batches or errors as soon as there are any, or else after `max_wait_ms`."""
 
         def respond() -> Response:
-            return FetchResponse(Error.NONE, tuple([self.read(part, request.rack_id) for part in request.partitions]))
+            return FetchResponse(Error.NONE, tuple([self.read(part, request) for part in request.partitions]))
 
         def look(part: FetchPartition) -> None:
-            if request_id in self.parked and self.has_news(part, request.rack_id):
+            if request_id in self.parked and self.has_news(part, request):
                 self.complete(request_id)
 
-        if request.max_wait_ms <= 0 or any(self.has_news(part, request.rack_id) for part in request.partitions):
+        if request.max_wait_ms <= 0 or any(self.has_news(part, request) for part in request.partitions):
             self.broker.answer(request_id, respond())
             return
         replicas = [self.broker.replicas[part.partition] for part in request.partitions]
@@ -189,30 +199,32 @@ class RecordService:
             replica.watchers[request_id] = partial(look, part)
         self.park(request_id, Parked(now + request.max_wait_ms, replicas, respond), now)
 
-    def has_news(self, part: FetchPartition, rack: int | None) -> bool:
+    def has_news(self, part: FetchPartition, request: FetchRequest) -> bool:
         """Whether `read` would return batches, an error, or another replica."""
         if self.check(part.partition, part.current_leader_epoch, may_follow=True):
             return True
-        replica, offset = self.broker.replicas[part.partition], part.fetch_offset
-        has_more = offset < replica.high_watermark or not replica.log.start_offset <= offset <= replica.log.end_offset
+        replica, offset, rack = self.broker.replicas[part.partition], part.fetch_offset, request.rack_id
+        end = replica.last_stable_offset if request.is_read_committed else replica.high_watermark
+        has_more = offset < end or not replica.log.start_offset <= offset <= replica.log.end_offset
         return has_more or (rack is not None and can_serve(replica, rack, offset))
 
-    def read(self, part: FetchPartition, rack: int | None) -> Fetched:
+    def read(self, part: FetchPartition, request: FetchRequest) -> Fetched:
         """The batches from an offset on that are below the high watermark, or the replica to read from instead."""
         if error := self.check(part.partition, part.current_leader_epoch, may_follow=True):
             return Fetched(error, current_leader=self.leader_of(part.partition))
-        replica, offset = self.broker.replicas[part.partition], part.fetch_offset
+        replica, offset, rack = self.broker.replicas[part.partition], part.fetch_offset, request.rack_id
         log, high_watermark = replica.log, replica.high_watermark
         if not log.start_offset <= offset <= log.end_offset:
             return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", high_watermark, log.start_offset)
         if rack is not None and can_serve(replica, rack, offset):
             return Fetched(Error.NONE, b"", high_watermark, log.start_offset, rack)
-        data = b""
-        for batch in log.serve(offset, FETCH_BATCHES_MAX, high_watermark) if offset < high_watermark else ():
+        data, end = b"", replica.last_stable_offset if request.is_read_committed else high_watermark
+        for batch in log.serve(offset, FETCH_BATCHES_MAX, end) if offset < end else ():
             if data and len(data) + len(batch.data) > part.partition_max_bytes:
                 break
             data += batch.data
-        return Fetched(Error.NONE, data, high_watermark, log.start_offset)
+        aborted = replica.producers.aborted_between(offset, end) if request.is_read_committed else ()
+        return Fetched(Error.NONE, data, high_watermark, log.start_offset, aborted_transactions=aborted)
 
     def offset_for_leader_epoch(self, request_id: RequestId, request: OffsetForLeaderEpochRequest, _now: int) -> None:
         """Tell where leader epochs end."""

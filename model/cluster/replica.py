@@ -27,6 +27,7 @@ from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.producer_state import ProducerStateManager
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import PartitionState
+from logproof.model.log.producers.state import decode_end_of_transaction
 from logproof.model.protocol import NO_EPOCH, PartitionId
 
 
@@ -76,6 +77,11 @@ class Replica:
 
     # -- what it knows
 
+    @property
+    def last_stable_offset(self) -> int:
+        """Where read_committed consumers must wait."""
+        return self.producers.last_stable_offset(self.high_watermark)
+
     def maximal_isr(self) -> frozenset[int]:
         """The ISR together with the requested one, which the controller may already have accepted (KIP-497)."""
         if self.pending is None or self.switches.high_watermark_over_current_isr:
@@ -97,7 +103,7 @@ class Replica:
         """Append a batch that has its offset."""
         self.log.append(batch)
         if batch.header.producer_id >= 0:
-            self.producers.append(batch.header)
+            self.producers.append(batch.header, decode_end_of_transaction(batch.header, batch.data))
 
     def truncate(self, end_offset: int) -> None:
         """Remove all batches that end after an offset."""

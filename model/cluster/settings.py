@@ -11,6 +11,7 @@ from logproof.model.events import NEVER
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import OFFSETS_TOPIC, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.transactions.settings import TransactionSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +35,8 @@ class Settings:
     """That of any other group, as long as it has the classic protocol."""
     offsets_topic: Topic = Topic(OFFSETS_TOPIC, is_compacted=True)  # noqa: RUF009 - it is frozen
     """It is there from the start if groups are configured, and is created whenever somebody needs it."""
+    transactions: TransactionSettings | None = None
+    """None if the cluster has none. Otherwise `topics` must have `TransactionSettings.topics_beside`."""
     disk: DiskSettings | None = None
     """None if the logs are in memory."""
     quorum: QuorumSettings | None = None
@@ -61,6 +64,11 @@ class Settings:
     """
     switches: Switches = NO_BUGS
     producer_switches: ProducerStateSwitches = ProducerStateSwitches()  # noqa: RUF009 - it is frozen
+
+    @property
+    def all_groups(self) -> tuple[GroupSettings, ...]:
+        """The configured groups, with that of the applications that use transactions."""
+        return self.groups if self.transactions is None else (*self.groups, self.transactions.group)
 
 
 KAFKA: Final = Settings(

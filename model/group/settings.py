@@ -37,6 +37,8 @@ class Settings:
     """It is the rebalance timeout, too."""
     processing_ms: int = 100
     """How long an application takes for the records of a poll. Then it polls again."""
+    enable_auto_commit: bool = True
+    """Otherwise a member commits nothing, not even when it gives partitions up."""
     auto_commit_interval_ms: int = 5_000
     commits_old_positions: bool = True
     """Whether positions are committed again that have not changed, as Java's consumer does, but not librdkafka's."""

@@ -59,7 +59,8 @@ def commands(name: str, recipe: Recipe) -> Iterator[tuple[str, str]]:
     """The commands that answer the question, each with a remark."""
     if not missing_parts(recipe.settings):
         yield f"logproof record cluster --recipe {name}", "the simulated reference cluster, in seconds"
-    yield f"logproof record kafka --recipe {name}", "Apache Kafka on this machine, in a minute or two"
+    if recipe.mutant is None:
+        yield f"logproof record kafka --recipe {name}", "Apache Kafka on this machine, in a minute or two"
 
 
 def describe(name: str, recipe: Recipe) -> Iterator[str]:

@@ -108,8 +108,15 @@ def run(arguments: Namespace) -> int:
     return outcome.code
 
 
+def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
+    """Raise UserError if a recipe needs a known bug, and the system can't be given one."""
+    if recipe is not None and recipe.mutant is not None and (arguments.system != SIMULATION or arguments.bootstrap):
+        raise UserError(f"--recipe {arguments.recipe}: needs a known bug, so it is for `logproof record {SIMULATION}`")
+
+
 def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording | None:
     """Record the requested system. Returns None if only the plan was to be printed."""
+    _refuse_real_system(arguments, recipe)
     given = parse_settings("--set", arguments.settings)
     if arguments.system == SIMULATION and arguments.bootstrap is None:
         from logproof.reports.cli.recording.simulation import (  # noqa: PLC0415 - --help starts without

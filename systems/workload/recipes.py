@@ -35,6 +35,8 @@ class Recipe:
     """A bug of Apache Kafka that can break the promise, by its name in `specs.findings`."""
     control: str | None = None
     """The recipe that differs in one setting only, and has the other outcome."""
+    mutant: str | None = None
+    """The known bug of transactions that it needs. Only the simulated cluster can be given one."""
 
 
 GONE: Final = frozenset({"lost_write", "inconsistent_offsets"})
@@ -140,6 +142,18 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         operations=600,
         outcome="every producer that had been replaced was refused",
         needs=("takeover", "_FENCED"),
+    ),
+    "hanging-transaction": Recipe(
+        "Why do consumers with isolation.level=read_committed stop, although transactions are committed?",
+        "A record has arrived after its transaction was aborted, and has opened one that no coordinator knows of. No "
+        "marker will ever come, so the last stable offset stays there. "
+        "Since KIP-890, a leader asks the coordinator first.",
+        {**TRANSACTIONS, "abort_share": 0.0, "faults": 0},
+        operations=600,
+        outcome="committed messages are never handed to consumers",
+        shows=frozenset({"unseen"}),
+        needs=("txn",),
+        mutant="unverified_transaction",
     ),
     "members-die": Recipe(
         "When members of a consumer group die, can two others get the same partition?",

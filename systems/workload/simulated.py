@@ -3,7 +3,8 @@
 The cluster and its clients have the timeouts of those of `logproof record kafka`. If the clients are a consumer group,
 one broker has the topic, and producers need no acknowledgement.
 
-Left out: what the reference cluster doesn't have, such as transactions. It is refused.
+Left out: what the reference cluster doesn't have, such as a mix of clients with and without transactions. It is
+refused. With transactions, producers write inputs, and processors turn each into an output.
 """
 
 from __future__ import annotations
@@ -12,19 +13,24 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
+from logproof.checkers.runs.known_switches import bugs_of
 from logproof.checkers.runs.random_runs import names_of
 from logproof.checkers.runs.scenarios.course import Settings
 from logproof.checkers.runs.scenarios.group_recording import KINDS as GROUP_FAULTS
 from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
 from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
 from logproof.checkers.runs.scenarios.recording import ClientRecording, Scenario, record_scenario
+from logproof.checkers.runs.scenarios.transaction_recording import Mishaps, record_transactions
 from logproof.checkers.verdict import UserError
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import KAFKA
 from logproof.model.cluster.settings import Settings as ClusterSettings
 from logproof.model.deployment import System
-from logproof.model.protocol import ACKS_ALL, Topic
+from logproof.model.group.settings import Protocol
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic
+from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.workload.schedule import draw_plan
 from logproof.systems.workload.settings import Workload, check_acks
 
@@ -35,8 +41,10 @@ FETCH_SIZE: Final = 1000
 def missing_parts(settings: Mapping[str, object]) -> list[str]:
     """What the simulated cluster lacks for these settings of a workload."""
     is_group = settings["subscribe_share"] == 1
+    if settings["transactional_share"] == 1:
+        return [] if settings["topics"] == 1 else ["second topic for recorded transactions"]
     lacks = {
-        "transactions": settings["transactional_share"],
+        "clients without transactions beside those with them": settings["transactional_share"],
         "clients that assign partitions beside a consumer group": settings["subscribe_share"] and not is_group,
         "clients that crash outside a consumer group (subscribe_share=1)": settings["crash_share"] and not is_group,
         "second topic for a recorded consumer group": settings["topics"] != 1 and is_group,
@@ -44,14 +52,42 @@ def missing_parts(settings: Mapping[str, object]) -> list[str]:
     return [missing for missing, is_needed in lacks.items() if is_needed]
 
 
-def record_workload(workload: Workload, seed: int) -> ClientRecording | GroupRecording:
+def record_workload(workload: Workload, seed: int, mutant: str | None = None) -> ClientRecording | GroupRecording:
     """Record the history of a workload. Raises UserError if the simulated cluster lacks something for it."""
     missing = missing_parts(workload.as_json())
     if missing:
         raise UserError(f"the simulated cluster has no {missing[0]} yet; use Apache Kafka: logproof record kafka")
+    if workload.transactional_share:
+        shares = workload.abort_share, workload.crash_share, workload.takeover_share
+        mishaps = Mishaps(*shares, delays_a_record=mutant is not None)
+        return record_transactions(add_processors(scenario_of(workload), mutant), mishaps, seed)
     if workload.subscribe_share:
         return record_group(group_workload_of(workload), seed)
     return record_scenario(scenario_of(workload), seed)
+
+
+def add_processors(scenario: Scenario, mutant: str | None) -> Scenario:
+    """The same with two transactional ids in place of the consumers. With a bug, transactions have version 1."""
+    cluster, (topic,) = scenario.system.cluster, scenario.system.cluster.topics
+    if topic.unclean_leader_election_enable:
+        raise UserError("--set unclean_elections=true: the simulated cluster has no transactions with them")
+    group = GroupSettings(
+        Protocol.CONSUMER, "server-uniform", "processors", session_timeout_ms=6000, heartbeat_interval_ms=500
+    )
+    transactions = TransactionSettings(
+        version=2 if mutant is None else 1,
+        topic=replace(topic, name=TRANSACTIONS_TOPIC, partitions=1),
+        output_topic=replace(topic, name=OUTPUT_TOPIC),
+        group=replace(group, enable_auto_commit=False, max_poll_records=4),
+        transaction_timeout_ms=10_000,
+        request_timeout_ms=2000,
+        switches=bugs_of(mutant).transactions,
+    )
+    offsets = replace(topic, name=OFFSETS_TOPIC, partitions=1)
+    cluster = replace(
+        cluster, topics=transactions.topics_beside(topic, offsets), offsets_topic=offsets, transactions=transactions
+    )
+    return replace(scenario, system=System(cluster, scenario.system.producers, processors=("a", "b", "a", "b")))
 
 
 def group_workload_of(workload: Workload) -> GroupWorkload:

@@ -22,7 +22,6 @@ from logproof.checkers.refinement.spec_judge import Wrong
 from logproof.checkers.runs.cluster import ClusterRun
 from logproof.checkers.runs.judged_run import IN_THE_END, Plan, Result, SystemRefuses
 from logproof.checkers.runs.judges.client_history import events_of
-from logproof.checkers.runs.judges.complaints import read_all
 from logproof.checkers.runs.saved import first_cluster
 from logproof.checkers.runs.saved.saved_events import IMPOSSIBLE, event_as_json, read_event
 from logproof.checkers.runs.saved.saved_evidence import trace_as_json
@@ -125,7 +124,7 @@ def history_of(run: ClusterRun) -> list[object]:
     keys = {p: key for p, key in run.watchers.keys.items() if p in run.watchers.exact}
     return [
         {"process": event.process, "type": event.type, "f": event.function, "value": event.value, "time": now * 10**6}
-        for now, event in events_of([*run.system.seen, *read_all(run.system)], keys)
+        for now, event in events_of([*run.system.seen, *run.read_all()], keys)
     ]
 
 

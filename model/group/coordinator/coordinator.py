@@ -28,6 +28,7 @@ from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind, Record
 from logproof.model.group.observer import Observer
 from logproof.model.group.settings import Protocol, Settings
+from logproof.model.log.records.batch import Producer
 from logproof.model.protocol import (
     GROUP_RESPONSES,
     ConsumerGroupHeartbeatRequest,
@@ -42,7 +43,10 @@ from logproof.model.protocol import (
     OffsetFetchResponse,
     RequestId,
     Response,
+    TxnOffsetCommitRequest,
 )
+from logproof.model.transactions.settings import NO_BUGS
+from logproof.model.transactions.staged_offsets import StagedOffsets
 
 RETRY_MS: Final = 500
 """After so long, a coordinator tries again what the log has refused. Nobody else may ask for it."""
@@ -145,6 +149,7 @@ class Coordinator:
         self.epoch, self.log, self.metadata, self.observe = epoch, log, metadata, observe
         self.groups = {it.group_id: HostedGroup(it, metadata, observe(it.group_id)) for it in groups}
         self.configured, self.defaults = frozenset(self.groups), Settings()
+        self.staged, self.switches = StagedOffsets(), NO_BUGS
         self.position = 0
         """The offset up to which the log was read."""
         self.end_offset = log.end_offset
@@ -177,8 +182,12 @@ class Coordinator:
     def load(self, count: int, now: int) -> None:
         """Read so many more batches of the log."""
         batches = self.log.read(self.position, count)
-        for self.position, group_id, records in batches:
-            for record in records:
+        for self.position, group_id, records, producer_id, commits in batches:
+            if producer_id is not None and commits is not None:
+                self.end_transaction(producer_id, self.position, commits=commits)
+            elif producer_id is not None:
+                self.staged.stage(producer_id, group_id, records)
+            for record in records if producer_id is None else ():
                 if (kind := record.key.kind) is not Kind.LEADER_EPOCH:
                     is_modern = None if kind is Kind.OFFSET else Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
                     self.group_of(group_id, is_modern=is_modern).replay(record, self.position)
@@ -212,13 +221,39 @@ class Coordinator:
         hosted = self.group_of(request.group_id, is_modern=IS_MODERN.get(type(request)))
         if isinstance(request, OffsetFetchRequest):
             refusal = hosted.group.fetch_error(request)
+            is_unstable = self.staged.is_unstable(request.group_id, request.partitions, self.high_watermark)
+            if refusal is None and is_unstable and not self.switches.unstable_offset_fetched:
+                refusal = Error.UNSTABLE_OFFSET_COMMIT
             offsets = hosted.offsets.fetch(request.partitions) if refusal is None else ()
             self.sent.append((request_id, OffsetFetchResponse(refusal or Error.NONE, offsets)))
+            return
+        if isinstance(request, TxnOffsetCommitRequest):
+            self.stage_offsets(hosted, request_id, request, now)
             return
         before = self.copy_group(hosted)
         hosted.handle(request_id, request, now)
         if not self.flush(hosted, now, before):
             self.sent.append((request_id, kind(Error.COORDINATOR_NOT_AVAILABLE)))
+
+    def stage_offsets(
+        self, hosted: HostedGroup, request_id: RequestId, request: TxnOffsetCommitRequest, now: int
+    ) -> None:
+        """Write the offsets of a transaction, if the consumer may commit them (KIP-447)."""
+        error = None if self.switches.generation_not_checked else hosted.group.commit_error(request, now)
+        if error is not None or not self.log.is_writable:
+            self.sent.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
+            return
+        records = tuple(commit_records(request.offsets, now))
+        self.end_offset = self.log.append(request.group_id, records, now, Producer(*request.producer, 0))
+        self.staged.stage(request.producer[0], request.group_id, records)
+        hosted.outbox.answers.append((request_id, OffsetCommitResponse(Error.NONE)))
+        self.flush(hosted, now)
+
+    def end_transaction(self, producer_id: int, end_offset: int, *, commits: bool) -> None:
+        """Apply a marker of the log to the offsets that its transaction has staged."""
+        for group_id, record in self.staged.end(producer_id, end_offset):
+            if commits:
+                self.group_of(group_id, is_modern=None).offsets.replay(record, end_offset)
 
     def take_answers(self) -> list[tuple[RequestId, Response]]:
         """The answers that are ready. The caller sends them."""

@@ -23,7 +23,9 @@ from logproof.model.group.coordinator.records import (
     MemberMetadata,
     Record,
 )
+from logproof.model.log.producers.state import decode_end_of_transaction
 from logproof.model.log.records import batch, record
+from logproof.model.log.records.control import ControlType
 
 Records = tuple[Record, ...]
 """What one batch has."""
@@ -43,6 +45,10 @@ class GroupBatch(NamedTuple):
     end_offset: int
     group_id: str
     records: Records
+    producer_id: int | None = None
+    """That of the transaction which the batch is a part of."""
+    commits: bool | None = None
+    """What the batch says if it is a marker."""
 
 
 class GroupLog(Protocol):
@@ -63,23 +69,27 @@ class GroupLog(Protocol):
     def read(self, offset: int, count: int) -> Sequence[GroupBatch]:
         """Up to so many batches from an offset on."""
 
-    def append(self, group_id: str, records: Records, now: int) -> int:
-        """Append a batch to a writable log. Returns its end offset."""
+    def append(self, group_id: str, records: Records, now: int, producer: batch.Producer | None = None) -> int:
+        """Append a batch to a writable log; with a producer, as a part of its transaction. Returns its end offset."""
 
 
-def encode_batch(group_id: str, records: Records, now: int) -> bytes:
+def encode_batch(group_id: str, records: Records, now: int, producer: batch.Producer | None = None) -> bytes:
     """Records of a group as a batch."""
     stored = [
         record.Record(offset, max(now, 0), json.encode((group_id, *key)), None if value is None else json.encode(value))
         for offset, (key, value) in enumerate(records)
     ]
-    return batch.encode(batch.Batch(0, stored))
+    return batch.encode(batch.Batch(0, stored, producer=producer, is_transactional=producer is not None))
 
 
 def decode_batch(data: bytes) -> GroupBatch:
     """The records of a batch."""
-    group_id, found = "", list[Record]()
+    header, group_id, found = batch.read_header(data), "", list[Record]()
+    if (end := decode_end_of_transaction(header, data)) is not None:
+        return GroupBatch(header.next_offset, "", (), header.producer_id, end.type is ControlType.COMMIT)
     for stored in batch.records(data):
         group_id, kind, item = KEYS.decode(stored.key or b"")
         found.append(Record(Key(kind, item), None if stored.value is None else VALUES[kind].decode(stored.value)))
-    return GroupBatch(batch.read_header(data).next_offset, group_id, tuple(found))
+    return GroupBatch(
+        header.next_offset, group_id, tuple(found), header.producer_id if header.is_transactional else None
+    )

@@ -4,7 +4,7 @@ A commit is in memory at once, and is answered when it is in the log. Whoever as
 committed in the log.
 
 Source: OffsetMetadataManager of Apache Kafka; KIP-211 for expiry.
-Left out: metadata of offsets; transactions.
+Left out: metadata of offsets.
 """
 
 from __future__ import annotations

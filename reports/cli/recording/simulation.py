@@ -31,6 +31,7 @@ from logproof.reports.cli.recording import SIMULATION
 from logproof.reports.cli.recording.group import GROUP_MUTANTS, asks_for_group, describe_group, record_requested_group
 from logproof.reports.cli.simulate.arguments import refuse_below_one
 from logproof.reports.cli.simulate.group_settings import NAMES
+from logproof.systems.workload.recipes import find_recipe
 from logproof.systems.workload.record import Recording
 from logproof.systems.workload.settings import draw_workload
 from logproof.systems.workload.simulated import record_workload
@@ -75,7 +76,7 @@ def record_recipe(arguments: Namespace, given: Mapping[str, object]) -> Recordin
     refuse_options(arguments)
     refuse_unwritable(arguments.out)
     workload, started = draw_workload(arguments.seed, arguments.operations, given, tuple(KINDS)), now()
-    recorded = record_workload(workload, arguments.seed)
+    recorded = record_workload(workload, arguments.seed, find_recipe(arguments.recipe).mutant)
     if not arguments.json:
         for now_ms, event in recorded.events:
             if event.process == FAULTS and event.function != FAULT_BEGINS:

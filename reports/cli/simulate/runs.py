@@ -19,6 +19,7 @@ from typing import Final
 from logproof.checkers.clock import now
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.quantity import quantity
+from logproof.checkers.runs import transactions
 from logproof.checkers.runs.coverage import total_coverage
 from logproof.checkers.runs.judged_run import Result
 from logproof.checkers.runs.known_switches import PARTS, PRESETS, bugs_of, mutants_of
@@ -45,6 +46,7 @@ SIZES: Final[Mapping[str, tuple[int, int]]] = {
     "partitions": (1, 200),
     "groups": (0, 10),
     "brokers": (1, 7),
+    "transactions": (1, 2),
 }
 """What --set can name, with the smallest and the largest value."""
 SYSTEMS: Final[Mapping[str, tuple[str, str, str]]] = {
@@ -132,8 +134,17 @@ def order_of(arguments: Namespace) -> Order:
         sizes[name] = int(value)
     is_bare = arguments.subject == "cluster" and PRESETS.get(arguments.mutant) in ("replication", "controllers")
     faults = None if arguments.recipe is None else RECIPES[arguments.recipe]
+    version = sizes.pop("transactions", None)
+    has_transactions = version is not None or PRESETS.get(arguments.mutant) == "transactions"
+    if has_transactions and (
+        arguments.subject != "cluster" or sizes.keys() & {"topics", "groups"} or sizes.get("partitions", 1) > 20
+    ):
+        raise UserError(
+            "transactions are for `simulate cluster`, with one topic of up to 20 partitions and their own group"
+        )
+    preset = "replication" if is_bare else arguments.subject
     return Order(
-        "replication" if is_bare else arguments.subject,
+        f"transactions={version}" if version else "transactions" if has_transactions else preset,
         bugs_of(arguments.mutant),
         arguments.events,
         faults,
@@ -175,7 +186,7 @@ def switches_of(mutant: str | None) -> Switches:
 
 def run_seed(seed: int, order: Order) -> Result:
     """The run of a seed."""
-    result = simulate(seed, order)
+    result = (transactions.simulate if order.preset in transactions.PRESETS else simulate)(seed, order)
     spare_what_stays()
     return result
 
@@ -193,7 +204,9 @@ def describe_system(system: System) -> Iterator[str]:
     yield "logs in memory" if cluster.disk is None else "logs on disks"
     yield "a single controller" if cluster.quorum is None else f"a quorum of {cluster.quorum.voters} controllers"
     yield f"{quantity(len(cluster.topics), 'topic')} of {quantity(cluster.topics[0].partitions, 'partition')}"
-    yield from (f"group {group.group_id} ({group.protocol.value})" for group in cluster.groups)
+    yield from (f"group {group.group_id} ({group.protocol.value})" for group in cluster.all_groups)
+    if cluster.transactions is not None:
+        yield f"transactions of version {cluster.transactions.version}"
 
 
 def lines(arguments: Namespace, results: list[Result], seconds: float, small: Result | None) -> Iterator[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.files.json_input import parse_json
+from logproof.checkers.runs import transactions
 from logproof.checkers.runs.judged_run import Plan
 from logproof.checkers.runs.known_runs import FOLDER, known_run
 from logproof.checkers.runs.known_switches import PRESETS, bugs_of
@@ -68,4 +69,5 @@ def test_the_same_events_are_right_without_the_bug(mutant: str) -> None:
 @pytest.mark.deep
 @pytest.mark.parametrize("mutant", [name for name in PRESETS if name not in WITHOUT_A_RUN])
 def test_random_runs_find_every_known_bug(mutant: str) -> None:
-    assert any(simulate(seed, Order(PRESETS[mutant], bugs_of(mutant))).wrong for seed in range(1000))
+    run, seeds = (transactions.simulate, 200) if PRESETS[mutant] == "transactions" else (simulate, 1000)
+    assert any(run(seed, Order(PRESETS[mutant], bugs_of(mutant))).wrong for seed in range(seeds))

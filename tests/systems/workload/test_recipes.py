@@ -27,7 +27,7 @@ SIMULATED = [name for name, recipe in RECIPES.items() if not missing_parts(recip
 def run(name: str, seed: int = 0, **given: object) -> ClientRecording | GroupRecording:
     """Record a recipe, with other settings."""
     settings: Mapping[str, object] = {**find_recipe(name).settings, "pause_milliseconds_max": 400, **given}
-    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(KINDS)), seed)
+    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(KINDS)), seed, find_recipe(name).mutant)
 
 
 def judge(name: str, recorded: ClientRecording | GroupRecording) -> Outcome:
@@ -50,7 +50,7 @@ def test_a_recipe_does_so_with_every_seed(name: str) -> None:
     recipe = find_recipe(name)
     for seed in range(10):
         workload = draw_workload(seed, recipe.operations, recipe.settings, tuple(KINDS))
-        outcome = judge(name, record_workload(workload, seed))
+        outcome = judge(name, record_workload(workload, seed, recipe.mutant))
         assert outcome.code == 0, f"seed {seed}: {outcome.sentence}"
 
 
@@ -106,7 +106,10 @@ def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
 @pytest.mark.parametrize(
     ("given", "message"),
     [
-        ({"transactional_share": 1}, "has no transactions yet; use Apache Kafka: logproof record kafka"),
+        (
+            {"transactional_share": 0.5, "acks": "all", "idempotent": True},
+            "beside those with them yet; use Apache Kafka: logproof record kafka",
+        ),
         ({"partitions": 2}, r"has no second partition outside a consumer group \(subscribe_share=1\)"),
         ({"subscribe_share": 1}, "fault_kinds=cut_peers: simulated groups have only kill, pause"),
         ({"idempotent": True}, "acks=1 and idempotent=true: idempotent producers need acks=all"),

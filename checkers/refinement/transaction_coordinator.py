@@ -1,0 +1,87 @@
+"""The rules of `specs.transactions.coordinator_rules` as the judge of a transaction coordinator.
+
+Each decision is judged by itself: the spec's rule gets the same metadata and request, and must give the same answer and
+write the same record. The rules run in plain Python, since a run has only some hundred decisions.
+
+Source: refinement checking by traces.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final
+
+from logproof.model.protocol import NO_PRODUCER_ID, AddPartitionsToTxnRequest, EndTxnRequest, Error
+from logproof.model.transactions.metadata import State, TransactionMetadata
+from logproof.model.transactions.observer import Change
+from logproof.specs.language import OutOfRange
+from logproof.specs.language.instance import FIXED, Instance, variants
+from logproof.specs.transactions import coordinator
+from logproof.specs.transactions import coordinator_rules as rules
+
+FIELDS: Final = TransactionMetadata.__struct_fields__
+"""The spec's `Metadata` has the same."""
+PARTITIONS_MAX, PRODUCER_ID_MAX = 60, 1 << 30
+ERRORS: Final = {
+    rules.OK: Error.NONE,
+    rules.WRITTEN: Error.NONE,
+    rules.CONCURRENT: Error.CONCURRENT_TRANSACTIONS,
+    rules.FENCED: Error.PRODUCER_FENCED,
+    rules.INVALID: Error.INVALID_TXN_STATE,
+}
+
+
+@cache
+def instance_for(max_epoch: int) -> Instance:
+    """The spec, with room for the ids and partitions of a run."""
+    spec = coordinator.SPEC
+    bounds = {"partitions": PARTITIONS_MAX, "max_epoch": max_epoch, "max_producer_id": PRODUCER_ID_MAX}
+    return Instance(spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[FIXED])
+
+
+def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Error:
+    """What the spec answers. A coordinator that only verifies writes nothing."""
+    request = change.request
+    if request is None:
+        rule = (
+            rules.complete
+            if change.old.is_ending
+            else rules.time_out
+            if change.old.state is State.ONGOING
+            else rules.expire
+        )
+        return Error.NONE if instance.rebind(rule)(c) else Error.INVALID_TXN_STATE
+    if isinstance(request, EndTxnRequest):
+        state = rules.PREPARE_COMMIT if request.committed else rules.PREPARE_ABORT
+        return ERRORS[instance.rebind(rules.end_transaction)(c, *request.producer, state)]
+    if not isinstance(request, AddPartitionsToTxnRequest):
+        return ERRORS[instance.rebind(rules.init_producer_id)(c, *request.producer)]
+    answer = instance.rebind(rules.add_partition)(c, *request.producer, request.partition)
+    if request.verify_only and answer == rules.WRITTEN:
+        instance.rebind(rules.discard)(c)
+        return Error.TRANSACTION_ABORTABLE
+    return ERRORS[answer]
+
+
+def objection_to(change: Change, version: int, max_epoch: int) -> str:
+    """How a decision differs from the spec's; empty if it does not. Any producer id may be the next one."""
+    instance, (error, record) = instance_for(max_epoch), change.decision
+    state = next(instance.initial_states())
+    assert isinstance(state, coordinator.State)
+    c, asked = state.coordinator, "by itself" if change.request is None else f"for {type(change.request).__name__}"
+    try:
+        c.version = version
+        if record is not None:
+            c.unused_id = max(0, record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id)
+        for name in FIELDS:
+            setattr(c.current, name, int(getattr(change.old, name)))
+        c.pending = c.current
+        right = apply_rule(instance, c, change)
+    except OutOfRange:
+        return f"the transaction coordinator has used up the epochs of a producer id {asked}"
+    if error is not right:
+        return f"the transaction coordinator answers {error.name} {asked} where the spec answers {right.name}"
+    written = [getattr(c.pending, name) for name in FIELDS] if c.is_pending else None
+    if written != (record and [getattr(record, name) for name in FIELDS]):
+        return f"the transaction coordinator writes another record than the spec {asked}"
+    return ""

@@ -1,0 +1,201 @@
+"""Applications that consume, transform and produce, and a consumer that reads what they have committed.
+
+A processor is a member of a group. For the records of each poll, it runs a transaction that writes one output for each
+and commits its positions. Unless that is committed, it goes back to the committed offsets. Two processors may have one
+transactional id. A supervisor says which of them is meant to run, and the other one is a zombie until it is fenced.
+
+Source: the exactly-once example of Apache Kafka; KIP-447.
+Left out: state, and more than one input topic.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from logproof.model.client import events
+from logproof.model.client.applications import Applications, Consumer, Membership, Polled
+from logproof.model.client.fetcher import ConsumerSettings, ReadRequest, Records
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
+from logproof.model.events import NEVER, Timer
+from logproof.model.group.observer import Observer as GroupObserver
+from logproof.model.protocol import OUTPUT_TOPIC, OffsetCommitRequest, Response
+from logproof.model.transactions.observer import Observer
+from logproof.model.transactions.settings import TransactionSettings
+
+
+@dataclass(slots=True)
+class Attempt:
+    """A transaction of a processor. The value of each output begins with its number, and then names its input."""
+
+    number: int
+    transactional_id: str
+    inputs: list[Records]
+    transaction: Transaction
+
+
+class Told(NamedTuple):
+    """Something that an application has done or seen, when those of `Applications.seen` had `place` items."""
+
+    place: int
+    now: int
+    client: int
+    what: str
+    """begin, end, crash, takeover, fenced or poll."""
+    item: Attempt | Polled | None = None
+
+
+@dataclass(slots=True)
+class Supervisor:
+    """What the processors of a system share."""
+
+    settings: TransactionSettings
+    shared: Applications
+    observer: Observer
+    meant: dict[str, int] = field(default_factory=dict)
+    """The client that is meant to have each transactional id."""
+    attempts: list[Attempt] = field(default_factory=list)
+    told: list[Told] = field(default_factory=list)
+
+    def tell(self, now: int, client: int, what: str, item: Attempt | Polled | None = None) -> None:
+        """Note something for the history."""
+        self.told.append(Told(len(self.shared.seen), now, client, what, item))
+
+    def consumer_settings(self, topics: tuple[str, ...]) -> ConsumerSettings:
+        """The configuration of a consumer that reads committed records."""
+        return ConsumerSettings(
+            "earliest",
+            request_timeout_ms=self.settings.request_timeout_ms,
+            retry_backoff_ms=self.settings.retry_backoff_ms,
+            metadata_max_age_ms=5 * self.settings.request_timeout_ms,
+            fetch_max_wait_ms=self.settings.request_timeout_ms,
+            topics=topics,
+            isolation_level="read_committed",
+        )
+
+
+class Reader(Consumer):
+    """A consumer of the outputs. What it gets is not among what the other applications have seen."""
+
+    def __init__(self, number: int, supervisor: Supervisor) -> None:
+        own = Applications(supervisor.shared.brokers, supervisor.shared.effects, lambda _: None)
+        super().__init__(number, supervisor.consumer_settings((OUTPUT_TOPIC,)), own, None)
+        self.supervisor = supervisor
+
+    def take_records(
+        self, broker: int, request: ReadRequest, since: tuple[int, int], _id: int, response: Response | None, now: int
+    ) -> None:
+        """Hand the records to the observer."""
+        super().take_records(broker, request, since, _id, response, now)
+        for polled in self.shared.seen:
+            assert isinstance(polled, Polled)
+            self.supervisor.tell(now, self.number, "poll", polled)
+            self.supervisor.observer.read(polled.partition, polled.records)
+        self.shared.seen.clear()
+
+
+class Processor(Consumer):
+    """An application with a consumer and a transactional producer."""
+
+    def __init__(self, number: int, transactional_id: str, supervisor: Supervisor, member_ids: range) -> None:
+        """The first one with a transactional id is meant to have it."""
+        group = Membership(supervisor.settings.group, GroupObserver(), member_ids)
+        super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
+        self.transactional_id, self.supervisor = transactional_id, supervisor
+        self.producer = TransactionalProducer(transactional_id, supervisor.settings, self)
+        self.attempt: Attempt | None = None
+        self.stall_end = -NEVER
+        if supervisor.meant.setdefault(transactional_id, number) != number:
+            self.vanish(0)
+
+    @property
+    def is_running(self) -> bool:
+        """Whether its process exists."""
+        return self.member is not None and not self.member.is_closed
+
+    def poll(self, now: int) -> bool:
+        """Poll and begin a transaction, unless the last one is still under way."""
+        member = self.member
+        if member is None or member.is_closed:
+            return False
+        self.effects.append(Timer(self.number, member.settings.processing_ms, events.Poll(self.number)))
+        outputs = self.metadata.topics.get(OUTPUT_TOPIC)
+        if self.producer.phase is Phase.READY and outputs and now >= self.stall_end and (inputs := member.poll(now)):
+            number = len(self.supervisor.attempts)
+            records = tuple(
+                (outputs[(p + it.offset) % len(outputs)], b"%d:%d:%d" % (number, p, it.offset))
+                for p, polled in inputs
+                for it in polled
+            )
+            reached = tuple(member.positions[p].reached for p, _ in inputs)
+            group_id = member.settings.group_id
+            offsets = OffsetCommitRequest(member.member_id, None, member.generation, reached, group_id=group_id)
+            self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(records, offsets))
+            self.supervisor.attempts.append(self.attempt)
+            self.producer.begin(self.attempt.transaction, now)
+            self.supervisor.tell(now, self.number, "begin", self.attempt)
+        return self.run(now)
+
+    def work(self, now: int) -> int:
+        """Let the producer work, and act on what has become of its transaction."""
+        if not self.is_running:
+            return super().work(now)
+        if self.attempt is not None and self.attempt.transaction.outcome is not None:
+            self.end(self.attempt, now)
+        if self.producer.phase is Phase.FENCED:
+            self.supervisor.tell(now, self.number, "fenced")
+            if self.supervisor.meant[self.transactional_id] != self.number:
+                self.vanish(now)
+                return super().work(now)
+            self.producer = TransactionalProducer(self.transactional_id, self.supervisor.settings, self)
+        return min(self.stall_end if now < self.stall_end else self.producer.work(now), super().work(now))
+
+    def end(self, attempt: Attempt, now: int) -> None:
+        """Go back to the committed offsets, unless the transaction is known to be committed."""
+        self.attempt = None
+        self.supervisor.tell(now, self.number, "end", attempt)
+        self.supervisor.observer.end(attempt)
+        is_kept = self.supervisor.settings.switches.position_kept_after_abort
+        if attempt.transaction.outcome is not Outcome.ACKNOWLEDGED and not is_kept:
+            self.fetcher.positions.clear()
+
+    # -- events
+
+    def keep_busy(self, duration_ms: int, now: int) -> bool:
+        """Let the application hang, also within a transaction. Heartbeats go on."""
+        self.stall_end = now + duration_ms
+        return self.is_running and self.run(now)
+
+    def abort_transaction(self, now: int) -> bool:
+        """Let the application give its transaction up."""
+        return self.is_running and self.producer.abort() and self.run(now)
+
+    def take_over(self, now: int) -> bool:
+        """Start in the place of the other processor with the transactional id, which is not told."""
+        if self.is_running:
+            return False
+        self.supervisor.meant[self.transactional_id] = self.number
+        return self.start_again("takeover", now)
+
+    def restart_client(self, now: int) -> bool:
+        """Start as another process after a crash. A zombie stays dead."""
+        if self.supervisor.meant[self.transactional_id] != self.number:
+            self.leave_attempt(now)
+            self.forget()
+            return self.vanish(now)
+        return self.start_again("crash", now)
+
+    def start_again(self, why: str, now: int) -> bool:
+        """Be a new process."""
+        self.leave_attempt(now)
+        self.supervisor.tell(now, self.number, why)
+        self.producer = TransactionalProducer(self.transactional_id, self.supervisor.settings, self)
+        self.stall_end = -NEVER
+        return super().restart_client(now)
+
+    def leave_attempt(self, now: int) -> None:
+        """Never learn what becomes of the transaction."""
+        if self.attempt is not None:
+            self.attempt.transaction.outcome = Outcome.UNKNOWN
+            self.end(self.attempt, now)

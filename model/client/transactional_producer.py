@@ -1,0 +1,258 @@
+"""A transactional producer: it gets its epoch, and carries out one transaction at a time.
+
+With version 1, it adds the partitions and the group to the transaction first. Then it sends the records, stages the
+offsets, and asks to commit. It repeats each request until it has a clear answer. If a record or an offset is refused,
+it aborts; with version 1 it then gets a new epoch, since sequence numbers may be missing (KIP-360). A producer that
+is fenced tries once to recover, which succeeds if only a timeout has fenced it (KIP-588).
+
+Source: org.apache.kafka.clients.producer.internals.TransactionManager; KIP-98, KIP-447, KIP-890.
+Left out: more than one request in flight to a broker, so that no batch overtakes one that is being verified.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from functools import partial
+from typing import Final
+
+from logproof.model.client.group_member import OTHER_COORDINATOR
+from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.producer import OUTDATED_METADATA, Producer
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.events import NEVER
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_PRODUCER_ID,
+    AddOffsetsToTxnRequest,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    Error,
+    FindCoordinatorRequest,
+    FindCoordinatorResponse,
+    FindTransactionCoordinatorRequest,
+    InitTransactionsRequest,
+    OffsetCommitRequest,
+    PartitionId,
+    Produced,
+    ProduceResponse,
+    Request,
+    Response,
+    TransactionalProduceRequest,
+    TransactionResponse,
+    TxnOffsetCommitRequest,
+)
+from logproof.model.transactions.settings import TransactionSettings
+
+RETRIED: Final = OUTDATED_METADATA | {
+    Error.NONE,
+    Error.CONCURRENT_TRANSACTIONS,
+    Error.NOT_ENOUGH_REPLICAS,
+    Error.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+    Error.REQUEST_TIMED_OUT,
+}
+"""The answers to a batch after which its transaction can go on."""
+
+
+class Phase(Enum):
+    """What the producer is doing."""
+
+    STARTING = auto()
+    READY = auto()
+    ADDING = auto()
+    WRITING = auto()
+    STAGING = auto()
+    ENDING = auto()
+    FENCED = auto()
+    """Another producer has the transactional id. This one is of no use any more."""
+
+
+@dataclass(slots=True)
+class Transaction:
+    """What an application wants to have done atomically, and what it has been told."""
+
+    records: tuple[tuple[PartitionId, bytes], ...]
+    offsets: OffsetCommitRequest | None = None
+    commits: bool = True
+    """False once the application or the producer has chosen to abort."""
+    producer: tuple[int, int] = NO_PRODUCER_ID, NO_EPOCH
+    is_fenced: bool = False
+    outcome: Outcome | None = None
+    """ACKNOWLEDGED if it is committed, and FAILED if it never will be."""
+
+
+class TransactionalProducer:
+    """One producer. It sends through the client of its process, which calls `work` after every event."""
+
+    def __init__(self, transactional_id: str, settings: TransactionSettings, client: NetworkClient) -> None:
+        """It has no producer id yet."""
+        self.transactional_id, self.settings, self.client = transactional_id, settings, client
+        self.phase, self.producer = Phase.STARTING, (NO_PRODUCER_ID, NO_EPOCH)
+        self.records = self.new_records()
+        self.transaction = Transaction((), outcome=Outcome.FAILED)
+        """The last one."""
+        self.additions: list[Request] = []
+        self.unacknowledged = 0
+        self.needs_epoch = self.is_in_doubt = False
+        """Whether sequence numbers may be missing, and whether a request of this phase has had no answer."""
+        self.coordinators: dict[bool, int] = {}
+        """The brokers that it takes for the coordinator of the group (True) and of the transactional id (False)."""
+        self.awaited: int | None = None
+        self.retry_ms = -NEVER
+
+    def new_records(self) -> Producer:
+        """The sender of the records of one epoch."""
+        timeouts = self.settings.request_timeout_ms, self.settings.retry_backoff_ms
+        settings = ProducerSettings(
+            linger_ms=0,
+            max_in_flight_requests=1,
+            request_timeout_ms=timeouts[0],
+            delivery_timeout_ms=3 * timeouts[0],
+            retry_backoff_ms=timeouts[1],
+            retry_backoff_max_ms=4 * timeouts[1],
+            is_transactional=True,
+        )
+        records = Producer(self.producer[0], settings)
+        records.epoch = self.producer[1]
+        return records
+
+    # -- the application
+
+    def begin(self, transaction: Transaction, now: int) -> None:
+        """Carry out a transaction. The producer must be ready."""
+        assert self.phase is Phase.READY
+        self.transaction, transaction.producer, name = transaction, self.producer, self.transactional_id
+        self.unacknowledged = len(transaction.records)
+        for ticket, (partition, value) in enumerate(transaction.records):
+            self.records.send(partition, ticket, Record(0, max(now, 0), None, value))
+        self.additions = []
+        if self.settings.version == 1:
+            partitions = sorted({partition for partition, _ in transaction.records})
+            self.additions += (AddPartitionsToTxnRequest(name, self.producer, p) for p in partitions)
+            if transaction.offsets is not None:
+                self.additions.append(AddOffsetsToTxnRequest(name, self.producer, transaction.offsets.group_id))
+        self.enter(Phase.ADDING if self.additions else Phase.WRITING)
+
+    def abort(self) -> bool:
+        """Give the transaction up, whatever is in flight. Returns False if it is too late for that, or too early."""
+        if self.phase not in (Phase.WRITING, Phase.STAGING):
+            return False
+        self.transaction.commits, self.needs_epoch = False, self.settings.version == 1 and self.unacknowledged > 0
+        self.enter(Phase.ENDING)
+        return True
+
+    def enter(self, phase: Phase) -> None:
+        """Go on with another phase, and wait for nothing of the last one."""
+        if self.awaited is not None and self.awaited in self.client.exchanges:
+            self.client.abandon(self.awaited)
+        self.phase, self.awaited, self.is_in_doubt = phase, None, False
+
+    # -- requests
+
+    def work(self, now: int) -> int:
+        """Send what is due. Returns when there is more to do."""
+        wake_ms = self.send_records(now) if self.phase is Phase.WRITING else NEVER
+        request = None if self.awaited is not None else self.next_request()
+        if request is None:
+            return wake_ms
+        if now < self.retry_ms:
+            return self.retry_ms
+        is_of_group = isinstance(request, TxnOffsetCommitRequest)
+        if is_of_group in self.coordinators:
+            exchange = Exchange(self.coordinators[is_of_group], request, partial(self.take_response, is_of_group))
+        else:
+            question: Request = FindTransactionCoordinatorRequest(self.transactional_id)
+            if isinstance(request, TxnOffsetCommitRequest):
+                question = FindCoordinatorRequest(request.group_id)
+            exchange = Exchange(self.client.next_broker(), question, partial(self.take_response, is_of_group))
+        self.awaited = self.client.ask(exchange, now)
+        return NEVER
+
+    def next_request(self) -> Request | None:
+        """What the phase asks of a coordinator."""
+        name, offsets = self.transactional_id, self.transaction.offsets
+        if self.phase is Phase.STARTING:
+            return InitTransactionsRequest(name, self.producer)
+        if self.phase is Phase.ADDING:
+            return self.additions[0]
+        if self.phase is Phase.STAGING and offsets is not None:
+            member = offsets.member_id, offsets.instance_id, offsets.generation
+            return TxnOffsetCommitRequest(*member, offsets.offsets, name, self.producer, group_id=offsets.group_id)
+        return EndTxnRequest(name, self.producer, self.transaction.commits) if self.phase is Phase.ENDING else None
+
+    def send_records(self, now: int) -> int:
+        """Send the batches that are ready, and go on once all are acknowledged."""
+        records, client = self.records, self.client
+        for partition, leader in client.metadata.leaders.items():
+            records.update_leader(partition, leader)
+        ready = records.poll(now, 0)
+        client.metadata.is_needed |= records.needs_metadata
+        records.needs_metadata = False
+        if any(delivery.outcome is not Outcome.ACKNOWLEDGED for delivery in records.deliveries):
+            self.abort()
+            return NEVER
+        self.unacknowledged -= sum(len(delivery.tickets) for delivery in records.deliveries)
+        records.deliveries.clear()
+        for number, broker, _, partition, batch in ready:
+            request = TransactionalProduceRequest(self.transactional_id, client.timeout_ms, partition, batch.data)
+            client.ask(Exchange(broker, request, partial(self.take_result, records, number)), now)
+        if self.unacknowledged:
+            return records.next_poll_ms(now)
+        self.enter(Phase.ENDING if self.transaction.offsets is None else Phase.STAGING)
+        return NEVER
+
+    # -- responses
+
+    def take_result(self, records: Producer, number: int, _id: int, response: Response | None, now: int) -> None:
+        """Hear what became of a batch."""
+        result = response.partitions[0] if isinstance(response, ProduceResponse) else Produced(Error.NETWORK_EXCEPTION)
+        if records is self.records and number in records.requests and self.phase is Phase.WRITING:
+            if result.error in RETRIED:
+                records.handle_response(number, result, now, 0)
+            else:
+                self.abort()
+
+    def take_response(self, is_of_group: bool, _id: int, response: Response | None, now: int) -> None:  # noqa: FBT001
+        """Hear from a coordinator, or who that is."""
+        self.awaited = None
+        if response is None or response.error in OTHER_COORDINATOR:
+            self.coordinators.pop(is_of_group, None)
+            self.retry_ms, self.is_in_doubt = now + self.settings.retry_backoff_ms, True
+        elif isinstance(response, FindCoordinatorResponse):
+            self.coordinators[is_of_group] = response.node_id
+        elif response.error is Error.CONCURRENT_TRANSACTIONS:
+            self.retry_ms = now + self.settings.retry_backoff_ms
+        elif not isinstance(response, TransactionResponse):
+            if response.error:
+                self.abort()
+            else:
+                self.enter(Phase.ENDING)
+        elif response.error:
+            self.take_refusal()
+        else:
+            self.take_success(response)
+
+    def take_refusal(self) -> None:
+        """Be fenced. A commit may have succeeded before that."""
+        transaction = self.transaction
+        if transaction.outcome is None:
+            transaction.outcome, transaction.is_fenced = Outcome.FAILED, True
+            if self.phase is Phase.ENDING and transaction.commits and self.is_in_doubt:
+                counts = self.settings.switches.unknown_commit_counts
+                transaction.outcome = Outcome.ACKNOWLEDGED if counts else Outcome.UNKNOWN
+        self.enter(Phase.FENCED if self.phase is Phase.STARTING else Phase.STARTING)
+
+    def take_success(self, response: TransactionResponse) -> None:
+        """Go on after an answer of the transaction's coordinator. Sequence numbers begin anew with each epoch."""
+        if self.phase is Phase.ADDING:
+            del self.additions[0]
+            self.enter(Phase.ADDING if self.additions else Phase.WRITING)
+            return
+        if self.phase is Phase.ENDING:
+            self.transaction.outcome = Outcome.ACKNOWLEDGED if self.transaction.commits else Outcome.FAILED
+        if self.phase is Phase.STARTING or self.settings.version == 2:
+            self.producer, self.needs_epoch = (response.producer_id, response.producer_epoch), False
+            self.records = self.new_records()
+        self.enter(Phase.STARTING if self.needs_epoch else Phase.READY)

@@ -1,0 +1,201 @@
+"""The coordinator of the transactional ids in one partition of `__transaction_state`, while its broker leads that.
+
+It reads the log, writes a batch of its own, and refuses all requests until that is committed. Then each change is a
+record, and takes effect when the record is committed. Meanwhile, other requests for the same id must be repeated, but
+for verifications. Once an outcome is committed, the coordinator sends markers until all are confirmed.
+
+Source: kafka.coordinator.transaction.TransactionStateManager and TransactionMarkerChannelManager of Apache Kafka.
+Left out: the time that loading takes; compaction of the log; Apache Kafka's format of keys and values, which are JSON
+here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from msgspec import json
+from msgspec.structs import replace
+
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.log.records import batch
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    ACKS_ALL,
+    NO_PRODUCER_ID,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    Error,
+    RequestId,
+    TransactionRequest,
+    TransactionResponse,
+    WriteTxnMarkerRequest,
+)
+from logproof.model.transactions.metadata import BUSY, DEAD, Decision, Rules, State, TransactionMetadata, complete
+from logproof.model.transactions.observer import Change, Observer
+
+VALUES: Final = json.Decoder(TransactionMetadata)
+
+
+def decode_records(data: bytes) -> Iterator[tuple[str, TransactionMetadata]]:
+    """The transactional ids of a batch, each with its metadata. The first batch of a coordinator has none."""
+    for record in batch.records(data):
+        if record.key:
+            yield record.key.decode(), DEAD if record.value is None else VALUES.decode(record.value)
+
+
+class Pending(NamedTuple):
+    """A record that is not committed yet, and who is told what once it is."""
+
+    end_offset: int
+    record: TransactionMetadata
+    request_id: RequestId | None
+    error: Error
+
+
+@dataclass(slots=True)
+class Entry:
+    """A transactional id."""
+
+    current: TransactionMetadata
+    since_ms: int
+    """When the transaction began, or else when the id was last used; at most since this coordinator knows it."""
+    pending: Pending | None = None
+    confirmed: PartitionSet = 0
+    """The partitions that have the marker of the transaction that is ending."""
+    asked: PartitionSet = 0
+    retry_ms: int = -NEVER
+
+
+class TransactionCoordinator:
+    """The transactional ids of one partition, for one leader epoch of it."""
+
+    def __init__(self, partition: Partition, replica: Replica, rules: Rules, observer: Observer, now: int) -> None:
+        """Read the log, and write the first batch."""
+        self.partition, self.replica, self.rules, self.observer = partition, replica, rules, observer
+        self.settings, self.epoch = rules.settings, replica.state.leader_epoch
+        self.entries: dict[str, Entry] = {}
+        for stored in replica.log.batches:
+            for name, found in decode_records(stored.data):
+                is_forgotten = self.settings.switches.previous_id_not_stored
+                self.entries[name] = Entry(replace(found, previous_id=NO_PRODUCER_ID) if is_forgotten else found, now)
+        self.answers: list[tuple[RequestId, TransactionResponse]] = []
+        """Those that are ready. The caller removes what it has sent."""
+        self.active_offset = self.append(Record(0, max(now, 0), b"", b"%d" % self.epoch), acks=1)
+
+    @property
+    def is_active(self) -> bool:
+        """Whether all that it has read is committed."""
+        return self.replica.high_watermark >= self.active_offset
+
+    def append(self, record: Record, acks: int = ACKS_ALL) -> int:
+        """Append a record. Returns its end offset."""
+        self.partition.append(self.replica, EncodedBatch.of(batch.encode(batch.Batch(0, [record]))), acks)
+        return self.replica.log.end_offset
+
+    # -- requests
+
+    def handle(self, request_id: RequestId, request: TransactionRequest, now: int) -> None:
+        """Answer a request, or write the record that its answer waits for."""
+        if not self.is_active:
+            self.answers.append((request_id, TransactionResponse(Error.COORDINATOR_LOAD_IN_PROGRESS)))
+            return
+        entry = self.entries.setdefault(request.transactional_id, Entry(DEAD, now))
+        decision = BUSY
+        if entry.pending is None or (isinstance(request, AddPartitionsToTxnRequest) and request.verify_only):
+            decision = self.decide(entry.current, request)
+            self.observer.decide(Change(request.transactional_id, entry.current, request, decision))
+        if decision.record is None:
+            self.answers.append((request_id, TransactionResponse(decision.error, *entry.current.producer)))
+        elif not self.write(request.transactional_id, decision, now, request_id):
+            self.answers.append((request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE)))
+
+    def decide(self, old: TransactionMetadata, request: TransactionRequest) -> Decision:
+        """Apply the rule for a request."""
+        if isinstance(request, AddPartitionsToTxnRequest):
+            return self.rules.add_partition(old, request)
+        if isinstance(request, EndTxnRequest):
+            return self.rules.end_transaction(old, request.producer, commits=request.committed)
+        return self.rules.init_producer_id(old, request.producer)
+
+    def write(self, name: str, decision: Decision, now: int, request_id: RequestId | None = None) -> bool:
+        """Append the record of a decision. Returns False if too few replicas are in sync."""
+        entry, record = self.entries[name], decision.record
+        assert record is not None
+        if not self.replica.accepts_acks_all():
+            entry.retry_ms = now + self.settings.retry_backoff_ms
+            if self.settings.switches.failed_write_stays_pending:
+                entry.pending = Pending(NEVER, record, None, Error.NONE)
+            return False
+        self.observer.write(self.partition.id, self.replica.log.end_offset, self.epoch, entry.current)
+        value = None if record.state is State.DEAD else json.encode(record)
+        end_offset = self.append(Record(0, max(now, 0), name.encode(), value))
+        entry.pending = Pending(end_offset, record, request_id, decision.error)
+        return True
+
+    def refuse_waiting(self) -> None:
+        """Answer the requests that still wait when the coordinator ends."""
+        for entry in self.entries.values():
+            if entry.pending is not None and entry.pending.request_id is not None:
+                self.answers.append((entry.pending.request_id, TransactionResponse(Error.NOT_COORDINATOR)))
+
+    # -- what it does by itself
+
+    def commit(self, now: int) -> None:
+        """Let the records below the high watermark take effect."""
+        for entry in self.entries.values():
+            pending = entry.pending
+            if pending is not None and pending.end_offset <= self.replica.high_watermark:
+                if entry.current.state is not State.ONGOING or pending.record.state is not State.ONGOING:
+                    entry.since_ms = now
+                entry.current, entry.pending, entry.confirmed, entry.asked = pending.record, None, 0, 0
+                if pending.request_id is not None:
+                    response = TransactionResponse(pending.error, *pending.record.producer)
+                    self.answers.append((pending.request_id, response))
+
+    def due_ms(self, entry: Entry) -> int:
+        """When there is something to write or to send for an id."""
+        current, settings = entry.current, self.settings
+        if entry.pending is not None or current.state is State.DEAD or not self.is_active:
+            return NEVER
+        if current.is_ending:
+            is_waiting = entry.asked and not current.partitions & ~entry.confirmed & ~entry.asked
+            return NEVER if is_waiting else entry.retry_ms
+        is_open = current.state is State.ONGOING
+        limit_ms = settings.transaction_timeout_ms if is_open else settings.transactional_id_expiration_ms
+        return max(entry.since_ms + limit_ms, entry.retry_ms)
+
+    def work(self, now: int) -> list[tuple[str, WriteTxnMarkerRequest]]:
+        """Abort what takes too long, complete what has its markers, and expire ids. Returns the markers to send."""
+        markers = list[tuple[str, WriteTxnMarkerRequest]]()
+        for name, entry in self.entries.items():
+            old = entry.current
+            if now < self.due_ms(entry):
+                continue
+            if old.is_ending and (missing := old.partitions & ~entry.confirmed & ~entry.asked):
+                entry.asked |= missing
+                commits, producer = old.state is State.PREPARE_COMMIT, (old.producer_id, old.epoch)
+                markers += (
+                    (name, WriteTxnMarkerRequest(p, producer, commits, self.epoch)) for p in partitions_of(missing)
+                )
+                continue
+            record = complete(old) if old.is_ending else DEAD
+            if old.state is State.ONGOING:
+                record = self.rules.decide(old, State.PREPARE_ABORT, fences=True)
+            self.observer.decide(Change(name, old, None, Decision(Error.NONE, record)))
+            self.write(name, Decision(Error.NONE, record), now)
+        return markers
+
+    def note_marker(self, name: str, partition: int, now: int, *, is_written: bool) -> None:
+        """Hear what has become of a marker. One that is not written is sent again."""
+        entry = self.entries[name]
+        entry.asked &= ~(1 << partition)
+        if is_written:
+            entry.confirmed |= 1 << partition
+        else:
+            entry.retry_ms = now + self.settings.retry_backoff_ms

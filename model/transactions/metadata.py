@@ -1,0 +1,165 @@
+"""What a coordinator knows of a transactional id, and how each request changes that.
+
+Each rule is a function from the metadata to a `Decision`: the answer, and the record to write before it is given.
+
+Source: kafka.coordinator.transaction.TransactionCoordinator and TransactionMetadata of Apache Kafka; KIP-98, KIP-360,
+KIP-588, KIP-890.
+Left out: a timeout of its own for each producer. Unlike in Apache Kafka 4.0, InitProducerId with a fenced epoch aborts
+nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from logproof.model.group.partitions import PartitionSet
+from logproof.model.protocol import NO_EPOCH, NO_PRODUCER_ID, AddPartitionsToTxnRequest, Error
+from logproof.model.transactions.settings import TransactionSettings
+
+
+class State(IntEnum):
+    """Where a transactional id stands. One that is unknown or has expired is DEAD."""
+
+    DEAD = 0
+    EMPTY = 1
+    ONGOING = 2
+    PREPARE_COMMIT = 3
+    PREPARE_ABORT = 4
+    COMPLETE_COMMIT = 5
+    COMPLETE_ABORT = 6
+
+
+class TransactionMetadata(Struct, frozen=True):
+    """A record of `__transaction_state`."""
+
+    state: State = State.DEAD
+    producer_id: int = NO_PRODUCER_ID
+    epoch: int = 0
+    last_epoch: int = NO_EPOCH
+    """The epoch by which a retry is recognised, with `previous_id` if the id has changed."""
+    previous_id: int = NO_PRODUCER_ID
+    next_id: int = NO_PRODUCER_ID
+    """The id that takes over once the transaction is complete, since the epochs have run out."""
+    partitions: PartitionSet = 0
+
+    @property
+    def is_ending(self) -> bool:
+        """Whether the outcome is decided, and markers are under way."""
+        return self.state in (State.PREPARE_COMMIT, State.PREPARE_ABORT)
+
+    @property
+    def producer(self) -> tuple[int, int]:
+        """The id and the epoch that the client is to use."""
+        return (self.producer_id, self.epoch) if self.next_id == NO_PRODUCER_ID else (self.next_id, 0)
+
+    def is_of(self, producer: tuple[int, int]) -> bool:
+        """Whether an id and an epoch are the present ones."""
+        return self.state is not State.DEAD and producer == (self.producer_id, self.epoch)
+
+    def was_of(self, producer: tuple[int, int]) -> bool:
+        """Whether they are those before the epoch was last raised on the producer's behalf."""
+        last = self.previous_id if self.epoch == 0 else self.producer_id, self.last_epoch
+        return self.last_epoch != NO_EPOCH and producer == last
+
+
+DEAD: Final = TransactionMetadata()
+
+
+class Decision(NamedTuple):
+    """An answer. If there is a record, the answer waits until that is committed."""
+
+    error: Error
+    record: TransactionMetadata | None = None
+
+
+BUSY: Final = Decision(Error.CONCURRENT_TRANSACTIONS)
+FENCED: Final = Decision(Error.PRODUCER_FENCED)
+DONE: Final = Decision(Error.NONE)
+
+
+@dataclass(frozen=True, slots=True)
+class Rules:
+    """The rules for metadata without a pending change."""
+
+    settings: TransactionSettings
+    new_producer_id: Callable[[], int]
+
+    def is_exhausted(self, epoch: int) -> bool:
+        """Whether a producer needs a new id after this epoch."""
+        return epoch >= self.settings.max_epoch - 1
+
+    def decide(self, old: TransactionMetadata, state: State, *, fences: bool) -> TransactionMetadata:
+        """The record with an outcome."""
+        switches = self.settings.switches
+        if self.settings.version == 1:
+            if fences and not switches.timeout_keeps_epoch:
+                return replace(old, state=state, epoch=old.epoch + 1, last_epoch=NO_EPOCH)
+            return replace(old, state=state)
+        needs_id = self.is_exhausted(old.epoch) and not (fences and switches.timeout_keeps_exhausted_id)
+        next_id = self.new_producer_id() if needs_id else NO_PRODUCER_ID
+        return replace(old, state=state, epoch=old.epoch + 1, last_epoch=old.epoch, next_id=next_id)
+
+    def init_producer_id(self, old: TransactionMetadata, producer: tuple[int, int]) -> Decision:
+        """Give a new epoch to a new process, or to a producer that recovers. An open transaction is aborted first."""
+        is_new = producer[0] == NO_PRODUCER_ID
+        may_fence = is_new or old.is_of(producer)
+        if old.is_ending:
+            return BUSY
+        if old.state is State.ONGOING:
+            if may_fence or (self.settings.switches.any_epoch_fences and producer[0] == old.producer_id):
+                return Decision(Error.CONCURRENT_TRANSACTIONS, self.decide(old, State.PREPARE_ABORT, fences=True))
+            return FENCED
+        if old.state is State.DEAD:
+            return Decision(Error.NONE, TransactionMetadata(State.EMPTY, self.new_producer_id()))
+        if not may_fence:
+            return DONE if old.was_of(producer) else FENCED
+        new = replace(old, state=State.EMPTY, epoch=old.epoch + 1, last_epoch=NO_EPOCH if is_new else old.epoch)
+        if self.is_exhausted(old.epoch):
+            new = replace(new, producer_id=self.new_producer_id(), epoch=0, previous_id=old.producer_id)
+        return Decision(Error.NONE, new)
+
+    def add_partition(self, old: TransactionMetadata, request: AddPartitionsToTxnRequest) -> Decision:
+        """Add a partition to the transaction, which begins if none is open; or only say whether it is a part of it."""
+        if old.is_ending:
+            return BUSY
+        if not old.is_of(request.producer):
+            return FENCED
+        if old.partitions >> request.partition & 1:
+            return DONE
+        if request.verify_only:
+            return Decision(Error.TRANSACTION_ABORTABLE)
+        return Decision(
+            Error.NONE, replace(old, state=State.ONGOING, partitions=old.partitions | 1 << request.partition)
+        )
+
+    def end_transaction(self, old: TransactionMetadata, producer: tuple[int, int], *, commits: bool) -> Decision:
+        """Commit or abort, or recognise a retry. With version 2, a transaction without partitions can be aborted."""
+        switches, is_version_2 = self.settings.switches, self.settings.version == 2
+        if old.is_ending:
+            is_refused = switches.epoch_checked_while_ending and is_version_2 and producer[1] != old.last_epoch
+            return FENCED if is_refused else BUSY
+        is_done = old.state is (State.COMPLETE_COMMIT if commits else State.COMPLETE_ABORT)
+        if not (old.is_of(producer) or (switches.old_epoch_ends_transaction and old.state is State.ONGOING)):
+            is_retry = is_version_2 and old.state >= State.COMPLETE_COMMIT and old.was_of(producer)
+            if is_retry and (is_done or switches.late_commit_is_invalid):
+                return DONE if is_done else Decision(Error.INVALID_TXN_STATE)
+            return FENCED
+        if old.state is State.ONGOING or (is_version_2 and not commits):
+            state = State.PREPARE_COMMIT if commits else State.PREPARE_ABORT
+            return Decision(Error.NONE, self.decide(old, state, fences=False))
+        return DONE if is_done and not is_version_2 else Decision(Error.INVALID_TXN_STATE)
+
+
+def complete(old: TransactionMetadata) -> TransactionMetadata:
+    """The record that says that all partitions have their markers."""
+    state = State.COMPLETE_COMMIT if old.state is State.PREPARE_COMMIT else State.COMPLETE_ABORT
+    new = replace(old, state=state, partitions=0)
+    if old.next_id == NO_PRODUCER_ID:
+        return new
+    return replace(new, producer_id=old.next_id, epoch=0, previous_id=old.producer_id, next_id=NO_PRODUCER_ID)

@@ -1,0 +1,289 @@
+"""How a broker serves transactions: as the coordinator of some ids, and as the leader of partitions that they write to.
+
+Before a leader appends the first batch of a transaction, it asks the coordinator: with version 1 whether the partition
+is a part of the transaction, with version 2 to add it. The answer counts only if the producer's state is still the
+same, since a marker may have come in between. For these requests and for markers, the broker is a client of the others.
+
+Source: kafka.server.AddPartitionsToTxnManager, KafkaApis (handleWriteTxnMarkersRequest) and ReplicaManager
+(handleProduceAppend) of Apache Kafka; KIP-890, KIP-1228.
+Left out: one request for several partitions or transactions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from logproof.model.client.events import Wake
+from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.cluster.group_service import index_of, partition_of_group
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.record_service import read_batch
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER, Timer
+from logproof.model.log.records import batch
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    ACKS_ALL,
+    NO_EPOCH,
+    OFFSETS_TOPIC,
+    TRANSACTIONS_TOPIC,
+    AddOffsetsToTxnRequest,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    Error,
+    FindCoordinatorResponse,
+    FindTransactionCoordinatorRequest,
+    InitTransactionsRequest,
+    OffsetCommitResponse,
+    PartitionId,
+    Produced,
+    ProduceRequest,
+    ProduceResponse,
+    Request,
+    RequestId,
+    Response,
+    TransactionalProduceRequest,
+    TransactionRequest,
+    TransactionResponse,
+    TxnOffsetCommitRequest,
+    WriteTxnMarkerRequest,
+)
+from logproof.model.transactions.coordinator import TransactionCoordinator
+from logproof.model.transactions.metadata import Rules
+from logproof.model.transactions.settings import TransactionSettings
+
+if TYPE_CHECKING:
+    from logproof.model.cluster.broker import Broker
+
+AT_ONCE: Final = 1 - NEVER
+"""The end of a timer that is due whatever the clock says."""
+FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.TRANSACTION_ABORTABLE})
+"""What a coordinator may answer to a leader that is no reason to ask again."""
+Proceed = Callable[[Error, int], None]
+"""Takes the result of a verification, and the time."""
+
+
+class TransactionService(NetworkClient):
+    """What a broker does for transactions."""
+
+    def __init__(self, broker: Broker, settings: TransactionSettings) -> None:
+        self.broker, self.settings = broker, settings
+        self.rules = Rules(settings, broker.new_producer_id)
+        super().__init__(broker.number, broker.settings.brokers, broker.effects, settings.request_timeout_ms, NEVER)
+        self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
+            FindTransactionCoordinatorRequest: self.find_coordinator,
+            **dict.fromkeys((InitTransactionsRequest, AddPartitionsToTxnRequest, EndTxnRequest), self.coordinate),
+            AddOffsetsToTxnRequest: self.add_offsets,
+            TransactionalProduceRequest: self.produce,
+            TxnOffsetCommitRequest: self.commit_offsets,
+            WriteTxnMarkerRequest: self.write_marker,
+        }
+
+    def forget(self) -> None:
+        """Begin without coordinators. The broker's own metadata is all that it needs."""
+        super().forget()
+        self.is_asking = True
+        self.coordinators: dict[int, TransactionCoordinator] = {}
+        """By the indexes of their partitions."""
+
+    # -- as a coordinator
+
+    def index_of(self, transactional_id: str) -> int:
+        """The index of the partition of `__transaction_state` that has an id."""
+        return index_of(transactional_id, self.settings.topic.partitions)
+
+    def leader_of(self, partition: PartitionId) -> int | None:
+        """Who leads a partition, as far as the broker has read."""
+        state = self.broker.metadata.partitions.get(partition)
+        return None if state is None else state.leader
+
+    def broker_of(self, transactional_id: str) -> int | None:
+        """Who coordinates an id, as far as the broker has read."""
+        return self.leader_of(self.broker.metadata.topics[TRANSACTIONS_TOPIC][self.index_of(transactional_id)])
+
+    def find_coordinator(self, request_id: RequestId, request: FindTransactionCoordinatorRequest, _now: int) -> None:
+        """Tell who coordinates an id."""
+        leader, refusal = self.broker_of(request.key), FindCoordinatorResponse(Error.COORDINATOR_NOT_AVAILABLE)
+        self.broker.answer(request_id, refusal if leader is None else FindCoordinatorResponse(Error.NONE, leader))
+
+    def follow(self, replica: Replica, now: int) -> None:
+        """Have a coordinator for a replica that leads in a new epoch, and none for one that does not lead."""
+        index, around = replica.state.index, self.broker.around
+        if index in self.coordinators and self.coordinators[index].epoch != replica.state.leader_epoch:
+            former = self.coordinators.pop(index)
+            former.refuse_waiting()
+            self.send_answers(former)
+            replica.watchers.pop(self, None)
+        if replica.leads and index not in self.coordinators:
+            partition, observer = around.partitions[replica.partition], around.observer.observe_transactions()
+            self.coordinators[index] = TransactionCoordinator(partition, replica, self.rules, observer, now)
+            replica.watchers[self] = self.wake_soon
+            self.wake_soon()
+
+    def wake_soon(self) -> None:
+        """Let the coordinators hear of their high watermarks, in an event of its own."""
+        if self.wake_ms != AT_ONCE:
+            self.wake_ms = AT_ONCE
+            self.effects.append(Timer(self.number, 0, Wake(self.number)))
+
+    def coordinate(self, request_id: RequestId, request: TransactionRequest, now: int) -> None:
+        """Hand a request to the coordinator of its id."""
+        coordinator = self.coordinators.get(self.index_of(request.transactional_id))
+        if coordinator is None:
+            self.broker.answer(request_id, TransactionResponse(Error.NOT_COORDINATOR))
+        else:
+            coordinator.handle(request_id, request, now)
+            self.run(now)
+
+    def add_offsets(self, request_id: RequestId, request: AddOffsetsToTxnRequest, now: int) -> None:
+        """Add the partition of `__consumer_offsets` that has a group."""
+        partition = partition_of_group(self.broker.metadata, request.group_id)
+        if partition is None:
+            self.broker.answer(request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE))
+        else:
+            self.coordinate(
+                request_id, AddPartitionsToTxnRequest(request.transactional_id, request.producer, partition), now
+            )
+
+    def send_answers(self, coordinator: TransactionCoordinator) -> None:
+        """Send what a coordinator has ready."""
+        for request_id, response in coordinator.answers:
+            self.broker.answer(request_id, response)
+        coordinator.answers.clear()
+
+    def work(self, now: int) -> int:
+        """Let the coordinators do what is due, and send their markers. A deleted partition needs none."""
+        wake_ms = NEVER
+        for coordinator in self.coordinators.values():
+            coordinator.commit(now)
+            for name, marker in coordinator.work(now):
+                leader = self.leader_of(marker.partition)
+                if leader is None:
+                    is_deleted = self.broker.metadata.is_deleted(marker.partition)
+                    coordinator.note_marker(name, marker.partition, now, is_written=is_deleted)
+                else:
+                    self.ask(Exchange(leader, marker, partial(take_confirmation, coordinator, name, marker)), now)
+            self.send_answers(coordinator)
+            wake_ms = min((wake_ms, *map(coordinator.due_ms, coordinator.entries.values())))
+        return max(wake_ms, now)
+
+    # -- as the leader of a partition
+
+    def verify(self, request: AddPartitionsToTxnRequest, proceed: Proceed, now: int) -> None:
+        """Go on once a partition is known to be a part of a producer's transaction, or can't be said to be."""
+        broker, switches, (producer_id, epoch) = self.broker, self.settings.switches, request.producer
+        if error := broker.records.check(request.partition, NO_EPOCH):
+            return proceed(error, now)
+        replica = broker.replicas[request.partition]
+        leader_epoch, entry = replica.state.leader_epoch, replica.producers.states.entries.get(producer_id)
+        if entry is not None and epoch < entry.epoch:
+            return proceed(Error.INVALID_PRODUCER_EPOCH, now)
+        if (entry and entry.transaction_start is not None and epoch == entry.epoch) or switches.unverified_transaction:
+            return proceed(Error.NONE, now)
+        coordinator = self.broker_of(request.transactional_id)
+        if coordinator is None:
+            return proceed(Error.CONCURRENT_TRANSACTIONS, now)
+
+        def take(_number: int, response: Response | None, later: int) -> None:
+            is_same = (
+                replica.producers.states.entries.get(producer_id) is entry or switches.verification_outlives_marker
+            )
+            if response is not None and response.error in FINAL:
+                proceed(response.error, later)
+            elif response is None or response.error or not is_same or replica.state.leader_epoch != leader_epoch:
+                proceed(Error.CONCURRENT_TRANSACTIONS, later)
+            else:
+                proceed(Error.NONE, later)
+
+        self.ask(Exchange(coordinator, request, take), now)
+        return None
+
+    def produce(self, request_id: RequestId, request: TransactionalProduceRequest, now: int) -> None:
+        """Append the batch of a transaction."""
+        broker, partition = self.broker, request.partition
+
+        def proceed(error: Error, later: int) -> None:
+            if error:
+                refusal = Produced(error, current_leader=broker.records.leader_of(partition))
+                broker.answer(request_id, ProduceResponse(Error.NONE, (refusal,)))
+            else:
+                plain = ProduceRequest(ACKS_ALL, request.timeout_ms, ((partition, request.batch),))
+                broker.records.produce(request_id, plain, later, is_verified=True)
+
+        found = broker.records.check(partition, NO_EPOCH) or read_batch(
+            request.batch, ACKS_ALL, broker.replicas[partition]
+        )
+        if isinstance(found, Error):
+            proceed(found, now)
+        else:
+            producer = found.header.producer_id, found.header.producer_epoch
+            self.verify(self.question(request.transactional_id, producer, partition), proceed, now)
+
+    def commit_offsets(self, request_id: RequestId, request: TxnOffsetCommitRequest, now: int) -> None:
+        """Let the coordinator of a group stage offsets."""
+
+        def proceed(error: Error, later: int) -> None:
+            if error:
+                is_elsewhere = error is Error.NOT_LEADER_OR_FOLLOWER
+                self.broker.answer(request_id, OffsetCommitResponse(Error.NOT_COORDINATOR if is_elsewhere else error))
+            else:
+                self.broker.groups.handle(request_id, request, later)
+
+        partition = partition_of_group(self.broker.metadata, request.group_id)
+        if partition is None:
+            proceed(Error.NOT_COORDINATOR, now)
+        else:
+            self.verify(self.question(request.transactional_id, request.producer, partition), proceed, now)
+
+    def question(self, name: str, producer: tuple[int, int], partition: PartitionId) -> AddPartitionsToTxnRequest:
+        """What a leader asks the coordinator."""
+        return AddPartitionsToTxnRequest(name, producer, partition, verify_only=self.settings.version == 1)
+
+    def write_marker(self, request_id: RequestId, request: WriteTxnMarkerRequest, now: int) -> None:
+        """Append a marker, and answer like a producer's batch: once it is replicated."""
+        broker, partition = self.broker, request.partition
+        error = broker.records.check(partition, NO_EPOCH)
+        result = Produced(error) if error else self.append_marker(broker.replicas[partition], request, now)
+        awaited = ProduceRequest(ACKS_ALL, self.timeout_ms, ((partition, b""),))
+        broker.records.answer_when_replicated(request_id, awaited, [result], now)
+
+    def append_marker(self, replica: Replica, request: WriteTxnMarkerRequest, now: int) -> Produced:
+        """Append a marker, unless it is of a former coordinator or transaction. A group's coordinator hears of it."""
+        switches, offset = self.settings.switches, replica.log.end_offset
+        is_of_groups = replica.state.topic.name == OFFSETS_TOPIC
+        office = self.broker.groups.offices.get(replica.state.index) if is_of_groups else None
+        if is_of_groups and not (office and office.coordinator.is_active):
+            return Produced(Error.COORDINATOR_LOAD_IN_PROGRESS)
+        if not replica.accepts_acks_all():
+            return Produced(Error.NOT_ENOUGH_REPLICAS)
+        end = EndTransaction(ControlType.COMMIT if request.committed else ControlType.ABORT, request.coordinator_epoch)
+        record, producer = Record(0, max(now, 0), *encode_control(end)), batch.Producer(*request.producer, -1)
+        marker = EncodedBatch.of(
+            batch.encode(batch.Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
+        )
+        entry = replica.producers.states.entries.get(producer.id)
+        if switches.repeated_marker_refused and self.settings.version == 2 and entry and entry.epoch == producer.epoch:
+            return Produced(Error.INVALID_PRODUCER_EPOCH)
+        version = 1 if switches.marker_of_same_epoch else self.settings.version
+        if error := replica.producers.check_marker(marker.header, end, version):
+            return Produced(error)
+        self.broker.around.partitions[replica.partition].append(replica, marker, ACKS_ALL)
+        if office is not None:
+            office.coordinator.end_transaction(producer.id, replica.log.end_offset, commits=request.committed)
+        return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)
+
+
+def take_confirmation(
+    coordinator: TransactionCoordinator,
+    name: str,
+    marker: WriteTxnMarkerRequest,
+    _number: int,
+    response: Response | None,
+    now: int,
+) -> None:
+    """Tell a coordinator what a leader has answered to its marker."""
+    is_written = isinstance(response, ProduceResponse) and not response.partitions[0].error
+    coordinator.note_marker(name, marker.partition, now, is_written=is_written)

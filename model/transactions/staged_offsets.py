@@ -1,0 +1,45 @@
+"""The offsets that transactions have staged at a group's coordinator. They count once their commit marker is written.
+
+Source: OffsetMetadataManager of Apache Kafka (pendingTransactionalOffsets, replayEndTransactionMarker); KIP-447.
+Left out: offsets of the same partition that are committed, expire or are deleted meanwhile, which
+`specs.groups.transactional_offsets` has.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable
+
+from logproof.model.group.coordinator.records import Record
+from logproof.model.group.partitions import PartitionSet
+
+Staged = tuple[str, Record]
+"""A record of an offset, with its group."""
+
+
+class StagedOffsets:
+    """Those of one partition of `__consumer_offsets`."""
+
+    def __init__(self) -> None:
+        self.by_producer: dict[int, list[Staged]] = {}
+        self.ended = deque[tuple[int, list[Staged]]]()
+        """Those whose markers may not be replicated yet, with the end offset of each marker."""
+
+    def stage(self, producer_id: int, group_id: str, records: Iterable[Record]) -> None:
+        """Note the records of a transactional batch."""
+        self.by_producer.setdefault(producer_id, []).extend((group_id, record) for record in records)
+
+    def end(self, producer_id: int, end_offset: int) -> list[Staged]:
+        """Note a marker. Returns what its transaction has staged."""
+        staged = self.by_producer.pop(producer_id, [])
+        self.ended.append((end_offset, staged))
+        return staged
+
+    def is_unstable(self, group_id: str, partitions: PartitionSet, high_watermark: int) -> bool:
+        """Whether a transaction may still change the offset of one of some partitions."""
+        while self.ended and self.ended[0][0] <= high_watermark:
+            self.ended.popleft()
+        every = (*self.by_producer.values(), *(staged for _, staged in self.ended))
+        return any(
+            name == group_id and partitions >> record.key.item & 1 for staged in every for name, record in staged
+        )
