@@ -1,13 +1,21 @@
-"""How a check becomes a test, and what its failure says."""
+"""How a check or a state machine becomes a test, and what its failure says."""
 
 from multiprocessing.reduction import ForkingPickler
 
 import pytest
+from hypothesis import HealthCheck, Phase, settings
+from hypothesis.stateful import run_state_machine_as_test
 
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.evidence.model_checking import search_violation
 from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.runs.judged_run import Result
+from logproof.checkers.runs.known_runs import known_run
+from logproof.checkers.runs.known_switches import bugs_of
+from logproof.checkers.runs.saved import saved_run
+from logproof.checkers.runs.shrinking import shrink
 from logproof.checkers.verdict import Violated
+from logproof.reports.cli.simulate.run_report import explain
 from logproof.reports.counterexample import draw
 from logproof.reports.testing.kept_files import shorten_path
 from logproof.reports.testing.message import message_look
@@ -15,6 +23,7 @@ from logproof.reports.testing.pytest_plugin import kept_file
 from logproof.reports.testing.spec_assertion import explore_everything
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language.instance import at
+from tests.guarantees.machines import Violation
 from tests.guarantees.mutants import find_mutant
 from tests.guarantees.plugin import SUPPORTS
 
@@ -48,5 +57,39 @@ def verify(request, mutant):
         if outcome.complaint:
             pytest.fail(f"{outcome.complaint}\nto reproduce: {check.command}", pytrace=False)
         request.node.user_properties.append((SUPPORTS, outcome.caught is None))
+
+    return run
+
+
+@pytest.fixture
+def drive(request, mutant):
+    """Let Hypothesis drive a machine: a few seeded runs, or many random ones with `--hypothesis-profile long`.
+
+    The events of a run that fails are shrunk, which leaves less than shrinking its steps would. With a known bug, the
+    run that is kept of it comes last, since few bugs show in so few runs.
+    """
+
+    def fail(small):
+        file = kept_file(request, ".json")
+        saved_run.save(saved_run.saved_run_of(small), file)
+        story = "\n".join((small.wrong.problem, *explain(small, full=False)))
+        pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
+
+    def run(machine):
+        is_long = request.config.getoption("hypothesis_profile") == "long"
+        few = {} if is_long else {"max_examples": 6, "stateful_step_count": 30, "derandomize": True}
+        limits = settings(
+            deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck), database=None, **few
+        )
+        bug, found = mutant and mutant.switch_of(machine), None
+        try:
+            run_state_machine_as_test(type(machine.__name__, (machine,), {"bugs": bugs_of(bug)}), settings=limits)
+        except Violation as violation:
+            found = violation.result
+        if found is not None:
+            fail(shrink(found, effort=100_000))
+        if bug and (kept := known_run(bug)) and (wrong := saved_run.replay(kept)):
+            fail(Result(kept.plan, 0, wrong))
+        request.node.user_properties.append((SUPPORTS, True))
 
     return run

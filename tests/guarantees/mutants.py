@@ -7,15 +7,21 @@ from functools import cache
 import pytest
 
 from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations
+from logproof.checkers.runs.known_switches import PRESETS
 from logproof.specs.catalogue import all_specs, find_spec
 from logproof.specs.known_bugs import KNOWN_BUGS
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """What a bug must break in the specs that have it."""
+    """What a bug must break in the specs that have it, and its switches in the reference cluster."""
 
     violations: tuple[ExpectedViolation, ...]
+    switches: tuple[str, ...]
+
+    def switch_of(self, machine):
+        """The switch that a state machine would meet, or None."""
+        return next((name for name in self.switches if PRESETS[name] in machine.presets), None)
 
     def violations_of(self, check):
         """Those that a check of a fixed spec would meet."""
@@ -23,8 +29,9 @@ class Mutant:
 
     def concerns(self, item):
         """Whether a test must fail with the bug."""
-        check = getattr(item, "callspec", None) and item.callspec.params.get("check")
-        return bool(check and "verify" in item.fixturenames and self.violations_of(check))
+        if "drive" in item.fixturenames:
+            return bool(self.switch_of(item.callspec.params["machine"]))
+        return "verify" in item.fixturenames and bool(self.violations_of(item.callspec.params["check"]))
 
 
 def name_of_check(expected):
@@ -34,14 +41,16 @@ def name_of_check(expected):
 
 @cache
 def find_mutant(name):
-    """The bug with an id of `logproof bugs`, or with the name of an ablation."""
+    """The bug with an id of `logproof bugs`, or with the name of an ablation or a switch."""
     every = [expected for spec in all_specs() for expected in expected_violations(spec)]
     bug = next((bug for bug in KNOWN_BUGS if bug.id == name.upper()), None)
     if bug and bug.reason_not_shown:
         raise pytest.UsageError(f"--mutant {name}: no test shows it. {bug.reason_not_shown}")
     found = [one for one in every if ((one.spec, one.variant) in bug.demonstrated_by if bug else one.variant == name)]
-    if not found:
-        near = get_close_matches(name, sorted({one.variant for one in every}))
+    names = [shown for _, shown in (*bug.demonstrated_by, *bug.simulated_by)] if bug else [name]
+    switches = tuple(name for name in names if name in PRESETS)
+    if not found and not switches:
+        near = get_close_matches(name, sorted({one.variant for one in every} | set(PRESETS)))
         hint = f"did you mean {', '.join(near)}?" if near else "`logproof bugs` lists their ids"
         raise pytest.UsageError(f"--mutant {name}: there is no such known bug; {hint}")
-    return Mutant(tuple(found))
+    return Mutant(tuple(found), switches)

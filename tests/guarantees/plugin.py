@@ -4,12 +4,15 @@ import re
 from collections import defaultdict
 
 import pytest
+from hypothesis import settings
 
 from logproof.specs.guarantees import AREAS, GUARANTEES
 
 ID = re.compile(r"[A-Z]+-\d+")
 SUPPORTS = "supports its guarantees"
 """The property of a test that has shown something to hold, and not only caught a planted bug."""
+
+settings.register_profile("long", max_examples=200, stateful_step_count=80)
 
 
 def guarantees_of(nodeid):

@@ -3,6 +3,7 @@
 import pytest
 
 from logproof.checkers.evidence.catalogue import COSTLY
+from logproof.checkers.evidence.results.coverage import all_evidence, coverage
 from logproof.specs.guarantees import GUARANTEES
 from tests.command_line import logproof
 from tests.guarantees.cases import BY_DEFAULT, CHECKS, checks_of, guarantees_of, is_default
@@ -29,6 +30,11 @@ def test_every_guarantee_has_evidence_in_the_default_run():
         return any(bug in check.name for evidence in check.evidence for bug in evidence.catches)
 
     assert {name for c in CHECKS if is_default(c) and not is_control(c) for name in guarantees_of(c)} == set(GUARANTEES)
+
+
+def test_every_guarantee_has_all_the_kinds_of_evidence_that_it_needs_but_that_of_share_groups():
+    missing = {one.guarantee.id: one.missing for one in coverage(all_evidence(CHECKS)) if one.missing}
+    assert missing == {"GRP-6": ("S",)}  # the reference cluster has no share groups
 
 
 def report(case, outcome, *, supports=True):

@@ -6,8 +6,14 @@ pytest tests/guarantees -k LOG-1
 import pytest
 
 from tests.guarantees.cases import checks_of
+from tests.guarantees.machines import ClusterMachine, cases_of
 
 
 @pytest.mark.parametrize("check", checks_of("LOG"))
 def test_evidence(check, verify):
     verify(check)
+
+
+@pytest.mark.parametrize("machine", cases_of(ClusterMachine, "LOG-1 LOG-2 LOG-3 LOG-9"))
+def test_whatever_hypothesis_does_to_the_cluster(machine, drive):
+    drive(machine)

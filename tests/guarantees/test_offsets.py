@@ -6,8 +6,14 @@ pytest tests/guarantees -k OFF-1
 import pytest
 
 from tests.guarantees.cases import checks_of
+from tests.guarantees.machines import Offsets, cases_of
 
 
 @pytest.mark.parametrize("check", checks_of("OFF"))
 def test_evidence(check, verify):
     verify(check)
+
+
+@pytest.mark.parametrize("machine", cases_of(Offsets, "OFF-1 OFF-2 OFF-4"))
+def test_whatever_hypothesis_does_to_the_cluster(machine, drive):
+    drive(machine)

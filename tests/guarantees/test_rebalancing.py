@@ -6,8 +6,14 @@ pytest tests/guarantees -k GRP-1
 import pytest
 
 from tests.guarantees.cases import checks_of
+from tests.guarantees.machines import Rebalancing, cases_of
 
 
 @pytest.mark.parametrize("check", checks_of("GRP"))
 def test_evidence(check, verify):
     verify(check)
+
+
+@pytest.mark.parametrize("machine", cases_of(Rebalancing, "GRP-1 GRP-4 GRP-5"))
+def test_whatever_hypothesis_does_to_the_cluster(machine, drive):
+    drive(machine)

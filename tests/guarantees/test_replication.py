@@ -6,8 +6,14 @@ pytest tests/guarantees -k REP-3
 import pytest
 
 from tests.guarantees.cases import checks_of
+from tests.guarantees.machines import Replication, cases_of
 
 
 @pytest.mark.parametrize("check", checks_of("REP"))
 def test_evidence(check, verify):
     verify(check)
+
+
+@pytest.mark.parametrize("machine", cases_of(Replication, "REP-1 REP-2 REP-4 REP-5 REP-6 REP-7 REP-8"))
+def test_whatever_hypothesis_does_to_the_cluster(machine, drive):
+    drive(machine)

@@ -206,7 +206,7 @@ def test_a_marker_without_records_begins_no_epoch_of_version_2() -> None:
 
 def test_producers_are_forgotten_but_not_with_a_transaction_open() -> None:
     states = after(data_header(0, 0), opening(1, 0, id_=8), data_header(50, 0, id_=9))
-    states.expire(now=1040, expiration_ms=40)
+    states.expire(now=1060, expiration_ms=40)  # only the last one was active within that time
     assert [8, 9] == sorted(states.entries)
 
 
