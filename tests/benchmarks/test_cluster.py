@@ -24,7 +24,7 @@ from logproof.model.protocol import Topic
 RELEASE = "5e26a40"
 ROOT = Path(__file__).parents[2]
 MEASURE = """
-import gc, time
+import gc, statistics, time
 from dataclasses import replace
 from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulation.world.recipes import CALM
@@ -40,7 +40,7 @@ def rate(seed):
     assert run.judge() is None
     return EVENTS / (time.process_time() - start)
 rate(3), gc.freeze()  # as the command does after its first run
-print(max(rate(3) for _ in range(60_000 // EVENTS)))
+print(statistics.harmonic_mean(rate(3) for _ in range(60_000 // EVENTS)))
 """
 BEFORE = """
 from logproof.checkers.simulation.cluster.runs import Run, Settings
@@ -86,7 +86,7 @@ def test_judged_events_beside_the_release(
     benchmark: Any, release: Path, partitions: int, events: int, share: float
 ) -> None:
     def compare() -> tuple[float, float]:
-        """The fastest runs count, which take turns, so that other programs disturb both."""
+        """Both have as many events, and take turns, so that other programs disturb both alike."""
         program = NOW.format(partitions=partitions, events=events)
         rates = [(events_per_second(BEFORE, release), events_per_second(program, ROOT)) for _ in range(3)]
         return max(rate for rate, _ in rates), max(rate for _, rate in rates)

@@ -27,7 +27,7 @@ PLANTED = [
     ),
     (
         Position.handle_epoch_end, "result.leader_epoch, FetchState", "self.offset_epoch, FetchState",
-        ALONE, 36, "the position of a consumer has an epoch that begins after it",
+        ALONE, 535, "the position of a consumer has an epoch that begins after it",
     ),
     (
         Quorum.leave_role, "sorted(self.parked[number])", "()",
