@@ -23,6 +23,7 @@ from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
 from logproof.model.events import CLIENT, Event, Message
 from logproof.model.protocol import (
+    Answer,
     ConsumerGroupHeartbeatRequest,
     GroupRequest,
     JoinGroupRequest,
@@ -37,6 +38,8 @@ from logproof.model.transactions.assumptions import may_answer, may_arrive_late
 from logproof.model.transactions.settings import TransactionSettings
 
 MEMBER_IDS: Final = 1 << 40
+OUTSIDE: Final = 1 << 30
+"""The client that stands for all real ones."""
 ABOUT_MEMBERSHIP: Final = JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest
 
 
@@ -76,13 +79,16 @@ class Deployment:
         self.metadata_offset, self.broker_epochs = 0, [0] * system.cluster.brokers
         self.supervisor: Supervisor | None = None
         self.processors: list[Processor] = []
-        if system.cluster.transactions is not None:
+        self.answers: list[Answer] = []
+        """Those for the client `OUTSIDE`. The caller removes what it has read."""
+        self.clients |= {it.number: it.transactions for it in self.cluster.brokers if it.transactions is not None}
+        if system.processors:
+            if system.cluster.transactions is None:
+                raise ValueError("processors need a cluster with transactions")
             self.add_processors(system.cluster.transactions)
-        elif system.processors:
-            raise ValueError("processors need a cluster with transactions")
 
     def add_processors(self, settings: TransactionSettings) -> None:
-        """Add the applications with transactions and their reader. For transactions, brokers are clients, too."""
+        """Add the applications with transactions and their reader."""
         cluster = self.system.cluster
         if cluster.topics != settings.topics_beside(cluster.topics[0], cluster.offsets_topic) or cluster.groups:
             raise ValueError("a cluster with transactions has their topics, one of inputs, and no other group")
@@ -95,8 +101,7 @@ class Deployment:
         self.processors = [
             Processor(first + n, name, supervisor, range(n, MEMBER_IDS, len(names))) for n, name in enumerate(names)
         ]
-        services = [broker.transactions for broker in self.cluster.brokers if broker.transactions is not None]
-        self.clients |= {it.number: it for it in (*self.processors, Reader(first + len(names), supervisor), *services)}
+        self.clients |= {it.number: it for it in (*self.processors, Reader(first + len(names), supervisor))}
 
     def membership(self, index: int) -> Membership | None:
         """The group of a consumer."""
@@ -177,6 +182,8 @@ class Deployment:
         """Put the responses of brokers on their way."""
         for answer in self.cluster.answers:
             client, number = answer.request_id
+            if client == OUTSIDE:
+                self.answers.append(answer)
             exchange: Exchange | None = self.clients[client].exchanges.get(number) if client in self.clients else None
             if exchange is None or exchange.done is None:
                 continue

@@ -481,6 +481,7 @@ class OffsetFetchRequest(GroupRequest, frozen=True):
     member_id: int
     generation: int
     partitions: PartitionSet
+    require_stable: bool = True
 
 
 class OffsetFetchResponse(Response, frozen=True):

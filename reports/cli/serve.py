@@ -27,6 +27,13 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--advertise", metavar="HOST", help="the name that clients are told, if it is not that of --host"
     )
+    parser.add_argument(
+        "--transaction-version",
+        type=int,
+        choices=(1, 2),
+        default=1,
+        help="2 is KIP-890, which only Java's client has (1)",
+    )
     parser.add_argument("--out", type=Path, metavar="FILE", help="keep the history, for `logproof check`")
 
 
@@ -54,7 +61,7 @@ async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> None:
     from logproof.systems.wire.listeners import Listeners, pass_through  # noqa: PLC0415
     from logproof.systems.wire.recording import Recording  # noqa: PLC0415
 
-    control, stop, has_stopped, lines = Control(), asyncio.Event(), Event(), list[str]()
+    control, stop, has_stopped, lines = Control(arguments.transaction_version), asyncio.Event(), Event(), list[str]()
     cluster, listeners = (
         control.cluster,
         Listeners(control.new_site(), complain=lambda text: print(text, file=sys.stderr)),

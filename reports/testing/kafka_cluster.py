@@ -79,7 +79,7 @@ class KafkaCluster:
         return int(self._run(write))
 
     def read(self, topic: str, partition: int | None = None) -> list[StoredRecord]:
-        """All records that a consumer can read now, of one partition or of one after the other."""
+        """All that a consumer with read_committed can read now, of one partition or of one after the other."""
 
         def read() -> list[StoredRecord]:
             ids, found = self._control.partitions(topic), list[StoredRecord]()

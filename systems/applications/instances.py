@@ -55,13 +55,17 @@ class Instance:
         return None
 
     def kill(self) -> None:
-        """Kill its process. Its sessions end at once, which would take a timeout otherwise."""
+        """Kill its process. Its sessions and transactions end at once, which would take timeouts otherwise."""
         if self.process is not None:
             self.process.kill()
         self.process = None
         self.listeners.drop_connections()
         self.expel()
-        self.listeners.site.members.clear()
+        site = self.listeners.site
+        for transactional_id in sorted(site.transactional_ids):
+            self.control.abort(transactional_id)
+        site.members.clear()
+        site.transactional_ids.clear()
 
     def expel(self) -> None:
         """Remove its consumers from their groups."""

@@ -10,16 +10,20 @@ from typing import Any, Final
 from logproof.checkers.verdict import UserError
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
-from logproof.model.log.records.batch import Batch, encode, records
+from logproof.model.log.records.batch import Batch, BatchHeader, encode, records
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     ACKS_ALL,
     JOINS,
     LEAVES,
+    NO_EPOCH,
     NO_GENERATION,
     NO_MEMBER,
+    NO_PRODUCER_ID,
+    TRANSACTIONS_TOPIC,
     ConsumerGroupHeartbeatRequest,
     GroupRequest,
+    InitTransactionsRequest,
     JoinGroupRequest,
     LeaveGroupRequest,
     PartitionId,
@@ -60,8 +64,8 @@ class StoredRecord:
 class Control:
     """A live cluster. Its methods raise UserError for what does not exist."""
 
-    def __init__(self) -> None:
-        self.cluster, self.registry = LiveCluster(), Registry()
+    def __init__(self, transaction_version: int = 1) -> None:
+        self.cluster, self.registry = LiveCluster(transaction_version), Registry()
 
     def new_site(self) -> Site:
         """For clients that get ports of their own."""
@@ -70,6 +74,7 @@ class Control:
     async def start(self) -> None:
         """Create the topics of the coordinators, so that no client has to wait for them."""
         await create(self._call(), SETTINGS.offsets_topic, {"cleanup.policy": "compact"})
+        await create(self._call(), self.cluster.transactions.topic, {})
         await until(lambda: self.cluster.model.active_coordinator("") is not None, "the coordinator to load")
 
     def _call(self) -> Call:
@@ -124,14 +129,27 @@ class Control:
         return int(result.base_offset)
 
     def read(self, topic: str, index: int) -> list[StoredRecord]:
-        """All records that a consumer can read now."""
+        """All records that a consumer with read_committed can read now."""
         replica = self.cluster.model.partitions[self.partition(topic, index)].replicas[self.leader(topic, index)]
-        log = replica.log
+        log, aborted = replica.log, [ended for ended in replica.producers.ended if ended.is_aborted]
+
+        def is_visible(header: BatchHeader) -> bool:
+            own = (it for it in aborted if it.producer_id == header.producer_id)
+            return not header.is_control and not any(
+                it.first_offset <= header.base_offset < it.marker_offset for it in own
+            )
+
         return [
             StoredRecord(index, it.offset, it.timestamp, it.key, it.value, it.headers)
-            for batch in log.read(log.start_offset, len(log.batches), replica.high_watermark)
+            for batch in log.read(log.start_offset, len(log.batches), replica.last_stable_offset)
+            if is_visible(batch.header)
             for it in records(batch.data)
         ]
+
+    def abort(self, transactional_id: str) -> None:
+        """Abort the open transaction of a producer, and fence it, as if its time were up."""
+        leader = self.cluster.model.metadata.partitions[self.partition(TRANSACTIONS_TOPIC, 0)].leader
+        self.cluster.ask(leader or 0, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
 
     # -- groups
 

@@ -24,23 +24,28 @@ from logproof.model.cluster import events
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.settings import KAFKA
-from logproof.model.events import CLIENT, NEVER, Event, Message
+from logproof.model.deployment import OUTSIDE, Deployment, System
+from logproof.model.events import NEVER, Event, Message
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import PartitionId, Request, RequestId
+from logproof.model.transactions.settings import TransactionSettings
 
+GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=(), group_initial_rebalance_delay_ms=0)
+"""To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
 SETTINGS: Final = replace(
     KAFKA,
     topics=(),
-    group_defaults=GroupSettings(Protocol.COOPERATIVE, topics=(), group_initial_rebalance_delay_ms=0),
+    group_defaults=GROUPS,
     replica_fetch_backoff_ms=10,
     replica_fetch_wait_max_ms=1_000,
     fetch_size=8,
+    producer_switches=ProducerStateSwitches(any_first_sequence=True),  # as in Apache Kafka 4.4
     load_batches=1_000,
     log_cleanup_interval_ms=30_000,
 )
-"""To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
 LOSS_SECONDS: Final = 0.2
 """After so long, a node notices that a message is lost."""
 JUDGEMENT_SECONDS: Final = 1.0
@@ -89,9 +94,11 @@ class Judges(Observer):
 class LiveCluster:
     """Three brokers and a controller. It must be created and used on a running event loop."""
 
-    def __init__(self) -> None:
-        self.loop, self.judges = asyncio.get_running_loop(), Judges()
-        self.model = self.judges.cluster = Cluster(SETTINGS, self.judges)
+    def __init__(self, transaction_version: int = 1) -> None:
+        self.loop, self.judges, self.transaction_version = asyncio.get_running_loop(), Judges(), transaction_version
+        self.transactions = TransactionSettings(transaction_version, group=GROUPS)
+        self._nodes = Deployment(System(replace(SETTINGS, transactions=self.transactions)), self.judges)
+        self.model = self.judges.cluster = self._nodes.cluster
         self.brokers = range(SETTINGS.brokers)
         self.down, self.cut = set[int](), set[int]()
         self.on_kill: list[Callable[[int], None]] = []
@@ -120,17 +127,18 @@ class LiveCluster:
 
     def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
         """Take a request to the door of a broker. Cancel the future if no response is to come."""
-        request_id, answer = RequestId(CLIENT, next(self._numbers)), self.loop.create_future()
+        request_id, answer = RequestId(OUTSIDE, next(self._numbers)), self.loop.create_future()
         self._waiting[request_id] = answer
         answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))
         if broker not in self.down:
             self.model.handle(broker, request_id, request, self.now)
+            self._nodes.send_answers()
             self._settle()
         return answer
 
     def perform(self, event: Event) -> bool:
         """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
-        is_possible = self.model.perform(event, self.now)
+        is_possible = self._nodes.perform(event, self.now)
         self._settle()
         return is_possible
 
@@ -180,7 +188,7 @@ class LiveCluster:
 
     def _settle(self) -> None:
         """Deliver messages until none is on its way, start the timers, and hand out the responses."""
-        model = self.model
+        model = self._nodes
         while model.effects or self._arrivals:
             for effect in model.effects:
                 if isinstance(effect, Message):
@@ -200,7 +208,7 @@ class LiveCluster:
     def _deliver(self, message: Message) -> None:
         ends = {message.sender, message.receiver}
         if ends.isdisjoint(self.down) and (ends.isdisjoint(self.cut) or len(ends) == 1):
-            self.model.perform(message.delivery, self.now)
+            self._nodes.perform(message.delivery, self.now)
         elif message.loss is not None:
             self.loop.call_later(LOSS_SECONDS, self._end_timer, message.loss)
 

@@ -31,6 +31,7 @@ from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Producer
 from logproof.model.protocol import (
     GROUP_RESPONSES,
+    NO_MEMBER,
     ConsumerGroupHeartbeatRequest,
     Error,
     GroupRequest,
@@ -222,7 +223,7 @@ class Coordinator:
         if isinstance(request, OffsetFetchRequest):
             refusal = hosted.group.fetch_error(request)
             is_unstable = self.staged.is_unstable(request.group_id, request.partitions, self.high_watermark)
-            if refusal is None and is_unstable and not self.switches.unstable_offset_fetched:
+            if refusal is None and is_unstable and request.require_stable and not self.switches.unstable_offset_fetched:
                 refusal = Error.UNSTABLE_OFFSET_COMMIT
             offsets = hosted.offsets.fetch(request.partitions) if refusal is None else ()
             self.sent.append((request_id, OffsetFetchResponse(refusal or Error.NONE, offsets)))
@@ -239,7 +240,10 @@ class Coordinator:
         self, hosted: HostedGroup, request_id: RequestId, request: TxnOffsetCommitRequest, now: int
     ) -> None:
         """Write the offsets of a transaction, if the consumer may commit them (KIP-447)."""
-        error = None if self.switches.generation_not_checked else hosted.group.commit_error(request, now)
+        is_anonymous = request.member_id == NO_MEMBER and request.generation < 0  # as before KIP-447
+        error = (
+            None if is_anonymous or self.switches.generation_not_checked else hosted.group.commit_error(request, now)
+        )
         if error is not None or not self.log.is_writable:
             self.sent.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
             return

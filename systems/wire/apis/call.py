@@ -23,6 +23,8 @@ from logproof.model.protocol import (
     ProduceResponse,
     Request,
     Response,
+    TransactionalProduceRequest,
+    TransactionResponse,
 )
 from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.live_cluster import LiveCluster
@@ -110,6 +112,7 @@ class Site:
     addresses: list[tuple[str, int]] = field(default_factory=list)
     members: set[tuple[str, int]] = field(default_factory=set)
     """The groups that these clients have joined, with the numbers of their member ids."""
+    transactional_ids: set[str] = field(default_factory=set)
     fetch_bytes_max: int = 1 << 30
     """So much of a partition a fetch gets at most, but always one batch."""
 
@@ -214,6 +217,8 @@ def refusal_of(request: Request, error: Error) -> Response:
     """The response that refuses all of a request."""
     if isinstance(request, ProduceRequest):
         return ProduceResponse(Error.NONE, (Produced(error),) * len(request.batches))
+    if isinstance(request, TransactionalProduceRequest):
+        return ProduceResponse(Error.NONE, (Produced(error),))
     if isinstance(request, FetchRequest):
         return FetchResponse(Error.NONE, (Fetched(error),) * len(request.partitions))
-    return GROUP_RESPONSES[type(request)](error)
+    return GROUP_RESPONSES.get(type(request), TransactionResponse)(error)

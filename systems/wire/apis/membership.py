@@ -25,6 +25,7 @@ from logproof.model.protocol import (
     ConsumerGroupHeartbeatRequest,
     Error,
     FindCoordinatorRequest,
+    FindTransactionCoordinatorRequest,
     HeartbeatRequest,
     JoinGroupRequest,
     JoinGroupResponse,
@@ -39,7 +40,7 @@ SESSION_TIMEOUTS_MS: Final = range(6_000, 1_800_001)
 HEARTBEAT_INTERVAL_MS: Final = 200
 """What members of KIP-848 are told. Apache Kafka tells them 5 s."""
 ASSIGNORS: Final = (None, "uniform", "range")
-GROUP: Final = 0
+GROUP, TRANSACTION = 0, 1
 
 
 async def find_coordinator(call: Call) -> Fields:
@@ -47,10 +48,12 @@ async def find_coordinator(call: Call) -> Fields:
     found = list[Fields]()
     for key in call.body.get("coordinator_keys", [call.body.get("key")]):
         result: Fields = {"key": key, "node_id": -1, "port": -1, "error_message": None}
-        if call.body.get("key_type", GROUP) != GROUP:
+        if (kind := call.body.get("key_type", GROUP)) not in (GROUP, TRANSACTION):
             found.append(result | {"error_code": ErrorCode.invalid_request})
             continue
-        response = await call.ask(FindCoordinatorRequest(key))
+        response = await call.ask(
+            FindCoordinatorRequest(key) if kind == GROUP else FindTransactionCoordinatorRequest(key)
+        )
         found.append(result | ({"error_code": response.error} if response.error else call.address(response.node_id)))
     return {"coordinators": found, **(found[0] if found else {})}
 

@@ -75,13 +75,15 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
         named = call.partitions(group["topics"], "partition_indexes")
     wanted = set_of(one.partition for one in named if one.partition is not None)
     member, epoch = call.registry.member(group.get("member_id")), group.get("member_epoch", NO_GENERATION)
-    response = await call.ask(OffsetFetchRequest(member, epoch, wanted, group_id=group_id))
-    if response.error and call.version >= 2:
+    response = await call.ask(
+        OffsetFetchRequest(member, epoch, wanted, call.body.get("require_stable", False), group_id=group_id)
+    )
+    if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
     found, answers = {it.partition: it for it in response.offsets}, list[tuple[Named, Fields]]()
     for one in named:
         partition, offset, leader_epoch = found.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
-        if offset != NO_OFFSET or not wants_all:
+        if offset != NO_OFFSET or response.error or not wants_all:
             text = call.registry.offset_metadata.get((group_id, partition, offset), "")
             fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
             answers.append((one, fields | {"error_code": response.error}))

@@ -6,7 +6,7 @@ Left out: fetch sessions, fetch.min.bytes, fetching from followers, hints at the
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from logproof.model.log.records.batch import read_header, records
@@ -17,7 +17,6 @@ from logproof.model.protocol import (
     LATEST,
     NO_EPOCH,
     NO_OFFSET,
-    OFFSETS_TOPIC,
     EpochQuery,
     Error,
     Fetched,
@@ -30,12 +29,21 @@ from logproof.model.protocol import (
     PartitionId,
     Produced,
     ProduceRequest,
+    TransactionalProduceRequest,
 )
 from logproof.systems.wire.apis.call import Call, Named, by_topic, paired
+from logproof.systems.wire.apis.topics import is_internal
 from logproof.systems.wire.codec import Fields
 
 MAX_TIMESTAMP, EARLIEST_LOCAL = -3, -4
 FETCH_WAIT_MAX_MS: Final = 30_000
+READ_COMMITTED: Final = 1
+OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
+    Error.PRODUCER_FENCED: (1 << 15, Error.INVALID_PRODUCER_EPOCH),
+    Error.TRANSACTION_ABORTABLE: (11, Error.INVALID_TXN_STATE),
+    Error.CONCURRENT_TRANSACTIONS: (12, Error.NOT_ENOUGH_REPLICAS),
+}
+"""The first version of Produce that has an error, and what earlier ones get."""
 
 
 async def produce(call: Call) -> Fields | None:
@@ -50,16 +58,27 @@ async def produce(call: Call) -> Fields | None:
         if call.is_carried_out:
             call.site.cluster.ask(call.broker, request).cancel()
         return None
-    results = iter((await call.ask(request)).partitions)
+    if body["transactional_id"] is None:
+        results = iter((await call.ask(request)).partitions)
+    else:
+        results = iter([await produce_in_transaction(call, *batch) for batch in batches])
     answers = [(one, produced(call, one, Produced(error) if error else next(results))) for one, error in named]
     return {"responses": by_topic(answers, "partition_responses")}
+
+
+async def produce_in_transaction(call: Call, partition: PartitionId, batch: bytes) -> Produced:
+    """Append a batch once its coordinator has confirmed its transaction."""
+    request = TransactionalProduceRequest(call.body["transactional_id"], call.body["timeout"], partition, batch)
+    result: Produced = (await call.ask(request)).partitions[0]
+    since, old = OLD_ERRORS.get(result.error, (0, result.error))
+    return Produced(old) if call.version < since else result
 
 
 def refusal_of_batch(call: Call, one: Named) -> Error:
     """Why a batch does not get to the broker's door, if it does not."""
     if one.partition is None:
         return one.unknown
-    if one.topic["name"] == OFFSETS_TOPIC:
+    if is_internal(one.topic["name"]):
         return Error.INVALID_TOPIC_EXCEPTION
     data = one.fields["records"] or b""
     if len(data) < LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END]):
@@ -90,19 +109,27 @@ async def fetch(call: Call) -> Fields:
         if one.partition is not None
     )
     is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
-    response = await call.ask(FetchRequest(parts, 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)))
-    answers = ((one, fetched(it or Fetched(one.unknown))) for one, it in paired(named, response.partitions))
+    wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
+    response = await call.ask(FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED))
+    answers = ((one, fetched(call, one, it or Fetched(one.unknown))) for one, it in paired(named, response.partitions))
     return {"responses": by_topic(answers)}
 
 
-def fetched(result: Fetched) -> Fields:
+def stable(call: Call, one: Named, high_watermark: int) -> int:
+    """The last stable offset of a partition."""
+    replica = call.site.cluster.model.brokers[call.broker].replicas.get(-1 if one.partition is None else one.partition)
+    return high_watermark if replica is None else min(high_watermark, replica.last_stable_offset)
+
+
+def fetched(call: Call, one: Named, result: Fetched) -> Fields:
     """What was read of a partition."""
+    aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {
         "error_code": result.error,
         "high_watermark": result.high_watermark,
-        "last_stable_offset": result.high_watermark,
+        "last_stable_offset": stable(call, one, result.high_watermark),
         "log_start_offset": result.log_start_offset,
-        "aborted_transactions": None,
+        "aborted_transactions": aborted if call.body["isolation_level"] == READ_COMMITTED else None,
         "records": result.records,
     }
 
@@ -126,6 +153,11 @@ async def list_offsets(call: Call) -> Fields:
         if found.offset != NO_OFFSET and time_of(call, one) >= 0:
             time = next(committed_records(call, one.partition or 0, found.offset)).timestamp
         fields = {"error_code": found.error, "offset": found.offset, "leader_epoch": found.leader_epoch}
+        if (
+            call.body.get("isolation_level") == READ_COMMITTED
+            and (end := stable(call, one, found.offset + 1)) <= found.offset
+        ):
+            fields["offset"], time = end if time < 0 else NO_OFFSET, -1
         answers.append((one, fields | {"timestamp": time}))
     return {"topics": by_topic(answers)}
 

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Final, NamedTuple
 
 from logproof.checkers.verdict import UserError
-from logproof.systems.wire.apis import configs, group_admin, membership, offsets, producers, records, topics
+from logproof.systems.wire.apis import configs, group_admin, membership, offsets, records, topics, transactions
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -14,6 +14,7 @@ API_VERSIONS: Final = 18
 REFUSABLE: Final = (
     *("Produce", "Fetch", "OffsetCommit", "OffsetFetch"),
     *("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat"),
+    *("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"),
 )
 """The requests that a fault can answer with any error."""
 
@@ -35,13 +36,16 @@ def error_code(error: str | int) -> int:
     return int(found)
 
 
-async def api_versions(_call: Call) -> Fields:
+async def api_versions(call: Call) -> Fields:
     """Tell the versions. Produce is offered from version 0, as in Apache Kafka, or librdkafka would not compress."""
     keys = [
         {"api_key": key, "min_version": api.lowest if key else 0, "max_version": api.highest}
         for key, api in APIS.items()
     ]
-    return {"api_keys": keys}
+    level = call.site.cluster.transaction_version
+    feature = {"name": "transaction.version", "max_version": 2, "min_version_level": level, "max_version_level": level}
+    features = {"supported_features": [feature], "finalized_features": [feature], "finalized_features_epoch": 1}
+    return {"api_keys": keys} | (features if call.version >= 4 else {})
 
 
 APIS: Final[Mapping[int, Api]] = {
@@ -61,8 +65,12 @@ APIS: Final[Mapping[int, Api]] = {
     API_VERSIONS: Api("ApiVersions", 0, 4, api_versions),
     19: Api("CreateTopics", 2, 7, topics.create_topics),
     20: Api("DeleteTopics", 1, 6, topics.delete_topics),
-    22: Api("InitProducerId", 0, 5, producers.init_producer_id),
+    22: Api("InitProducerId", 0, 5, transactions.init_producer_id),
     23: Api("OffsetForLeaderEpoch", 2, 4, records.offset_for_leader_epoch),
+    24: Api("AddPartitionsToTxn", 0, 3, transactions.add_partitions_to_txn),
+    25: Api("AddOffsetsToTxn", 0, 4, transactions.add_offsets_to_txn),
+    26: Api("EndTxn", 0, 5, transactions.end_txn),
+    28: Api("TxnOffsetCommit", 0, 5, transactions.txn_offset_commit),
     32: Api("DescribeConfigs", 1, 4, configs.describe_configs),
     37: Api("CreatePartitions", 0, 3, topics.create_partitions),
     42: Api("DeleteGroups", 0, 2, group_admin.delete_groups),

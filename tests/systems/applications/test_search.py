@@ -27,6 +27,7 @@ MISTAKES = {
     "confluent commits_the_whole_poll": ("at-least-once", "lost"),
     "confluent retries_without_idempotence": ("at-most-once", "repeated"),
     "confluent inserts_again": ("exactly-once", "repeated"),
+    "confluent commits_outside_the_transaction": ("exactly-once", "repeated"),
     "aiokafka awaits_only_the_buffer": ("at-least-once", "lost"),
     "aiokafka logs_and_goes_on": ("at-least-once", "lost"),
     "aiokafka sends_before_it_commits": ("at-most-once", "repeated"),

@@ -12,7 +12,14 @@ from io import BytesIO
 
 import aiokafka
 import kafka
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    Consumer,
+    ConsumerGroupTopicPartitions,
+    IsolationLevel,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka.admin import (
     AdminClient,
     AlterConfigOpType,
@@ -33,6 +40,7 @@ from logproof.systems.wire.codec import entity_of, plain
 
 SCRIPTS = {}
 SECONDS = 20
+COMMITTED = IsolationLevel.READ_COMMITTED
 KEYS = {api.name: key for key, api in APIS.items()}
 pause = threading.Event().wait
 
@@ -237,6 +245,7 @@ def sequence(c, case):
     return c.produce(batch(2, (number, 1, 0))), c.produce(batch(2, (number, *case)))
 
 
+@scripts(empty=0, used=1)
 def first_sequence_is_not_0_in_log(c, case):
     c.create()
     c.send([b"a"] * case)
@@ -448,6 +457,98 @@ def delete_group(c):
     (listed,) = outcome(c.admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(c.name)])).topic_partitions
     is_listed = c.name in [it.group_id for it in c.admin.list_consumer_groups().result(SECONDS).valid]
     return listed.offset, is_listed, *(outcome(c.admin.delete_consumer_groups([c.name])) for _ in range(2))
+
+
+# -- transactions
+
+
+def begin(c, values=(b"a",)):
+    producer = Producer(c.common | {"transactional.id": c.name, "retry.backoff.ms": 10})
+    producer.init_transactions(SECONDS)
+    producer.begin_transaction()
+    for value in values:
+        producer.produce(c.name, value)
+    producer.flush(SECONDS)
+    return producer
+
+
+@scripts(committed=("read_committed", 1), uncommitted=("read_uncommitted", 2))
+def abort_and_read(c, case):
+    c.create()
+    producer = begin(c)
+    producer.abort_transaction(SECONDS)
+    producer.begin_transaction()
+    producer.produce(c.name, b"b")
+    producer.commit_transaction(SECONDS)
+    return [(it.offset(), it.value().decode()) for it in c.read(case[1], {"isolation.level": case[0]})]
+
+
+@script
+def open_transaction(c):
+    c.create()
+    producer = begin(c)
+    topics = [{"topic": c.name, "partitions": [{"partition_max_bytes": 999}]}]
+    (found,) = exchange(c.leader(), "Fetch", 11, isolation_level=1, topics=topics)["responses"][0]["partitions"]
+    latest = outcome(c.admin.list_offsets({TopicPartition(c.name, 0): OffsetSpec.latest()}, isolation_level=COMMITTED))
+    producer.abort_transaction(SECONDS)
+    return found["high_watermark"], found["last_stable_offset"], len(found["records"] or b""), latest.offset
+
+
+@script
+def zombie_is_fenced(c):
+    c.create()
+    zombie = begin(c)
+    begin(c, [b"b"]).commit_transaction(SECONDS)
+    try:
+        zombie.commit_transaction(SECONDS)
+    except KafkaException as error:
+        return error.args[0].name(), c.read(1)[0].value().decode()
+    return None
+
+
+@scripts(commit="commit_transaction", abort="abort_transaction")
+def offsets_in_a_transaction(c, case):
+    c.create()
+    c.send([b"a"])
+    consumer, producer = c.consumer(), begin(c, ())
+    consumer.poll(SECONDS)
+    producer.send_offsets_to_transaction([TopicPartition(c.name, 0, 1)], consumer.consumer_group_metadata(), SECONDS)
+
+    def fetch(*, is_stable=True):
+        topics = [{"name": c.name, "partition_indexes": [0]}]
+        (found,) = c.to_group("OffsetFetch", 7, topics=topics, require_stable=is_stable)["topics"][0]["partitions"]
+        return found["error_code"], found["committed_offset"]
+
+    before = fetch(), fetch(is_stable=False)
+    getattr(producer, case)(SECONDS)
+    consumer.close()
+    return before, eventually(fetch, lambda it: not it[0])
+
+
+@script
+def transaction_with_aiokafka(c):
+    async def talk():
+        producer = aiokafka.AIOKafkaProducer(bootstrap_servers=c.servers, transactional_id=c.name)
+        async with producer, producer.transaction():
+            await producer.send(c.name, b"a")
+            await producer.send_offsets_to_transaction({aiokafka.TopicPartition(c.name, 0): 0}, c.name)
+
+    c.create()
+    asyncio.run(asyncio.wait_for(talk(), SECONDS))
+    return c.read(1)[0].value().decode()
+
+
+@script
+def transaction_with_kafka_python(c):
+    c.create()
+    producer = kafka.KafkaProducer(bootstrap_servers=c.servers.split(","), transactional_id=c.name)
+    producer.init_transactions()
+    for value, end in ((b"a", producer.abort_transaction), (b"b", producer.commit_transaction)):
+        producer.begin_transaction()
+        producer.send(c.name, value).get(SECONDS)
+        end()
+    producer.close()
+    return c.read(1)[0].value().decode()
 
 
 # -- the other clients

@@ -29,6 +29,8 @@ FIELDS = {
     "topic_data": [TOPIC],
     "resources": [{"resource_type": 2, "resource_name": "t", "configs": [{"name": "segment.ms", "value": "1"}]}],
     "members": [{}],
+    "transactional_id": "x",
+    "transaction_timeout": 1,
     "subscribed_topic_names": ["t"],
     **{name: ["g"] for name in ("groups_names", "group_ids", "coordinator_keys")},
 }

@@ -1,0 +1,103 @@
+"""InitProducerId, and the requests of transactions. Old versions get the error codes that their clients know.
+
+Source: KafkaApis and AddPartitionsToTxnManager of Apache Kafka; KIP-98, KIP-447, KIP-588, KIP-890.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_GENERATION,
+    NO_PRODUCER_ID,
+    AddOffsetsToTxnRequest,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    Error,
+    InitProducerIdRequest,
+    InitTransactionsRequest,
+    TxnOffsetCommitRequest,
+)
+from logproof.systems.wire.apis.call import Call, by_topic
+from logproof.systems.wire.apis.membership import identity
+from logproof.systems.wire.apis.offsets import committed, offsets_in
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+TIMEOUT_MAX_MS: Final = 900_000
+COMMIT_ERRORS: Final[Mapping[int, Error]] = {
+    Error.PRODUCER_FENCED: Error.INVALID_PRODUCER_EPOCH,
+    Error.CONCURRENT_TRANSACTIONS: Error.COORDINATOR_LOAD_IN_PROGRESS,
+    Error.STALE_MEMBER_EPOCH: Error.ILLEGAL_GENERATION,
+    Error.TRANSACTION_ABORTABLE: Error.INVALID_TXN_STATE,
+}
+
+
+def producer_in(fields: Fields) -> tuple[int, int]:
+    """The id and the epoch of a producer, if it has any."""
+    return fields.get("producer_id", NO_PRODUCER_ID), fields.get("producer_epoch", NO_EPOCH)
+
+
+def known_error(call: Call, error: int, fenced_since: int = 2) -> int:
+    """The error for the version of a request."""
+    return Error.INVALID_PRODUCER_EPOCH if error == Error.PRODUCER_FENCED and call.version < fenced_since else error
+
+
+async def init_producer_id(call: Call) -> Fields:
+    """Give a producer its id and epoch."""
+    name, refused = call.body["transactional_id"], {"producer_id": NO_PRODUCER_ID, "producer_epoch": NO_EPOCH}
+    if name is not None:
+        if not name or not 0 < call.body["transaction_timeout"] <= TIMEOUT_MAX_MS:
+            return refused | {
+                "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
+            }
+        call.site.transactional_ids.add(name)
+    request = InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer_in(call.body))
+    response = await call.ask(request)
+    if response.error:
+        return refused | {"error_code": known_error(call, response.error, 4)}
+    return {"producer_id": response.producer_id, "producer_epoch": response.producer_epoch}
+
+
+async def add_partitions_to_txn(call: Call) -> Fields:
+    """Add partitions to a transaction, one after the other. None is added if one is unknown."""
+    body = {name.removeprefix("v3_and_below_"): value for name, value in call.body.items()}
+    named, error = call.partitions(body["topics"], "partitions"), 0
+    if any(one.partition is None for one in named):
+        error = ErrorCode.operation_not_attempted
+    for partition in (one.partition for one in named if one.partition is not None):
+        request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition)
+        error = error or known_error(call, (await call.ask(request)).error)
+    answers = ((one, {"partition_error_code": one.unknown if one.partition is None else error}) for one in named)
+    return {"results_by_topic_v3_and_below": by_topic(answers, "results_by_partition")}
+
+
+async def add_offsets_to_txn(call: Call) -> Fields:
+    """Add the offsets of a group to a transaction."""
+    request = AddOffsetsToTxnRequest(call.body["transactional_id"], producer_in(call.body), call.body["group_id"])
+    return {"error_code": known_error(call, (await call.ask(request)).error)}
+
+
+async def txn_offset_commit(call: Call) -> Fields:
+    """Stage offsets."""
+    body, named = call.body, call.partitions(call.body["topics"], "partitions")
+    request = TxnOffsetCommitRequest(
+        *identity(call, body),
+        body.get("generation_id", NO_GENERATION),
+        offsets_in(named),
+        body["transactional_id"],
+        producer_in(body),
+        group_id=body["group_id"],
+    )
+    error = (await call.ask(request)).error
+    return committed(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
+
+
+async def end_txn(call: Call) -> Fields:
+    """Commit or abort."""
+    body = call.body
+    response = await call.ask(EndTxnRequest(body["transactional_id"], producer_in(body), body["committed"]))
+    if response.error:
+        return {"error_code": known_error(call, response.error)}
+    return {"producer_id": response.producer_id, "producer_epoch": response.producer_epoch}
