@@ -16,7 +16,7 @@ from types import FrameType
 
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.history.formats.json_lines_writer import Recorder
-from logproof.checkers.verdict import UserError
+from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.reports.cli.recording import SIMULATION
 from logproof.reports.cli.recording.figures import as_json, as_text
 from logproof.systems.brokers.existing_cluster import Cluster
@@ -24,9 +24,9 @@ from logproof.systems.catalogue import SYSTEMS, find_system
 from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in
 from logproof.systems.system import System
 from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe
-from logproof.systems.workload.record import Recording, record
+from logproof.systems.workload.record import HEALED, Recording, record
 from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
-from logproof.systems.workload.settings import check_acks, draw_workload, format_workload
+from logproof.systems.workload.settings import KAFKA_NAMES, check_acks, draw_workload, format_workload
 
 OPERATIONS = 1_000
 INCOMPLETE = 2
@@ -72,7 +72,8 @@ def add(parser: ArgumentParser) -> None:
 def run(arguments: Namespace) -> int:
     """Record a history. Returns 0, or 2 if a client gave up or not everything could be read at the end.
 
-    With a recipe, it is also 1 or 2 if the history does not show what the recipe promises (see `Outcome`).
+    With a recipe, it is also 1 or 2 if the history does not show what the recipe promises (see `Outcome`). Without one,
+    the code for a user's cluster is that of the verdict on its history.
     """
     refuse_unwritable(arguments.out)
     recipe = None if arguments.recipe is None else find_recipe(arguments.recipe)
@@ -85,6 +86,8 @@ def run(arguments: Namespace) -> int:
     result = _record_requested(arguments, recipe)
     if result is None:
         return 0
+    if recipe is None and result.complete and arguments.bootstrap is not None and arguments.out.is_file():
+        return _judge(result, arguments)
     if recipe is None or not result.complete:
         _print_figures(result, arguments, {})
         return 0 if result.complete else INCOMPLETE
@@ -114,6 +117,21 @@ def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
         raise UserError(f"--recipe {arguments.recipe}: needs a known bug, so it is for `logproof record {SIMULATION}`")
 
 
+def _judge(result: Recording, arguments: Namespace) -> int:
+    """Tell the verdict on the recording of a user's cluster, and under which faults it was made."""
+    from logproof.checkers.history.formats.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.reports.cli.recording.recipe_outcome import tell_verdict  # noqa: PLC0415
+
+    verdict, lines = tell_verdict(read_history(arguments.out))
+    _print_figures(result, arguments, {"verdict": verdict})
+    if not arguments.json:
+        seen = "; ".join(dict.fromkeys(text for text in result.faults if text != HEALED))
+        print(
+            "", *lines, f"faults seen: {seen or 'none, so this says nothing about what a failure would do'}", sep="\n"
+        )
+    return EXIT_CODES[verdict]
+
+
 def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording | None:
     """Record the requested system. Returns None if only the plan was to be printed."""
     _refuse_real_system(arguments, recipe)
@@ -131,7 +149,8 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
             print("the simulated reference cluster, with", *configuration, sep="\n")
         return result
     system, settings, file = _requested_system(arguments)
-    asked = {**settings, **(recipe.settings if recipe else {}), **given}
+    asked = {**(recipe.settings if recipe else {}), **given}
+    asked = {**settings, **_defaults_of(system, arguments, asked), **asked}
     if recipe is not None:
         asked["fault_kinds"] = _possible_fault(system, asked)
     workload = draw_workload(arguments.seed, arguments.operations, asked, system.faults)
@@ -148,6 +167,17 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
         print(f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}")
     with interrupt_on_sigterm(), report_errors_in(file) if file else nullcontext():
         return _record(system, plan, arguments)
+
+
+def _defaults_of(cluster: System, arguments: Namespace, asked: Mapping[str, object]) -> Mapping[str, object]:
+    """Say what will be created in a user's cluster, and find out what its topics are like unless that is given."""
+    if not isinstance(cluster, Cluster) or arguments.plan or arguments.out is None:
+        return {}
+    draw_workload(arguments.seed, arguments.operations, {**asked, "fault_kinds": ""})  # it refuses a wrong setting
+    if not arguments.json:
+        print(f"this creates topics, groups and transactional ids named {cluster.prefix}*, and removes the first two")
+    is_given = {"replication", "min_insync_replicas"} <= {KAFKA_NAMES.get(name, name) for name in asked}
+    return {} if is_given else cluster.defaults()
 
 
 def _possible_fault(system: System, asked: Mapping[str, object]) -> object:

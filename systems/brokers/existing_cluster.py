@@ -1,20 +1,49 @@
 """A cluster that the user runs.
 
-All topics, groups and ids get a prefix of their own, and the topics are removed afterwards. Left out: faults. Whoever
-runs the cluster can cause them while it is recorded.
+All topics, groups and ids get a prefix of their own, and topics and groups are removed afterwards. Whoever runs the
+cluster can cause faults while it is recorded: they are noticed in its metadata.
+
+Source: KIP-464, for the defaults of a cluster.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import NamedTuple
 
 from logproof.systems.kafka_client.client import connect
-from logproof.systems.kafka_client.library import Endpoint, make_topics, remove_topics, wait_for_brokers
-from logproof.systems.system import Client, ClientSettings, Topics
+from logproof.systems.kafka_client.library import (
+    Endpoint,
+    Foreign,
+    admin_client,
+    defaults_of,
+    library,
+    make_topics,
+    remove_groups,
+    remove_topics,
+    wait_for_brokers,
+)
+from logproof.systems.system import Client, ClientSettings, Topics, format_key
 
 ANSWER_SECONDS = 20.0
 TOKEN_BYTES = 4
+
+
+class Layout(NamedTuple):
+    """The brokers that are alive, the leader of each key, and whether all its replicas are in sync."""
+
+    brokers: frozenset[int]
+    leaders: Mapping[str, int]
+    is_in_sync: bool
+
+    def changes_since(self, before: Layout) -> list[str]:
+        """The faults that it shows."""
+        moved = [key for key, leader in self.leaders.items() if before.leaders.get(key, leader) != leader]
+        lost = [f"broker {broker} is gone" for broker in sorted(before.brokers - self.brokers)]
+        changes = lost + [f"the leader of {', '.join(moved)} has changed"] * bool(moved)
+        return changes or ["a replica is out of sync"] * (before.is_in_sync and not self.is_in_sync)
 
 
 class Cluster:
@@ -27,15 +56,52 @@ class Cluster:
         # Topics of an earlier recording would show values that this one has not sent.
         self._endpoint = Endpoint(bootstrap, settings, f"logproof-{os.urandom(TOKEN_BYTES).hex()}-")
         self._made: tuple[str, ...] = ()
+        self._groups = set[str]()
+        self._admin: Foreign = None
+        self._layout: Layout | None = None
+        self._brokers = frozenset[int]()
+
+    @property
+    def prefix(self) -> str:
+        """How the names of all that it creates begin."""
+        return self._endpoint.prefix
+
+    def defaults(self) -> dict[str, object]:
+        """The settings of a workload whose topics are like any new topic of the cluster. Raises UserError."""
+        self.start()
+        replicas, config = defaults_of(self._endpoint)
+        return {
+            "replication": replicas,
+            "min_insync_replicas": min(int(config.get("min.insync.replicas", 1)), replicas),
+            "unclean_elections": config.get("unclean.leader.election.enable", "false"),
+        }
+
+    def notice(self) -> tuple[list[str], bool]:
+        """The faults since the last call, and whether the cluster is whole again."""
+        self._admin, before = self._admin or admin_client(self._endpoint), self._layout
+        with suppress(library().KafkaException):
+            found = self._admin.list_topics(timeout=1)
+            topics = {
+                name: found.topics[self.prefix + name] for name in self._made if self.prefix + name in found.topics
+            }
+            parts = {format_key(name, n): it for name, topic in topics.items() for n, it in topic.partitions.items()}
+            is_in_sync = all(len(it.isrs) == len(it.replicas) for it in parts.values())
+            self._layout = now = Layout(
+                frozenset(found.brokers), {key: parts[key].leader for key in sorted(parts)}, is_in_sync
+            )
+            self._brokers |= now.brokers
+            return now.changes_since(before or now), is_in_sync and now.brokers == self._brokers
+        return [], False
 
     def start(self) -> None:
         """Check that the cluster answers."""
         wait_for_brokers(self._endpoint, 1, ANSWER_SECONDS)
 
     def stop(self) -> None:
-        """Remove the created topics."""
+        """Remove the created topics and groups."""
         made, self._made = self._made, ()
         if made:
+            remove_groups(self._endpoint, sorted(self._groups))
             remove_topics(self._endpoint, made)
 
     def prepare(self, topics: Topics) -> None:
@@ -45,6 +111,7 @@ class Cluster:
 
     def client(self, settings: ClientSettings) -> Client:
         """Create a client."""
+        self._groups.add(settings.group)
         return connect(self._endpoint, settings)
 
     def inject(self, fault: str, key: str) -> str:

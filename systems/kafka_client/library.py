@@ -16,6 +16,8 @@ from logproof.systems.system import Topics, parse_key
 
 PAUSE_SECONDS = 0.1
 """The pause between two requests while waiting for something."""
+DEFAULT = -1
+"""In place of a replication factor: that of the cluster."""
 Foreign = Any
 """An object of confluent-kafka, which has no types."""
 _LOGGER = logging.getLogger("logproof.librdkafka")
@@ -140,6 +142,36 @@ def wait_for_isr(at: Endpoint, key: str, isr: Collection[int], seconds: float) -
                 return
         Event().wait(PAUSE_SECONDS)
     raise UserError(f"{at.bootstrap}: the ISR of {key} is {sorted(found)} after {seconds:.0f} s, not {sorted(isr)}")
+
+
+def defaults_of(at: Endpoint) -> tuple[int, dict[str, str]]:
+    """The replicas and the configuration that a new topic gets. One is created to see. Raises UserError."""
+    name, admin = "defaults", admin_client(at)
+    try:
+        make_topics(at, Topics((name,), 1, DEFAULT))
+        end = now() + 30
+        while True:
+            try:
+                (config,) = admin.describe_configs([_admin().ConfigResource("topic", at.prefix + name)]).values()
+                values = {key: entry.value for key, entry in config.result(30).items()}
+                return len(admin.list_topics(timeout=10).topics[at.prefix + name].partitions[0].replicas), values
+            except (library().KafkaException, KeyError) as error:  # the broker may not have heard of the topic yet
+                if now() > end or "AUTHORIZATION" in str(error):
+                    right = "give them with --set replication=3 --set min_insync_replicas=2"
+                    raise UserError(
+                        f"{at.bootstrap}: its defaults for topics can't be read: {error}; {right}"
+                    ) from error
+                Event().wait(PAUSE_SECONDS)
+    finally:
+        remove_topics(at, [name])
+
+
+def remove_groups(at: Endpoint, names: Sequence[str]) -> None:
+    """Remove groups. Errors are ignored."""
+    admin, groups = admin_client(at), [at.prefix + name for name in names]
+    for deletion in admin.delete_consumer_groups(groups, request_timeout=10).values() if groups else ():
+        with suppress(library().KafkaException, TimeoutError):
+            deletion.result(10)
 
 
 def remove_topics(at: Endpoint, names: Sequence[str]) -> None:

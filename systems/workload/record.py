@@ -9,11 +9,11 @@ Source: the phases of a Jepsen test: the main phase with its nemesis, recovery, 
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
-from threading import Thread
 from typing import cast
 
 from logproof.checkers.clock import now
@@ -26,6 +26,7 @@ from logproof.systems.workload.settings import Workload
 from logproof.systems.workload.worker import Session, Worker
 
 TICK_SECONDS = 0.05
+NOTICE_SECONDS = 0.25
 HEALED = "all faults ended"
 END_TRIES = 30
 
@@ -105,7 +106,7 @@ def _run_in_threads(session: Session, tasks: Sequence[Callable[[], None]]) -> It
             errors.append(error)
             session.stop.set()
 
-    threads = [Thread(target=run_guarded, args=(task,)) for task in tasks]
+    threads = [threading.Thread(target=run_guarded, args=(task,)) for task in tasks]
     for thread in threads:
         thread.start()
 
@@ -137,7 +138,7 @@ def _main_phase(
     done: list[str] = []
     due = list(faults)
     heal_at: float | None = None
-    with _run_in_threads(session, [worker.run for worker in workers]) as still_running:
+    with _noticing(session, done, tell), _run_in_threads(session, [it.run for it in workers]) as still_running:
         while still_running():
             if heal_at is not None and now() >= heal_at:
                 _heal(session, done, tell)
@@ -156,6 +157,30 @@ def _main_phase(
         missing += [f"the last fault ended {heal_at - now():.0f} s early"] if heal_at > now() else []
         _heal(session, done, tell)
     return done, "; ".join(missing)
+
+
+@contextmanager
+def _noticing(session: Session, done: list[str], tell: Callable[[str], None]) -> Iterator[None]:
+    """Record the faults that others cause, if the system can notice them."""
+    notice, stop = getattr(session.system, "notice", None), threading.Event()
+
+    def watch() -> None:
+        is_disturbed = False
+        while notice is not None and not stop.is_set():
+            faults, is_whole = notice()
+            for text in faults:
+                _record_fault_event(session, "fault", text, done, tell)
+            is_disturbed |= bool(faults)
+            if is_disturbed and is_whole:
+                _record_fault_event(session, "heal", HEALED, done, tell)
+                is_disturbed = False
+            stop.wait(NOTICE_SECONDS)
+
+    with _run_in_threads(session, [watch]):
+        try:
+            yield
+        finally:
+            stop.set()
 
 
 def _heal(session: Session, done: list[str], tell: Callable[[str], None]) -> None:

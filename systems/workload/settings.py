@@ -103,6 +103,17 @@ DRAWS: Mapping[str, Draw] = {
 """How settings are drawn if they are not given, in this order. What depends on the system, or on its guarantees, is
 fixed."""
 
+KAFKA_NAMES: Mapping[str, str] = {
+    "num.partitions": "partitions",
+    "replication.factor": "replication",
+    "min.insync.replicas": "min_insync_replicas",
+    "unclean.leader.election.enable": "unclean_elections",
+    "enable.idempotence": "idempotent",
+    "isolation.level": "isolation",
+    "max.poll.records": "poll_records_max",
+}
+"""Other names of settings."""
+
 WITHOUT_ACKS_ALL: Mapping[str, object] = {"idempotent": False, "transactional_share": 0.0}
 """Kafka has idempotence and transactions only with acks=all."""
 
@@ -135,7 +146,10 @@ def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds
     The exception is acks=0 or 1, which implies WITHOUT_ACKS_ALL. `given` has the values of settings, or their texts.
     `kinds` are the faults that the system supports. Raises UserError for an unknown setting or an invalid value.
     """
-    own = dict(given)
+    own = {
+        KAFKA_NAMES.get(name, name): "all" if (name, value) == ("acks", "-1") else value
+        for name, value in given.items()
+    }
     names = [entry.name for entry in fields(Workload)]
     for name in own:
         if name not in DRAWS:

@@ -10,6 +10,7 @@ from logproof.checkers.history.check_history import CheckOptions, CheckResult, c
 from logproof.checkers.history.findings.failure_rule import FailureRule, Judgement, judge
 from logproof.checkers.history.history import NONE, History
 from logproof.checkers.history.missing_faults import missing_faults
+from logproof.checkers.verdict import VerdictName
 from logproof.reports.cli.history_verdict.json_form import losses_in
 from logproof.reports.cli.history_verdict.text import format_evidence, report, tell_losses, verdict_line
 from logproof.systems.workload.recipes import Recipe
@@ -39,6 +40,13 @@ def judge_recording(recipe: Recipe, history: History) -> Outcome:
     found = check_history(history, CheckOptions(settings=settings_of(history)))
     judgement = judge(found, FailureRule())
     return Outcome(*_compare(recipe, history, judgement), found, judgement)
+
+
+def tell_verdict(history: History) -> tuple[VerdictName, list[str]]:
+    """The verdict on a recording without a recipe, and what `logproof check` says of it."""
+    found = check_history(history, CheckOptions(settings=settings_of(history)))
+    judgement = judge(found, FailureRule())
+    return judgement.verdict, list(report(history, found, judgement, everything=False))
 
 
 def _compare(recipe: Recipe, history: History, judgement: Judgement) -> tuple[int, str]:
