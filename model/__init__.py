@@ -1,1 +1,1 @@
-"""The reference implementation: a small Kafka without I/O of its own, so far without brokers and a network."""
+"""The reference implementation: a small Kafka without I/O of its own."""

@@ -41,6 +41,13 @@ def test_the_example_holds_and_shows_its_bug(tmp_path: Path, monkeypatch: pytest
     assert "\n".join(f"    {line}" for line in table[1:]) in text
 
 
+@pytest.mark.parametrize(("fairness", "code"), [("strong=True", 0), ("strong=False", 1)])
+def test_the_example_of_the_language_needs_strong_fairness(tmp_path, fairness, code):
+    (example,) = re.findall(r"```python\n(.*?)```", (DOCS / "spec-language.md").read_text(encoding="utf-8"), re.DOTALL)
+    (tmp_path / "register.py").write_text(example.replace("strong=True", fairness), encoding="utf-8")
+    assert logproof("explore", f"{tmp_path / 'register.py'}:SPEC", "--liveness")[0] == code
+
+
 @pytest.mark.parametrize("page", PAGES_WITH_DRAWINGS, ids=lambda page: page.stem)
 def test_drawings_are_what_the_commands_above_them_print(page: Path, request: pytest.FixtureRequest) -> None:
     text = page.read_text(encoding="utf-8")

@@ -11,7 +11,7 @@ member of that ISR is in a later epoch, which stops the leader from advancing. S
 after epoch e has the committed records.
 
 Source: the proof idea of leader completeness in Ongaro and Ousterhout (2014), section 5.4.3; history variables after
-Abadi and Lamport, The Existence of Refinement Mappings (1991). The conjuncts were derived by hand from that argument.
+Abadi and Lamport, The Existence of Refinement Mappings (1991). The conjuncts follow that argument.
 Left out: liveness, and whatever `specs.replication` leaves out.
 """
 

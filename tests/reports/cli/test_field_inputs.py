@@ -8,7 +8,7 @@ import pytest
 
 from tests.command_line import logproof
 
-HERE = Path(__file__).parent / "reported_inputs"
+HERE = Path(__file__).parent / "field_inputs"
 HOLDS, VIOLATED, NO_VERDICT = 0, 1, 2
 
 SPECS = {
