@@ -58,7 +58,11 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
     ),
     "replay": ("replay lost.json",),
     "gallery": ("gallery",),
-    "check": ("check history.jsonl", "check history.jsonl --fail-on loss --html page.html"),
+    "check": (
+        "check history.jsonl",
+        "check producer.jsonl consumer.jsonl",
+        "check history.jsonl --fail-on loss --html page.html",
+    ),
     "prove": ("prove", "prove log_order", "prove replication --steps 6 --set log_size=1"),
     "model": ("model cap", "model durability"),
     "verify": (

@@ -12,11 +12,11 @@ from tests.command_line import logproof, logproof_json
 FEW = "--operations", 300, "--set", "pause_milliseconds_max=400"
 
 
-def test_the_first_command_of_the_readme_tells_the_story_that_stands_there(
+def test_the_recipe_of_the_readme_tells_the_story_that_stands_there(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     text = (Path(__file__).parents[3] / "README.md").read_text(encoding="utf-8")
-    (command,) = re.findall(r"^    pip install -e \. && logproof (record .*)$", text, re.MULTILINE)
+    (command,) = re.findall(r"^    logproof (record cluster .*)$", text, re.MULTILINE)
     monkeypatch.chdir(tmp_path)
     code, lines = logproof(*command.split())
     assert (code, lines[0]) == (0, "Can acks=1 lose messages that Kafka has acknowledged?")
