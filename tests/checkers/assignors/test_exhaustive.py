@@ -68,6 +68,7 @@ def test_cooperative_gives_a_partition_before_its_owner_gives_it_up() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_check_says_which_groups_were_tried() -> None:
     assert (
         "holds for all 2,064 groups of up to 2 members, 2 topics, 4 partitions, owned by one each at most; "

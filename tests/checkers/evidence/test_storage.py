@@ -20,6 +20,7 @@ def test_walks_that_remove_no_values_or_no_tombstones_prove_nothing(
     assert verdict == check.cleaned_logs_keep_to_the_spec().verdict
 
 
+@pytest.mark.slow
 def test_so_many_disk_errors_are_tried_and_lose_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(check, "error_points", errors_of)
     expected = check.TrialResult("36 programs on failing disks: 666 errors, 3,474 outcomes")

@@ -79,6 +79,7 @@ for ending in ("graphml", "dot"):
 """
 
 
+@pytest.mark.slow
 def test_the_same_graph_is_the_same_bytes_in_another_process(tmp_path: Path) -> None:
     for seed in ("1", "2"):
         command = [sys.executable, "-c", PROGRAM, str(tmp_path / f"{seed}.")]

@@ -164,6 +164,7 @@ def test_engines_that_disagree_say_so(tmp_path, monkeypatch):
     assert reason.startswith("the two engines of logproof disagree: compiled code finds a step from (n=0 ")
 
 
+@pytest.mark.slow
 def test_a_search_runs_with_code_for_all_processors(tmp_path):
     instance_of(tmp_path, "s.n = 1")
     command = [sys.executable, "-m", "logproof.reports.cli.program", "explore", f"{tmp_path / 'own.py'}:SPEC"]

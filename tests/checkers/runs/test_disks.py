@@ -80,6 +80,7 @@ def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     assert lost
 
 
+@pytest.mark.slow
 def test_a_mutant_is_judged_in_the_same_way_on_both_storages(monkeypatch: pytest.MonkeyPatch) -> None:
     found = list[object]()
     for mutant in mutants_of("replication"):

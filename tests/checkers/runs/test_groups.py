@@ -38,6 +38,7 @@ def test_the_log_of_a_group_has_its_own_judge(bug: str) -> None:
     assert next(filter(None, runs)).step.startswith(("leader_", "follower_"))
 
 
+@pytest.mark.slow
 def test_a_few_events_suffice_to_give_a_partition_away_too_early() -> None:
     runs = (simulate(seed, replace(GROUPS, bugs=bugs_of("revocation_forgotten"))) for seed in range(30))
     failing = next(result for result in runs if result.wrong)

@@ -50,6 +50,7 @@ SHOWN_BY = {
 
 
 @pytest.mark.parametrize("mutant", [name for name in PRESETS if name not in WITHOUT_A_RUN])
+@pytest.mark.slow
 def test_a_known_bug_is_found_in_its_run(mutant: str) -> None:
     saved = known_run(mutant)
     assert saved is not None

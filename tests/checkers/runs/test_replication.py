@@ -199,6 +199,7 @@ print(plan.events, [judge.states.journal for judge in repeat(plan).judges])
 """
 
 
+@pytest.mark.slow
 def test_a_seed_gives_the_same_run_in_another_process() -> None:
     root = Path(__file__).parents[3]
     outputs = {

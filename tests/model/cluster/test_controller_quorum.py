@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from logproof.checkers.refinement.spec_judge import Wrong
 from logproof.checkers.runs.cluster import ClusterRun
 from logproof.checkers.runs.users import Nobody
@@ -61,6 +63,7 @@ class Schedule:
         return self.run.finish(world)[0]
 
 
+@pytest.mark.slow
 def test_a_controller_decides_on_what_is_not_committed_yet() -> None:
     schedule = Schedule(Settings(topics=one_partition(3, 2), quorum=QuorumSettings()))
     active = schedule.elect(A, B)

@@ -41,6 +41,7 @@ def test_the_docs_have_the_known_bugs_of_groups_with_their_sources(request: pyte
     assert table in DOCS.read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(mutants, "mutants_of", lambda _: (EASY,))
     code, measured = logproof_json("simulate", "groups", "--mutant", "all", "--seeds", RUNS)

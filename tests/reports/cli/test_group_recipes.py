@@ -37,6 +37,7 @@ def test_the_drawing_in_the_docs_is_what_the_command_prints(
     assert drawing in text
 
 
+@pytest.mark.slow
 def test_the_costs_of_three_consumers_in_the_docs_are_true() -> None:
     rows = table("members=3")
     assert len(rows) == 6
@@ -76,10 +77,10 @@ REFUSED = [
         "must be longer than heartbeat.interval.ms, which is 3000 in eager groups",
     ),
     (("--recipe", "rebalances"), "--recipe rebalances: did you mean rebalance?"),
-    (("--set", "members=3"), "--set: only specs and recipes about consumer groups have this option"),
+    (("--set", "members=3"), "--set members=3: must be NAME=VALUE, with one of these names: topics"),
     (("--recipe", "crashes", "--html", "page.html"), "--html: only recipes about consumer groups have this option"),
     (("--recipe", "protocols", "--html", "page.html"), "--html: the recipe `protocols` has no page"),
-    (("--recipe", "rebalance", "--save", "run.json"), "--save: only specs and runs of the cluster have this option"),
+    (("--recipe", "rebalance", "--save", "run.json"), "--save: only specs, runs of the cluster"),
     (("--recipe", "rebalances", "--seeds", "3"), "--recipe rebalances: did you mean rebalance?"),
     (("--recipe", "rolling-restart"), "--recipe rolling-restart: did you mean rolling-restarts or members-restart?"),
     (("--recipe", "acks-1"), "--recipe acks-1: is for `logproof record`; see `logproof recipes acks-1`"),

@@ -52,6 +52,7 @@ def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Pa
     ("kind", "code"),
     [("spec", 1), ("clients", 1), ("convergence", 2), pytest.param("quorum", 1, marks=pytest.mark.deep)],
 )
+@pytest.mark.slow
 def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, code: int) -> None:
     file = tmp_path / "run.json"
     assert logproof("replay", RELEASED / f"run-{kind}.json", "--save", file)[0] == 1
@@ -101,6 +102,7 @@ def test_a_run_with_a_complaint_of_clients_can_be_saved(tmp_path: Path) -> None:
     assert logproof("replay", file)[0] == 1
 
 
+@pytest.mark.slow
 def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
     command = "simulate", "cluster", "--events", 200, "--mutant", "unfenced_only_at_log_end", "--seeds", 20
@@ -159,6 +161,7 @@ def test_a_damaged_file_is_refused(
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_two_workers_print_the_same_as_one() -> None:
     command = "simulate", "cluster", "--seeds", 4, "--events", 200
     assert logproof_json(*command, "--workers", 2) == logproof_json(*command)

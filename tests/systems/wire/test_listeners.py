@@ -112,6 +112,7 @@ def test_the_spec_refuses_a_broker_that_commits_too_early():
         asyncio.run(write())
 
 
+@pytest.mark.slow
 def test_serve_keeps_a_history_until_ctrl_c(tmp_path, capsys):
     out = tmp_path / "history.jsonl"
     command = [sys.executable, "-m", "logproof.reports.cli.program", "serve", "--port", "0", "--topic", "t:2"]

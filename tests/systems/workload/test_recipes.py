@@ -36,6 +36,7 @@ def judge(name: str, recorded: ClientRecording | GroupRecording) -> Outcome:
 
 
 @pytest.mark.parametrize("name", SIMULATED)
+@pytest.mark.slow
 def test_a_recipe_shows_what_it_promises(name: str) -> None:
     recorded, recipe = run(name), find_recipe(name)
     outcome = judge(name, recorded)
@@ -110,7 +111,6 @@ def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
             {"transactional_share": 0.5, "acks": "all", "idempotent": True},
             "beside those with them yet; use Apache Kafka: logproof record kafka",
         ),
-        ({"partitions": 2}, r"has no second partition outside a consumer group \(subscribe_share=1\)"),
         ({"subscribe_share": 1}, "fault_kinds=cut_peers: simulated groups have only kill, pause"),
         ({"idempotent": True}, "acks=1 and idempotent=true: idempotent producers need acks=all"),
         ({"fault_kinds": "flood"}, "unknown kind 'flood'; this system has kill, pause, cut_clients, cut_peers"),

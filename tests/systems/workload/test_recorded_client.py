@@ -33,6 +33,7 @@ def events_of(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
 
 
+@pytest.mark.slow
 def test_a_client_that_restarts_goes_on_where_its_group_has_committed(cluster: MockCluster, tmp_path: Path) -> None:
     with Recorder(tmp_path / "h") as recorder:
         client = RecordedClient(3, CLIENT, cluster.client, recorder)

@@ -38,6 +38,7 @@ def test_small_protocols_are_right_only_with_a_message(messages: int, right: tup
     assert right == linearizable_protocols(messages)
 
 
+@pytest.mark.slow
 def test_acks_1_loses_what_a_leader_that_is_cut_off_has_acknowledged() -> None:
     safe, fast = (cut_off(PARTITIONS[0], configuration) for configuration in (CONFIGURATIONS[0], CONFIGURATIONS[2]))
     assert Outcomes(Side(0, 1), Side(0.9, 0.9), lost=0, outdated=41, is_linearizable=False) == safe

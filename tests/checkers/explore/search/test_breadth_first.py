@@ -196,6 +196,7 @@ def in_another_process(hash_seed: str) -> list[Any]:
 
 
 @pytest.mark.parametrize("hash_seed", ["1", "2"])
+@pytest.mark.slow
 def test_another_process_finds_the_same(hash_seed: str) -> None:
     broken = found(SMALL, BREAKS_STRONG_ISR)
     text = counterexample(replication(SMALL, BREAKS_STRONG_ISR), broken)

@@ -124,6 +124,7 @@ def ends_the_same(instance: Any, path: Path, **options: Any) -> None:
 
 
 @pytest.mark.parametrize("options", [{}, {"hash_bits": 64}, {"hash_bits": 128}], ids=str)
+@pytest.mark.slow
 def test_a_search_that_is_killed_again_and_again_comes_to_its_end(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: dict[str, Any]
 ) -> None:

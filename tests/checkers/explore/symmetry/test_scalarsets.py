@@ -153,6 +153,7 @@ def wrong_answers(seeds: Iterable[int], folder: Path) -> list[int]:
     return wrong
 
 
+@pytest.mark.slow
 def test_ids_that_are_renamed_are_treated_alike(tmp_path: Path) -> None:
     assert wrong_answers(QUICK, tmp_path) == []
 

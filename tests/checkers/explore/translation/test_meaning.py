@@ -129,6 +129,7 @@ def test_random_functions_mean_the_same_compiled(tmp_path: Path) -> None:
     assert found.runs["returned"] > 50
 
 
+@pytest.mark.slow
 def test_random_functions_mean_the_same_symbolically(tmp_path: Path) -> None:
     found = symbolic_differences(tmp_path, SIMPLE, 6)
     assert found.found == []

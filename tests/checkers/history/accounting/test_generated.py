@@ -65,6 +65,7 @@ def assert_table_is_counted_right(recording, found):
 
 
 @pytest.mark.parametrize("seeds", [pytest.param(range(120), id="quick"), *DEEP])
+@pytest.mark.slow
 def test_correct_runs_raise_no_alarm(seeds, tmp_path):
     verdicts = Counter()
     for seed in seeds:

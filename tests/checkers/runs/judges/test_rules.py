@@ -42,6 +42,7 @@ PLANTED = [
 
 
 @pytest.mark.parametrize("planted", PLANTED, ids=lambda planted: planted[0].__qualname__)
+@pytest.mark.slow
 def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, planted: Any) -> None:
     method, right, wrong, order, seed, problem = planted
     source, names = dedent(getsource(method)), dict[str, Any]()

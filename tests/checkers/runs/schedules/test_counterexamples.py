@@ -50,6 +50,7 @@ def counterexample(path: Path) -> tuple[Instance, Trace]:
 
 
 @pytest.mark.parametrize(("mutant", "breaks"), EXPECTED)
+@pytest.mark.slow
 def test_each_judge_finds_what_it_can(mutant: str, breaks: str) -> None:
     instance, trace = counterexample(FOLDER / f"{protocol.SPEC.name}-{mutant}-{breaks}.json")
     with_bug, without_bug = (follow(instance, trace, switches) for switches in (Switches(**{mutant: True}), NO_BUGS))

@@ -46,6 +46,7 @@ def tiny_cover(**bounds: int) -> StateCover:
     ("bounds", "figures"),
     [({}, (107, 236, 500, 3484)), ({"parked_fetches": 1, "acks_1": 1}, (127, 314, 746, 4108))],
 )
+@pytest.mark.slow
 def test_the_cluster_does_what_the_spec_does(bounds: dict[str, int], figures: tuple[int, ...]) -> None:
     cover = tiny_cover(**bounds)
     result = cover.run()

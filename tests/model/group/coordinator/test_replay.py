@@ -155,6 +155,7 @@ def check_all_stretches(settings: Settings, length: int) -> tuple[int, int]:
     return logs, thinned
 
 
+@pytest.mark.slow
 def test_every_stretch_of_every_short_log_may_be_compacted() -> None:
     assert (868, 1956) == check_all_stretches(MODERN, 4)
     assert (2085, 3883) == check_all_stretches(CLASSIC, 5)
