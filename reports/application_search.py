@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from logproof.checkers.printable import printable, printable_lines
+from logproof.checkers.quantity import quantity
 from logproof.systems.applications.application import Breach
 from logproof.systems.applications.faults import COMMITS
 from logproof.systems.applications.search import REPEATS, Search
@@ -20,7 +21,8 @@ def headline(search: Search) -> str:
     promises = " and ".join(search.task.promises)
     if search.violation is None or search.violation.breach is None:
         return (
-            search.doubt or f"{promises} in {search.ran.total()} scenarios, with {len(search.task.messages)} messages"
+            search.doubt
+            or f"{promises} in {quantity(search.ran.total(), 'scenario')}, with {quantity(len(search.task.messages), 'message')}"
         )
     kind, messages = search.violation.breach
     names = [message.identity[:60] for message in messages]
@@ -46,8 +48,9 @@ def cure_of(outcome: Outcome, breach: Breach) -> str:
     if breach.kind == "repeated":
         atomic = "write outputs and offsets in one transaction; for at-most-once, wait for the commit before you write"
         return "enable idempotence, and leave retries to the producer" if is_unsure else atomic
-    if ("refuse", False) in actions or is_unsure:
-        return "check the result of every send, and commit no offset beyond one that has failed"
+    if actions & {("refuse", False), ("cut off leader", False)} or is_unsure:
+        checks = "check the result of every send, and commit no offset beyond one that has failed"
+        return f"use acks=all, {checks}" if ("cut off leader", False) in actions else checks
     return (
         "commit an offset only when its outputs are acknowledged with acks=all: flush first, and turn auto-commit off"
     )

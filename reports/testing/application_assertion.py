@@ -10,11 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 from shlex import split
+from typing import TYPE_CHECKING
 
 from logproof.checkers.verdict import UserError
-from logproof.reports.application_search import lines_of
 from logproof.systems.applications.application import Application, Task, default_values, messages_of
-from logproof.systems.applications.search import Search, SearchOptions, search_application
+
+if TYPE_CHECKING:
+    from logproof.systems.applications.search import Search
 
 
 def assert_app_holds(  # noqa: PLR0913 - those of the command
@@ -39,6 +41,9 @@ def assert_app_holds(  # noqa: PLR0913 - those of the command
     in LOGPROOF_DIRECTORY or as {directory}, and returns the payloads or their ids. It is called again and again, from
     the start on, and in several threads.
     """
+    from logproof.reports.application_search import lines_of  # noqa: PLC0415 - they need the extra `wire`
+    from logproof.systems.applications.search import SearchOptions, search_application  # noqa: PLC0415
+
     __tracebackhide__ = True
     values = default_values()
     if records is not None:

@@ -13,7 +13,7 @@ from typing import Final, Literal, NamedTuple
 
 Action = Literal[
     "kill before", "kill after", "lose answer", "refuse", "fail after", "move leader", "rebalance", "expel", "hold",
-    "add instance",
+    "add instance", "cut off leader",
 ]  # fmt: skip
 WRITES: Final = ("Produce",)
 COMMITS: Final = ("OffsetCommit", "TxnOffsetCommit", "EndTxn")
@@ -33,6 +33,7 @@ PHRASES: Final[Mapping[Action, str]] = {
     "refuse": "{point} is refused with {error}",
     "fail after": "{point} is carried out, but answered with {error}",
     "move leader": "the leader changes before {point}",
+    "cut off leader": "the leader is cut off from the other brokers before {point}",
     "rebalance": "a rebalance begins before {point}",
     "expel": "the consumer is expelled from its group before {point}",
     "hold": "{point} is delayed until {until} is done",
@@ -70,7 +71,7 @@ def kind_of(scenario: Scenario) -> str:
     actions = [fault.action for fault in scenario]
     if "add instance" in actions or "hold" in actions:
         return "two instances" if "add instance" in actions else "hold and kill"
-    return actions[0] if len(actions) == 1 else "two faults"
+    return actions[0] if len(actions) == 1 else "two faults" if actions else "no fault"
 
 
 def simpler(scenario: Scenario) -> Iterator[Scenario]:
@@ -110,6 +111,7 @@ def faults_at(point: Point, joins: str | None) -> Iterator[Fault]:
             yield Fault("refuse", point, error)
     if point.api in WRITES:
         yield Fault("fail after", point, "REQUEST_TIMED_OUT")
+        yield Fault("cut off leader", point)
 
 
 def after(requests: Sequence[Point], point: Point, apis: Sequence[str]) -> Point | None:

@@ -18,6 +18,7 @@ from logproof.systems.wire.apis.table import error_code
 from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.listeners import Disconnect, Serve
 
+CUT_SECONDS: Final = 0.3
 SHOWN_MAX: Final = 4
 EVENTS_MAX: Final = 2_000
 
@@ -108,6 +109,9 @@ class Saboteur:
             metadata = call.site.cluster.model.metadata
             for partition in [p for p, state in metadata.partitions.items() if state.leader == call.broker]:
                 call.site.cluster.move_leader(partition)
+        elif fault.action == "cut off leader":
+            call.site.cluster.cut_off(call.broker)
+            call.site.cluster.loop.call_later(CUT_SECONDS, call.site.cluster.reconnect, call.broker)
         elif fault.action == "rebalance":
             began = [instance.control.rebalance(group_id) for group_id in sorted(self.groups)]
             self.rejoining |= {instance} if any(began) and "JoinGroup" in self.joins else set()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -68,3 +70,13 @@ def test_the_workflow_installs_logproof_from_where_it_came(
     _, lines = logproof("init")
     assert f"pip install pytest hypothesis {source}\n" in init.WORKFLOW.read_text(encoding="utf-8")
     assert (f"replace {init.PLACEHOLDER}" in lines[-1]) == (source == init.PLACEHOLDER)
+
+
+@pytest.mark.deep
+def test_the_example_of_an_application_finds_its_bug(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert logproof("init", "--app", "example")[0] == 0
+    command = [sys.executable, "-m", "pytest", "-q", "example"]
+    printed = subprocess.run(command, capture_output=True, text=True, check=False).stdout  # noqa: S603
+    assert "messages is lost, against at-least-once" in printed
+    assert "1 failed, 1 passed" in printed

@@ -26,6 +26,7 @@ MISTAKES = {
     "confluent stores_offsets_at_poll": ("at-least-once", "lost"),
     "confluent commits_the_whole_poll": ("at-least-once", "lost"),
     "confluent retries_without_idempotence": ("at-most-once", "repeated"),
+    "confluent waits_only_for_the_leader": ("at-least-once", "lost"),
     "confluent inserts_again": ("exactly-once", "repeated"),
     "confluent commits_outside_the_transaction": ("exactly-once", "repeated"),
     "aiokafka awaits_only_the_buffer": ("at-least-once", "lost"),
@@ -92,7 +93,7 @@ def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, m
     assert "&lt;b&gt;one" in page.read_text()
     assert "<b>one" not in page.read_text()
     assert main(["app", "--scenario", str(saved), "--", *worker, "fixed"]) == 0
-    assert capsys.readouterr().out == "holds: at-least-once in 1 scenarios, with 1 messages\n  refuse 1\n"
+    assert capsys.readouterr().out == "holds: at-least-once in 1 scenario, with 1 message\n  refuse 1\n"
 
 
 @pytest.mark.deep

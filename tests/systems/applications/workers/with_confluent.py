@@ -84,6 +84,14 @@ def retries_without_idempotence(is_fixed):
         producer.flush()
 
 
+def waits_only_for_the_leader(is_fixed):
+    consumer, producer = subscribe(), Producer(COMMON | {"acks": "all" if is_fixed else 1})
+    for message in messages(consumer):
+        producer.produce("out", message.value(), on_delivery=raise_error)
+        producer.flush()
+        commit(consumer, message=message)
+
+
 def inserts_again(is_fixed):
     consumer = subscribe()
     database = sqlite3.connect(Path(os.environ["LOGPROOF_DIRECTORY"], "orders.db"))
