@@ -20,10 +20,8 @@ def headline(search: Search) -> str:
     """The verdict in a sentence, without its name."""
     promises = " and ".join(search.task.promises)
     if search.violation is None or search.violation.breach is None:
-        return (
-            search.doubt
-            or f"{promises} in {quantity(search.ran.total(), 'scenario')}, with {quantity(len(search.task.messages), 'message')}"
-        )
+        scenarios, messages_sent = quantity(search.ran.total(), "scenario"), len(search.task.messages)
+        return search.doubt or f"{promises} in {scenarios}, with {quantity(messages_sent, 'message')}"
     kind, messages = search.violation.breach
     names = [message.identity[:60] for message in messages]
     if kind == "reordered":
