@@ -70,7 +70,11 @@ async def run_trial(application: Application, task: Task, scenario: Scenario, pa
             await trial.prepare()
             return trial.outcome(await trial.run())
         finally:
-            await trial.close()
+            closing = asyncio.ensure_future(trial.close())
+            try:
+                await asyncio.shield(closing)
+            finally:  # a trial that is cancelled now must still be closed
+                await closing
 
 
 class Trial:

@@ -67,7 +67,9 @@ class Listeners:
                 await self.close()
                 reason = str(getattr(error, "strerror", None) or error).partition(" (while")[0]
                 raise UserError(f"broker {broker} can't listen on {host}, port {address[1]}: {reason}") from error
-            self._servers.append(await asyncio.start_server(partial(self._connect, broker), sock=listener))
+            connect = partial(self._connect, broker)
+            self._servers.append(await asyncio.start_server(connect, sock=listener, start_serving=False))
+            await self._servers[-1].start_serving()
             self.site.addresses.append((advertised or host, listener.getsockname()[1]))
 
     def drop_connections(self, broker: int | None = None) -> None:
