@@ -98,11 +98,16 @@ def identity_of(payload: object, id_field: str | None) -> str:
     """What a message is known by: a field of it, or all of it. JSON is the same however it is written."""
     value = payload.decode(errors="replace") if isinstance(payload, bytes) else payload
     with suppress(ValueError, RecursionError):
-        value = json.loads(value) if isinstance(value, str) else value
+        value = json.loads(value, parse_float=number_of) if isinstance(value, str) else value
     if id_field is not None and isinstance(value, dict):
         value = field_of(value, id_field)
         return identity_of(value, None)
     return value if isinstance(value, str) else json.dumps(value, sort_keys=True, ensure_ascii=False, default=str)
+
+
+def number_of(text: str) -> float:
+    """A number of JSON. Languages differ in whether they write 12 or 12.0."""
+    return int(number) if (number := float(text)).is_integer() else number
 
 
 def field_of(value: object, path: str) -> object:

@@ -27,7 +27,7 @@ def test_breaches_are_those_of_the_definitions():
     [
         (b'{"a":1,"b":"\\u00e9"}', '{"b": "é", "a": 1}', None),
         ('{"order": {"id": 7}, "n": 1}', b'{"order": {"id": "7"}}', "order.id"),
-        ('{"id": 7}', 7, "id"),
+        ('{"id": 7.0}', 7, "id"),
         ('{"id": "x"}', "x", "id"),
     ],
 )
