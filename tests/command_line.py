@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 from collections.abc import Callable
 from contextlib import redirect_stdout
 from io import StringIO
@@ -27,3 +28,8 @@ def capture(run: Callable[[], int]) -> tuple[int, list[str]]:
     with redirect_stdout(StringIO()) as printed:
         code = run()
     return code, printed.getvalue().splitlines()
+
+
+def heed_ctrl_c():
+    """For a child process. It would inherit that SIGINT is ignored, as it is in a shell's background jobs."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)

@@ -11,6 +11,7 @@ from contextlib import ExitStack
 from logproof.checkers.clock import now
 from logproof.reports.testing.kafka_cluster import KafkaCluster
 from logproof.systems.brokers.kafka_cluster import KafkaCluster as ApacheKafka
+from tests.command_line import heed_ctrl_c
 from tests.systems.applications.test_search import search
 
 SERVE = (sys.executable, "-m", "logproof.reports.cli.program", "serve", "--port", "0")
@@ -25,7 +26,7 @@ def seconds_of(function):
 
 
 def serve(stack):
-    process = stack.enter_context(subprocess.Popen(SERVE, stdout=subprocess.PIPE))  # noqa: S603
+    process = stack.enter_context(subprocess.Popen(SERVE, stdout=subprocess.PIPE, preexec_fn=heed_ctrl_c))  # noqa: S603, PLW1509
     stack.callback(process.send_signal, signal.SIGINT)
     assert b"bootstrap.servers" in process.stdout.readline()
 

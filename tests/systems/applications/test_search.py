@@ -18,6 +18,7 @@ from logproof.reports.cli.main import main
 from logproof.systems.applications.application import Application, Task, default_values, messages_of
 from logproof.systems.applications.faults import Fault, Point
 from logproof.systems.applications.search import REPEATS, SearchOptions, search_application
+from tests.command_line import heed_ctrl_c
 
 WORKERS = Path(__file__).with_name("workers")
 MISTAKES = {
@@ -122,7 +123,8 @@ def test_no_process_is_left_behind(tmp_path, number):
     os.mkfifo(pipe := tmp_path / "pipe")
     arguments = ["app", "--input", "in", "--output", "out", "--", "sh", "-c", f"sleep 600 > {pipe} & sleep 600"]
     program = [sys.executable, "-m", "logproof.reports.cli.program", *arguments]
-    with subprocess.Popen(program, cwd=tmp_path) as logproof, pipe.open() as child:  # noqa: S603
+    options = {"cwd": tmp_path, "preexec_fn": heed_ctrl_c}
+    with subprocess.Popen(program, **options) as logproof, pipe.open() as child:  # noqa: S603
         logproof.send_signal(number)
         reader = threading.Thread(target=child.read, daemon=True)
         reader.start()

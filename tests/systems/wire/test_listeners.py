@@ -15,6 +15,7 @@ from logproof.systems.wire.apis.table import APIS
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners
 from logproof.systems.wire.recording import Recording
+from tests.command_line import heed_ctrl_c
 from tests.systems.wire.scripts import Client, batch, frame_of
 
 PARTITION = {"records": batch(), "partition_max_bytes": 99, "committed_metadata": ""}
@@ -116,7 +117,8 @@ def test_the_spec_refuses_a_broker_that_commits_too_early():
 def test_serve_keeps_a_history_until_ctrl_c(tmp_path, capsys):
     out = tmp_path / "history.jsonl"
     command = [sys.executable, "-m", "logproof.reports.cli.program", "serve", "--port", "0", "--topic", "t:2"]
-    with subprocess.Popen([*command, "--out", out], stdout=subprocess.PIPE, text=True) as server:  # noqa: S603
+    options = {"stdout": subprocess.PIPE, "text": True, "preexec_fn": heed_ctrl_c}
+    with subprocess.Popen([*command, "--out", out], **options) as server:  # noqa: S603
         try:
             client = Client(server.stdout.readline().strip().partition("=")[2], "t")
             assert client.servers.startswith("127.0.0.1:")
