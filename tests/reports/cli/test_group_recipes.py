@@ -46,7 +46,8 @@ def test_the_costs_of_three_consumers_in_the_docs_are_true() -> None:
 
 @pytest.mark.deep
 def test_all_costs_in_the_docs_are_true(request: pytest.FixtureRequest) -> None:
-    rows, text = "".join(f"{row}\n" for row in table()), DOCS.read_text(encoding="utf-8")
+    pairs = zip(table("members=3"), table("members=10"), strict=True)
+    rows, text = "".join(f"{few}\n{many}\n" for few, many in pairs), DOCS.read_text(encoding="utf-8")
     if request.config.getoption("--rewrite-scenarios"):
         text = ROWS.sub(lambda _: rows, text)
         DOCS.write_text(text, encoding="utf-8")
