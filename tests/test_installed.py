@@ -195,7 +195,8 @@ def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
 @pytest.mark.release
 def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> None:
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    needed = [*declared["dependencies"], *declared["optional-dependencies"]["test"]]
+    tools = (it for it in declared["optional-dependencies"]["test"] if not it.startswith("logproof["))
+    needed = [*declared["dependencies"], *tools]
     assert all(">=" in requirement for requirement in needed)
     lowest = [requirement.replace(">=", "==") for requirement in needed]
     python = create_environment(project.parent, *KINDS["wheel"](sources), *lowest)
