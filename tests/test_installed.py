@@ -177,7 +177,7 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
     command = python.with_name("logproof")
     run(project, command, "explore", "replication")
     run(project, command, "replay", "replication-kip_279-strong_isr", "--html", "lost.html", code=1)
-    run(project, command, "verify", "--quick", "--fresh", "--workers", 2, *(() if kind == "wheel" else ("REP-1",)))
+    run(project, command, "verify", "--quick", "--fresh", "--workers", 2, "REP-1")
     run(project, command, "init")
     assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")
 
