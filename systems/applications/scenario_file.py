@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 from pathlib import Path
 from typing import Annotated, Final, Literal
 
@@ -67,7 +66,7 @@ def save_scenario(path: Path, task: Task, scenario: Scenario) -> None:
 
 def load_scenario(path: Path) -> tuple[Task, Scenario]:
     """Read a file. Raises UserError."""
-    data = b"".join(read_chunks(path, bytes_max=BYTES_MAX)).removeprefix(codecs.BOM_UTF8)
+    data = b"".join(read_chunks(path, bytes_max=BYTES_MAX))
     try:
         saved = msgspec.json.decode(data, type=Saved)
         messages = tuple(Message(it.key, it.value, identity_of(it.value, saved.id)) for it in saved.records)

@@ -16,11 +16,11 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.verdict import UserError
+from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.wire.apis.call import Call, Site
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
 from logproof.systems.wire.codec import ErrorCode, Fields, Malformed, decode_request, encode_response, read_header
 
-LOOPBACK: Final = "127.0.0.1"
 FRAME_BYTES_MAX: Final = 100 << 20
 """Apache Kafka's default of socket.request.max.bytes."""
 PORT_MAX: Final = 65_533

@@ -16,10 +16,10 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.history import Json
-from logproof.model.log.records.batch import CorruptBatch, read_header, records
+from logproof.model.log.records.batch import CorruptBatch, records
 from logproof.model.log.records.record import Record
+from logproof.model.log.validation import split_batches
 from logproof.systems.wire.apis.call import Call, Named
-from logproof.systems.wire.apis.records import batches_in
 from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.control import StoredRecord
 from logproof.systems.wire.listeners import Serve
@@ -110,7 +110,7 @@ class Recording:
             asked = call.partitions(call.body["topics"], "partitions", "partition")
             for one, answer in zip(asked, answers_in(response, "partitions"), strict=True):
                 if answer["records"] and (key := self._key(call, one)):
-                    batches = (batch for batch in batches_in(answer["records"]) if not read_header(batch).is_control)
+                    batches = (batch for header, batch in split_batches(answer["records"]) if not header.is_control)
                     found = (record for batch in batches for record in records(batch))
                     self.poll(call.client_id, key, one.fields["fetch_offset"], found)
         return response

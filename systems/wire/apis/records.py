@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from logproof.model.log.records.batch import read_header, records
+from logproof.model.log.records.batch import records
 from logproof.model.log.records.header import LENGTH_AT, LENGTH_END
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
@@ -177,15 +177,6 @@ def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterat
         log = replica.log
         for batch in log.read(max(offset, log.start_offset), len(log.batches), replica.high_watermark):
             yield from (record for record in records(batch.data) if record.offset >= offset)
-
-
-def batches_in(data: bytes) -> Iterator[bytes]:
-    """The batches of a response."""
-    at = 0
-    while at < len(data):
-        size = read_header(data, at).size_bytes
-        yield data[at : at + size]
-        at += size
 
 
 async def offset_for_leader_epoch(call: Call) -> Fields:

@@ -13,6 +13,8 @@ from typing import Final
 from logproof.model.controller.decisions import TOPIC_NAME, Controller
 from logproof.model.protocol import (
     NO_LEADER,
+    OFFSETS_TOPIC,
+    TRANSACTIONS_TOPIC,
     CreatePartitionsRequest,
     CreateTopicsRequest,
     DeleteTopicsRequest,
@@ -69,7 +71,7 @@ def described(topic: TopicMetadata, brokers: tuple[int, ...]) -> Fields:
 
 def is_internal(name: str) -> bool:
     """Whether a topic belongs to the coordinators."""
-    return name in ("__consumer_offsets", "__transaction_state")
+    return name in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC)
 
 
 def missing(topic: Fields) -> Fields:
