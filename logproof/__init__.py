@@ -27,16 +27,11 @@ if not Path(__file__).with_name("specs").joinpath("__init__.py").exists():
     __path__.append(str(Path(__file__).parents[1]))  # in a checkout, the subpackages are beside this folder
 
 if TYPE_CHECKING:
+    from logproof.api import check_history, explore, replay
     from logproof.checkers.counterexample.replay import Replayed, Stale
     from logproof.checkers.explore.options import Exploration, SearchOptions
     from logproof.checkers.history.check_history import CheckResult
     from logproof.checkers.verdict import Holds, Unknown, UserError, Violated
-    from logproof.reports.api import check_history, explore, replay
-    from logproof.reports.testing.application_assertion import assert_app_holds
-    from logproof.reports.testing.in_step import assert_in_step
-    from logproof.reports.testing.recorded_history import RecordedHistory
-    from logproof.reports.testing.spec_assertion import assert_holds
-    from logproof.reports.testing.state_machine import state_machine
     from logproof.specs.language import (
         NONE,
         Ablation,
@@ -85,6 +80,11 @@ if TYPE_CHECKING:
         take,
         truncate,
     )
+    from logproof.testing.application_assertion import assert_app_holds
+    from logproof.testing.in_step import assert_in_step
+    from logproof.testing.recorded_history import RecordedHistory
+    from logproof.testing.spec_assertion import assert_holds
+    from logproof.testing.state_machine import state_machine
 
 __all__ = [
     "NONE",
@@ -163,14 +163,14 @@ _MODULES = {
     "Unknown": "logproof.checkers.verdict",
     "UserError": "logproof.checkers.verdict",
     "Violated": "logproof.checkers.verdict",
-    "check_history": "logproof.reports.api",
-    "explore": "logproof.reports.api",
-    "replay": "logproof.reports.api",
-    "RecordedHistory": "logproof.reports.testing.recorded_history",
-    "assert_app_holds": "logproof.reports.testing.application_assertion",
-    "assert_holds": "logproof.reports.testing.spec_assertion",
-    "assert_in_step": "logproof.reports.testing.in_step",
-    "state_machine": "logproof.reports.testing.state_machine",
+    "check_history": "logproof.api",
+    "explore": "logproof.api",
+    "replay": "logproof.api",
+    "RecordedHistory": "logproof.testing.recorded_history",
+    "assert_app_holds": "logproof.testing.application_assertion",
+    "assert_holds": "logproof.testing.spec_assertion",
+    "assert_in_step": "logproof.testing.in_step",
+    "state_machine": "logproof.testing.state_machine",
 }
 """Where a name is defined that is not of the language of specs."""
 

@@ -4,6 +4,9 @@ Release e05c63f had the top-level packages `checkers`, `model`, `reports`, `spec
 imported, unless the user has a package of that name. Each old module hands out the very objects of today's modules.
 `import logproof` installs the finder, and so does `logproof_old_names.pth` for programs that never import logproof.
 
+Release 5e26a40 had the command line, the API and the pytest plugin in `logproof.reports`. These names import today's
+modules themselves.
+
 Every part of logproof may import this module, so it imports them only when an old name is used.
 
 Left out: the inner parts of the engines, as far as they have been renamed or removed.
@@ -15,11 +18,11 @@ import sys
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cache, partial, wraps
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import find_spec
 from operator import attrgetter
 from pathlib import Path
-from types import ModuleType
+from types import CodeType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 if TYPE_CHECKING:
@@ -134,6 +137,13 @@ MODULES: Final[Mapping[str, str]] = {
     "systems.workload": "workload.settings",
 }
 """Where the contents of a module are now, within the same package. All other modules have kept their place."""
+MOVED: Final[Mapping[str, str]] = {
+    "reports.api": "api",
+    "reports.cli.history_verdict": "reports.history_verdict",
+    "reports.cli": "cli",
+    "reports.testing": "testing",
+}
+"""Modules and packages that have moved as a whole within `logproof`. The first entry that fits counts."""
 PROPERTIES: Final[Mapping[str, str]] = {
     "acknowledged_is_final": "acknowledged_records_are_final",
     "assigned_is_free": "assigned_partitions_are_free",
@@ -245,10 +255,35 @@ class OldModule(ModuleType):
 
 def places_of(name: str) -> list[str]:
     """The modules that have the contents of an old one."""
-    package = name.partition(".")[0]
-    return (
-        [f"logproof.{package}.{place}" for place in MODULES[name].split()] if name in MODULES else [f"logproof.{name}"]
-    )
+    if name in MODULES:
+        return [f"logproof.{name.partition('.')[0]}.{place}" for place in MODULES[name].split()]
+    return [moved_to(f"logproof.{name}") or f"logproof.{name}"]
+
+
+def moved_to(name: str) -> str | None:
+    """Today's name of a module of `logproof` that has moved."""
+    for old, new in MOVED.items():
+        if f"{name}.".startswith(f"logproof.{old}."):
+            return name.replace(old, new, 1)
+    return None
+
+
+class MovedModule:
+    """Loads a module that has moved: the old name gets the module of today."""
+
+    def __init__(self, today: ModuleSpec) -> None:
+        self.today = today
+
+    def create_module(self, _spec: ModuleSpec) -> None:
+        """Any module will do, since it is replaced."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Put today's module in the place of the old one."""
+        sys.modules[module.__name__] = import_module(self.today.name)
+
+    def get_code(self, _name: str) -> CodeType | None:
+        """What `python -m` runs."""
+        return SourceFileLoader(self.today.name, str(self.today.origin)).get_code(self.today.name)
 
 
 class Finder:
@@ -259,6 +294,9 @@ class Finder:
         cls, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """An old module, unless it is the user's."""
+        if (new := moved_to(name)) is not None and (today := find_spec(new)) is not None:
+            is_package = today.submodule_search_locations is not None
+            return ModuleSpec(name, MovedModule(today), origin=today.origin, is_package=is_package)  # type: ignore[arg-type]
         package = name.partition(".")[0]
         if package not in PACKAGES:
             return None

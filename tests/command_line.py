@@ -9,7 +9,7 @@ from contextlib import redirect_stdout
 from io import StringIO
 from typing import Any
 
-from logproof.reports.cli.main import main
+from logproof.cli.main import main
 
 
 def logproof(*arguments: object) -> tuple[int, list[str]]:

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import logproof
-from logproof.reports import api
+from logproof import api
 from logproof.specs import language
 
 ROOT = Path(__file__).parents[1]
@@ -18,7 +18,7 @@ ROOT = Path(__file__).parents[1]
 
 def test_neither_the_package_nor_its_pytest_plugin_loads_anything_heavy() -> None:
     heavy = "{'numpy', 'llvmlite', 'z3', 'msgspec', 'hypothesis'}"
-    code = f"import sys, logproof.reports.testing.pytest_plugin; print(sorted({heavy} & set(sys.modules)))"
+    code = f"import sys, logproof.testing.pytest_plugin; print(sorted({heavy} & set(sys.modules)))"
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)  # noqa: S603
     assert done.stdout == "[]\n"
 

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 import logproof
-from logproof.reports.cli import program
+from logproof.cli import program
 from tests.tree import ROOT, files_of_the_tree
 
 PACKAGES = ("logproof", "checkers", "model", "reports", "specs", "systems")

@@ -9,7 +9,7 @@ from textwrap import dedent
 
 import pytest
 
-from logproof.reports.cli import init
+from logproof.cli import init
 from tests.command_line import logproof
 from tests.tree import ROOT, files_of_the_tree
 

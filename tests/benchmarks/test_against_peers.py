@@ -34,7 +34,7 @@ PAN = {"commit": ("-w25", "-m100"), "wide": ("-w21", "-m100"), "mail": ("-w24", 
 SECONDS_MAX = int(os.environ.get("PEER_SECONDS_MAX", "300"))
 """A tool that takes longer is stopped, and its figures are lower bounds."""
 RELEASE = "5e26a40"
-PROGRAM = (sys.executable, "-m", "logproof.reports.cli.program", "explore")
+PROGRAM = (sys.executable, "-m", "logproof.cli.program", "explore")
 DISTINCT = r"([\d,]+) distinct states"
 
 

@@ -60,7 +60,7 @@ def big_endian(numbers, size):
 def test_beside_reading_the_files(benchmark, tmp_path, gigabytes, records):
     folder = tmp_path / "orders-0"
     files = write_log(folder, gigabytes << 30, records)
-    audit = [sys.executable, "-m", "logproof.reports.cli.program", "audit", folder]
+    audit = [sys.executable, "-m", "logproof.cli.program", "audit", folder]
     try:
         measure(audit, "", tmp_path)
         runs = {

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-COMMAND = (sys.executable, "-m", "logproof.reports.cli.program", "explore", "replication", "--json")
+COMMAND = (sys.executable, "-m", "logproof.cli.program", "explore", "replication", "--json")
 
 
 def explore(cache: Path) -> None:

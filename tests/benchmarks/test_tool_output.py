@@ -16,7 +16,7 @@ MEASURE = """
 import contextlib, io, json, re, sys, time
 from pathlib import Path
 import msgspec
-from logproof.reports.cli import check, main
+from logproof.cli import check, main
 
 def decode():
     decoder = msgspec.json.Decoder()

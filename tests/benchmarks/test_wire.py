@@ -9,12 +9,12 @@ import sys
 from contextlib import ExitStack
 
 from logproof.checkers.clock import now
-from logproof.reports.testing.kafka_cluster import KafkaCluster
 from logproof.systems.brokers.kafka_cluster import KafkaCluster as ApacheKafka
+from logproof.testing.kafka_cluster import KafkaCluster
 from tests.command_line import heed_ctrl_c
 from tests.systems.applications.test_search import search
 
-SERVE = (sys.executable, "-m", "logproof.reports.cli.program", "serve", "--port", "0")
+SERVE = (sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0")
 
 
 def seconds_of(function):

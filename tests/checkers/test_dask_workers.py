@@ -14,7 +14,7 @@ from logproof.checkers import dask_workers
 from logproof.checkers.question.code import folders
 from logproof.checkers.verdict import UserError
 from logproof.checkers.worker_processes import open_executor, process_pool
-from logproof.reports.cli.main import main
+from logproof.cli.main import main
 
 
 @pytest.mark.parametrize("address", ["localhost:8786", "dask://localhost", "dask://:8786", "dask://host:port"])

@@ -15,14 +15,14 @@ from logproof.checkers.runs.known_switches import bugs_of
 from logproof.checkers.runs.saved import saved_run
 from logproof.checkers.runs.shrinking import shrink
 from logproof.checkers.verdict import Violated
-from logproof.reports.cli.simulate.run_report import explain
+from logproof.cli.simulate.run_report import explain
 from logproof.reports.counterexample import draw
-from logproof.reports.testing.kept_files import shorten_path
-from logproof.reports.testing.message import message_look
-from logproof.reports.testing.pytest_plugin import kept_file
-from logproof.reports.testing.spec_assertion import explore_everything
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language.instance import at
+from logproof.testing.kept_files import shorten_path
+from logproof.testing.message import message_look
+from logproof.testing.pytest_plugin import kept_file
+from logproof.testing.spec_assertion import explore_everything
 from tests.guarantees.machines import Violation
 from tests.guarantees.mutants import find_mutant
 from tests.guarantees.plugin import SUPPORTS

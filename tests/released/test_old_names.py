@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import runpy
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
@@ -15,6 +16,7 @@ import pytest
 import logproof
 from logproof import Ablation, Spec, old_names
 from logproof.checkers.load_spec import load_spec
+from logproof.cli.main import main
 from logproof.specs.catalogue import find_spec
 from logproof.systems import system
 from logproof.systems.custom_system import CustomClient
@@ -35,6 +37,18 @@ def test_every_entry_of_the_tables_leads_somewhere() -> None:
         owner = resolve_name(f"logproof.{place}")
         members = {new for new in old_names.pairs(text).values() if "." not in new}
         assert members <= {*dir(owner), *getattr(owner, "__annotations__", ())}
+
+
+def test_a_module_that_has_moved_is_todays_module(monkeypatch, capsys):
+    for old, new in old_names.MOVED.items():
+        assert import_module(f"logproof.{old}") is import_module(f"logproof.{new}")
+    assert resolve_name("logproof.reports.cli.main:main") is resolve_name("reports.cli.main:main") is main
+    assert not old_names.exists("logproof.reports.cli.nothing")
+    monkeypatch.delitem(sys.modules, "logproof.reports.cli.program", raising=False)
+    monkeypatch.setattr(sys, "argv", ["logproof", "recipes"])
+    with pytest.raises(SystemExit, match="0"):
+        runpy.run_module("logproof.reports.cli.program", run_name="__main__")
+    assert "acks-1" in capsys.readouterr().out
 
 
 def test_an_object_has_its_old_members(tmp_path: Path) -> None:

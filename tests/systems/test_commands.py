@@ -16,7 +16,7 @@ import pytest
 from logproof import check_history
 from logproof.checkers.history.formats.detect import read_history
 from logproof.checkers.verdict import UserError
-from logproof.reports.cli import record, systems
+from logproof.cli import record, systems
 from logproof.systems import catalogue
 from logproof.systems.brokers import kafka_install
 from logproof.systems.catalogue import SystemEntry

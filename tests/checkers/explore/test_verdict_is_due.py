@@ -167,6 +167,6 @@ def test_engines_that_disagree_say_so(tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_a_search_runs_with_code_for_all_processors(tmp_path):
     instance_of(tmp_path, "s.n = 1")
-    command = [sys.executable, "-m", "logproof.reports.cli.program", "explore", f"{tmp_path / 'own.py'}:SPEC"]
+    command = [sys.executable, "-m", "logproof.cli.program", "explore", f"{tmp_path / 'own.py'}:SPEC"]
     done = subprocess.run(command, env=os.environ | {"LOGPROOF_CPU": "generic"}, capture_output=True, check=False)  # noqa: S603
     assert (done.returncode, done.stderr) == (0, b"")

@@ -15,9 +15,9 @@ from logproof.checkers.history.findings.failure_rule import FailureRule, judge
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.history import History
 from logproof.checkers.verdict import UserError
-from logproof.reports.cli import check
-from logproof.reports.cli.history_verdict.json_form import as_json, losses_in
-from logproof.reports.cli.history_verdict.text import report
+from logproof.cli import check
+from logproof.reports.history_verdict.json_form import as_json, losses_in
+from logproof.reports.history_verdict.text import report
 from tests.checkers.history.any_history import FAMILIES, MORE, OBJECTS, Chance
 from tests.checkers.history.malformed import TOKENS, Edit, apply_edits
 

@@ -14,8 +14,8 @@ from logproof.checkers.prove import catalogue
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.proof import NegativeControl, Proof, ProofResult
 from logproof.checkers.verdict import UserError, VerdictName
-from logproof.reports.cli import prove
-from logproof.reports.cli.main import main
+from logproof.cli import prove
+from logproof.cli.main import main
 from logproof.specs.guarantees import GUARANTEES
 from logproof.specs.language import SpecError
 

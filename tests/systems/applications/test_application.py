@@ -5,7 +5,7 @@ from itertools import pairwise, product
 
 import pytest
 
-from logproof.reports.cli.main import main
+from logproof.cli.main import main
 from logproof.systems.applications.application import Message, Task, identity_of, messages_of, read_values
 from logproof.systems.applications.faults import Point, plan
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from logproof import assert_app_holds
+from logproof.cli.main import main
 from logproof.reports.application_search import as_page, lines_of
-from logproof.reports.cli.main import main
 from logproof.systems.applications.application import Application, Task, default_values, messages_of
 from logproof.systems.applications.faults import Fault, Point
 from logproof.systems.applications.search import REPEATS, SearchOptions, search_application
@@ -122,7 +122,7 @@ def test_outputs_that_are_like_no_input_get_no_verdict():
 def test_no_process_is_left_behind(tmp_path, number):
     os.mkfifo(pipe := tmp_path / "pipe")
     arguments = ["app", "--input", "in", "--output", "out", "--", "sh", "-c", f"sleep 600 > {pipe} & sleep 600"]
-    program = [sys.executable, "-m", "logproof.reports.cli.program", *arguments]
+    program = [sys.executable, "-m", "logproof.cli.program", *arguments]
     options = {"cwd": tmp_path, "preexec_fn": heed_ctrl_c}
     with subprocess.Popen(program, **options) as logproof, pipe.open() as child:  # noqa: S603
         logproof.send_signal(number)

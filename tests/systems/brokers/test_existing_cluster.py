@@ -5,7 +5,7 @@ import json
 import pytest
 from confluent_kafka.admin import AdminClient
 
-from logproof.reports.cli.main import main
+from logproof.cli.main import main
 from logproof.systems.brokers.existing_cluster import Cluster, Layout
 
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 import numpy as np
 import pytest
 
-from logproof.reports.cli.main import main
+from logproof.cli.main import main
 from logproof.systems.wire.apis.table import APIS
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners
@@ -116,7 +116,7 @@ def test_the_spec_refuses_a_broker_that_commits_too_early():
 @pytest.mark.slow
 def test_serve_keeps_a_history_until_ctrl_c(tmp_path, capsys):
     out = tmp_path / "history.jsonl"
-    command = [sys.executable, "-m", "logproof.reports.cli.program", "serve", "--port", "0", "--topic", "t:2"]
+    command = [sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0", "--topic", "t:2"]
     options = {"stdout": subprocess.PIPE, "text": True, "preexec_fn": heed_ctrl_c}
     with subprocess.Popen([*command, "--out", out], **options) as server:  # noqa: S603
         try:

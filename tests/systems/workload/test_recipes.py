@@ -13,8 +13,8 @@ from logproof.checkers.runs.scenarios.group_recording import GroupRecording
 from logproof.checkers.runs.scenarios.planned_faults import KINDS
 from logproof.checkers.runs.scenarios.recording import ClientRecording
 from logproof.checkers.verdict import UserError
-from logproof.reports.cli.recording.recipe_outcome import Outcome, judge_recording
-from logproof.reports.cli.recording.simulation import lines_of
+from logproof.cli.recording.recipe_outcome import Outcome, judge_recording
+from logproof.cli.recording.simulation import lines_of
 from logproof.specs.findings import FINDINGS
 from logproof.systems.workload.recipes import RECIPES, find_recipe
 from logproof.systems.workload.settings import draw_workload

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.history.formats.detect import read_history
-from logproof.reports.cli.recording.recipe_outcome import judge_recording
+from logproof.cli.recording.recipe_outcome import judge_recording
 from logproof.systems.workload.recipes import find_recipe
 from tests.systems.messages import run
 from tests.systems.toy_log import ToyLog

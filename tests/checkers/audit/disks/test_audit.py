@@ -12,12 +12,12 @@ import pytest
 
 from logproof.checkers.audit.disks import segments
 from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks
+from logproof.cli.main import main
 from logproof.model.log.producers.snapshot import encode_snapshot
 from logproof.model.log.producers.state import ProducerStates
 from logproof.model.log.records.batch import Producer, encode
 from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.record import Record
-from logproof.reports.cli.main import main
 from tests.checkers.audit.disks.brokers import (
     START_MS,
     Brokers,

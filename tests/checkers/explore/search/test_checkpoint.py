@@ -164,7 +164,7 @@ def test_the_program_itself_may_be_killed_at_any_moment(tmp_path: Path, monkeypa
     monkeypatch.undo()  # rounds and saves as they are
     path = tmp_path / "saved"
     bounds = (3, 2, 2, 2)
-    command = [sys.executable, "-m", "logproof.reports.cli.program", "explore", "replication", "--no-symmetry"]
+    command = [sys.executable, "-m", "logproof.cli.program", "explore", "replication", "--no-symmetry"]
     command += ["--set", "max_leader_epoch=2", "--checkpoint", str(path), "--json"]
     whole = search(replication(bounds), memory_bytes=None)[1]
     environment = os.environ | {"LOGPROOF_CACHE": str(cache_folder())}

@@ -1,0 +1,206 @@
+"""The functions that `import logproof` offers to Python programs.
+
+They correspond to the commands `logproof explore`, `check` and `replay`, but return values and print nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TypeVar, Unpack
+
+import msgspec
+
+from logproof.check_request import LogOptions, request_of
+from logproof.checkers.counterexample import replay as replaying
+from logproof.checkers.counterexample.file_format import from_violation, load, save
+from logproof.checkers.explore import explore as exploring
+from logproof.checkers.explore.options import Exploration, SearchOptions
+from logproof.checkers.explore.symmetry.scalarsets import check_code
+from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
+from logproof.checkers.history.check_history import CheckOptions, CheckResult
+from logproof.checkers.history.check_recordings import check_recordings
+from logproof.checkers.history.consistency.hierarchy import LEVELS
+from logproof.checkers.history.formats.json_lines import read_json_lines
+from logproof.checkers.history.history import History, Json
+from logproof.checkers.history.recordings import ReadOptions, Recordings
+from logproof.checkers.load_spec import instantiate, load_spec
+from logproof.checkers.verdict import UserError, Violated
+from logproof.old_names import current_property
+from logproof.specs.catalogue import NAMES, find_spec, properties
+from logproof.specs.language import Spec
+from logproof.specs.language.instance import FIXED, Instance
+
+Value = TypeVar("Value")
+
+
+def explore(
+    spec: Spec | str,
+    *,
+    variant: str = FIXED,
+    ablations: Iterable[str] = (),
+    options: SearchOptions | None = None,
+    save_to: str | Path | None = None,
+    **bounds: int,
+) -> Exploration:
+    """Search every reachable state of a spec.
+
+    Args:
+        spec: A `Spec`, the name of one that comes with logproof, or "path/to/own_spec.py:SPEC".
+        variant: A historic or broken version of the spec, by its name.
+        ablations: The names of ablations, each of which adds a bug or removes a guard.
+        options: How to search, and which properties to check. By default these are the invariants and the step
+            properties. `logproof explore --liveness` checks liveness properties.
+        save_to: A file for the counterexample, if there is one. `replay` reads it.
+        **bounds: Values of the spec's bounds. The others keep their defaults.
+
+    Returns:
+        The exploration. Its `verdict` is a `Holds`, a `Violated` with a shortest counterexample in `trace`, or an
+        `Unknown` with the `reason`. The rest are exact counts.
+
+    Raises:
+        UserError: The spec, variant, ablation or bound is unknown; or a counterexample could not be saved, because the
+            file can't be written or because a spec of your own was not named by its file.
+
+    Example:
+        >>> import logproof
+        >>> found = logproof.explore("log_order", log_size=2, max_records=2)
+        >>> found.verdict.verdict, found.distinct_states
+        ('holds', 8)
+
+    """
+    subject = spec if isinstance(spec, str) else spec.name
+    if save_to is not None:
+        if not isinstance(spec, str) and not is_included(spec):
+            raise UserError(f"{subject}: to save a counterexample, name the spec by its file: path/to/own_spec.py:SPEC")
+        refuse_unwritable(Path(save_to))
+    instance = instance_of(spec, variant, ablations, bounds)
+    options = options or SearchOptions()
+    if options.properties is not None:
+        known = properties(instance.spec)
+        options = replace(options, properties=tuple(current_property(name, known) for name in options.properties))
+    result = exploring.explore(instance, options)
+    if save_to is not None and isinstance(result.verdict, Violated):
+        save(from_violation(instance, result.verdict, subject), Path(save_to))
+    return result
+
+
+def is_included(spec: Spec) -> bool:
+    """Whether a spec comes with logproof."""
+    return spec.name in NAMES and find_spec(spec.name) is spec
+
+
+def instance_of(spec: Spec | str, variant: str, ablations: Iterable[str], bounds: Mapping[str, int]) -> Instance:
+    """The instance that the arguments of `explore` describe. The code of a user's spec is checked. Raises UserError."""
+    asked = load_spec(spec) if isinstance(spec, str) else spec
+    instance = instantiate(asked, bounds, variant, ablations)
+    if not is_included(asked):
+        check_code(instance)
+    return instance
+
+
+def check_history(  # noqa: PLR0913 - as the options of the command
+    history: str | Path | History | Iterable[Mapping[str, Json]] | Sequence[str | Path],
+    *,
+    model: str | Spec | None = None,
+    initial: Json = None,
+    level: str | None = None,
+    max_size: int = UNPACKED_BYTES_MAX,
+    group: str | Mapping[str | Path, str] | None = None,
+    topic: str | Mapping[str | Path, str] | None = None,
+    partition: int | Mapping[str | Path, int] | None = None,
+    sent: Sequence[str | Path] = (),
+    **options: Unpack[LogOptions],
+) -> CheckResult:
+    """Check a recorded history: linearizability, and for logs also Kafka's anomalies.
+
+    Args:
+        history: A file in any format that `logproof check` reads, or a list of such files; or the events themselves,
+            each a dict as in a line of a JSON Lines file.
+        model: What was recorded, such as "register" or "log"; or a sequential specification, as a `Spec` or as
+            "path/to/own_spec.py:SPEC". By default, all models that have these operations.
+        initial: The initial value of registers, counters, sets or keys of a store.
+        level: A consistency level of logs to check as well.
+        max_size: A file that has more bytes when it is unpacked is refused.
+        group: The consumer group of the files that tools wrote, or that of each file.
+        topic: Their topic, in the same way.
+        partition: Their partition, in the same way, if they name none.
+        sent: Further exports, whose records were acknowledged and not read.
+        **options: What a recording of logs does not say, as for `logproof check`: `partial` and `ends_early` (bools);
+            `compacted`, `retention`, `recreated` and `pipeline` (a text or a list); `id`, `promise` and `isolation`.
+
+    Returns:
+        The result. Its `verdict` is "holds", "violated" or "unknown"; `linearizability` and `anomalies` say why.
+        For logs, `account.balances` has the table by topic and group.
+
+    Raises:
+        UserError: The history can't be read or is malformed, the model or level is unknown, or the model has none of
+            the operations.
+
+    Example:
+        >>> import logproof
+        >>> stale_read = [
+        ...     {"type": "invoke", "process": 0, "f": "write", "value": 1},
+        ...     {"type": "ok", "process": 0, "f": "write", "value": 1},
+        ...     {"type": "invoke", "process": 1, "f": "read", "value": None},
+        ...     {"type": "ok", "process": 1, "f": "read", "value": 0},
+        ... ]
+        >>> logproof.check_history(stale_read, initial=0).verdict
+        'violated'
+
+    """
+    if level is not None and level not in LEVELS:
+        raise UserError(f"unknown consistency level {level!r}; choose from {', '.join(LEVELS)}")
+    own = load_spec(model) if isinstance(model, str) and ":" in model else model
+    asked = instantiate(own, {}) if isinstance(own, Spec) else own
+    request = request_of(CheckOptions(model=asked, level=level, initial=initial), options)
+    files = [history] if isinstance(history, str | Path) else history
+    if isinstance(files, Sequence) and files and all(isinstance(each, str | Path) for each in files):
+        reading = ReadOptions(
+            bytes_max=max_size,
+            topics=by_file(topic),
+            partitions=by_file(partition),
+            groups=by_file(group),
+            sent=[*map(Path, sent)],
+        )
+        return check_recordings(Recordings([Path(str(each)) for each in files], reading), request)[1]
+    if sent or (group, topic, partition) != (None, None, None):
+        raise UserError("group, topic, partition and sent are about files, and the history is given as events")
+    if not isinstance(files, History):
+        files = read_json_lines((msgspec.json.encode(event) + b"\n" for event in files), "history")
+        if not len(files):
+            raise UserError("history: has no events; a history has at least one")
+    return check_recordings(files, request)[1]
+
+
+def by_file(values: Value | Mapping[str | Path, Value] | None) -> dict[str, Value]:
+    """The value for each file, or under "" for all."""
+    if isinstance(values, Mapping):
+        return {str(file): value for file, value in values.items()}
+    return {} if values is None else {"": values}
+
+
+def replay(path: str | Path) -> replaying.Replay:
+    """Repeat the steps of a saved counterexample, with the spec running as plain Python.
+
+    Args:
+        path: A file that `explore(..., save_to=path)` or `logproof explore --save` wrote.
+
+    Returns:
+        A `Replayed` if every step can be taken and the property fails as the file says. Otherwise a `Stale`, which says
+        at which step the counterexample no longer applies, and why.
+
+    Raises:
+        UserError: The file can't be read or is malformed, or the spec is unknown.
+
+    Example:
+        >>> import logproof
+        >>> from logproof.reports.gallery import FOLDER
+        >>> result = logproof.replay(FOLDER / "alter_partition-stale_version_accepted-valid_high_watermark.json")
+        >>> result.violated.broken
+        'valid_high_watermark'
+
+    """
+    return replaying.replay(load(Path(path)))

@@ -1,0 +1,263 @@
+"""`logproof explore`: searches every reachable state of a spec."""
+
+from __future__ import annotations
+
+import json
+from argparse import ArgumentParser, BooleanOptionalAction, Namespace
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from itertools import groupby
+from operator import itemgetter
+from pathlib import Path
+from typing import Any
+
+from logproof.checkers.counterexample.file_format import from_violation, save
+from logproof.checkers.explore.explore import explore
+from logproof.checkers.explore.liveness.liveness import check_liveness
+from logproof.checkers.explore.options import Exploration, SearchOptions
+from logproof.checkers.explore.search.memory import peak_rss_bytes
+from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.load_spec import describe_ablations, further_ablations
+from logproof.checkers.printable import printable
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import EXIT_CODES, Unknown, UserError, Verdict, Violated, worst_verdict
+from logproof.cli.interruption import on_interrupt
+from logproof.cli.spec_arguments import add_properties, add_subject, instance_of, requested_properties
+from logproof.reports.counterexample import draw, terminal_look
+from logproof.reports.progress import progress_line
+from logproof.specs.language.instance import Instance
+
+INTERRUPTED = Unknown("interrupted (Ctrl-C)")
+SIZES = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
+ADDRESSES = 1 << 45
+"""The largest number of bytes that a process can reserve for states. No machine has more memory."""
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    add_subject(parser)
+    add_properties(parser)
+    parser.add_argument("--liveness", action="append", nargs="?", const="*", metavar="NAME",
+                        help="check liveness properties (all, or those named) on the whole state graph")  # fmt: skip
+    parser.add_argument(
+        "--deadlock", action="store_true", help="report a state without any enabled action as a violation"
+    )
+    parser.add_argument("--symmetry", action=BooleanOptionalAction, default=None, help="treat ids as interchangeable")
+    parser.add_argument("--workers", type=int, default=2, metavar="N", help="threads that search (2)")
+    parser.add_argument("--max-states", type=int, metavar="N", help="stop with the verdict unknown after N states")
+    parser.add_argument(
+        "--max-memory",
+        metavar="SIZE",
+        help="the memory for states, such as 4G; beyond it, the verdict is unknown unless there is --spill",
+    )
+    parser.add_argument(
+        "--compact", type=int, choices=(64, 128), default=0, help="store only a hash of each state, of 64 or 128 bits"
+    )
+    parser.add_argument("--checkpoint", type=Path, metavar="FILE", help="save the search to FILE, or resume it")
+    parser.add_argument(
+        "--spill", type=Path, metavar="DIRECTORY", help="continue on disk when memory is full, or resume from there"
+    )
+    parser.add_argument("--executor", metavar="dask://HOST:PORT", help="share the states out to a Dask cluster")
+    parser.add_argument("--coverage", action="store_true", help="name the lines of the spec that never run")
+    parser.add_argument(
+        "--save", type=Path, metavar="FILE", help="save the counterexample to FILE for `logproof replay`"
+    )
+    parser.add_argument("--graph", type=Path, metavar="FILE", help="write the state graph, as .graphml or .dot")
+    parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
+    parser.add_argument("--json", action="store_true", help="print one JSON object")
+
+
+def run(arguments: Namespace) -> int:
+    """Explore a spec. Returns 0 if it holds, 1 if it is violated, and 2 if this is unknown."""
+    for path in (arguments.save, arguments.graph):
+        refuse_unwritable(path)
+    if arguments.graph is not None:
+        from logproof.checkers.explore import export  # noqa: PLC0415 - networkx takes its time
+
+        export.writer_of(arguments.graph)
+    instance = instance_of(arguments)
+    show, stop = progress_line() if not arguments.json else (None, lambda: None)
+    started: list[Callable[[Verdict], Exploration]] = [partial(nothing_explored, instance)]
+
+    def summary_at_interrupt() -> str:
+        stop()
+        return as_text(arguments, instance, started[-1](INTERRUPTED))
+
+    on_interrupt(summary_at_interrupt)
+    options = replace(search_options(arguments, instance), progress=show, on_start=started.append)
+    try:
+        result = run_search(arguments, instance, options)
+    finally:
+        stop()
+    if isinstance(result.verdict, Violated) and arguments.save is not None:
+        save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
+    print(as_text(arguments, instance, result))
+    if arguments.graph is not None:
+        on_interrupt(lambda: "")  # the result is printed
+        export.export_graph(instance, arguments.graph, options)
+    return EXIT_CODES[result.verdict.verdict]
+
+
+def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
+    """The options of the search. Raises UserError."""
+    return SearchOptions(
+        properties=requested_properties(arguments, instance),
+        symmetric=arguments.symmetry,
+        workers=require_positive("--workers", arguments.workers),
+        max_states=None if arguments.max_states is None else require_positive("--max-states", arguments.max_states),
+        memory_bytes=None if arguments.max_memory is None else parse_size(arguments.max_memory),
+        deadlock=arguments.deadlock,
+        hash_bits=arguments.compact,
+        checkpoint=arguments.checkpoint,
+        spill=arguments.spill,
+        executor=arguments.executor,
+        coverage=arguments.coverage,
+    )
+
+
+def as_text(arguments: Namespace, instance: Instance, result: Exploration) -> str:
+    """What the command prints: text, with the counterexample if there is one, or JSON."""
+    if arguments.json:
+        return json.dumps(as_json(arguments, instance, result))
+    drawing = draw_violation(arguments, instance, result.verdict) if isinstance(result.verdict, Violated) else []
+    return "\n".join([*map(printable, lines(arguments, instance, result)), *drawing])
+
+
+def draw_violation(arguments: Namespace, instance: Instance, violated: Violated) -> list[str]:
+    """The drawing of the counterexample for this terminal, and the command that replays it, if it is saved."""
+    drawing = draw(instance, violated, terminal_look(full=arguments.full)).rstrip("\n")
+    return ["", drawing, *([] if arguments.save is None else [f"saved: logproof replay {arguments.save}"])]
+
+
+def nothing_explored(instance: Instance, verdict: Verdict) -> Exploration:
+    """The result of a search that has not begun."""
+    return Exploration(
+        verdict=verdict,
+        distinct_states=0,
+        transitions=0,
+        max_depth=0,
+        fired=dict.fromkeys((action.name for action in instance.actions), 0),
+        reached={member.name: None for member in instance.reachable},
+        symmetric=False,
+        properties=(),
+        seconds=0.0,
+        compile_seconds=0.0,
+        peak_rss_bytes=peak_rss_bytes(),
+        miss_probability=0.0,
+        notes=("the spec was still being compiled",),
+    )
+
+
+def run_search(arguments: Namespace, instance: Instance, options: SearchOptions) -> Exploration:
+    """Run the search, and also check liveness if this is requested."""
+    if not arguments.liveness:
+        return explore(instance, options)
+    named = tuple(name for name in arguments.liveness if name != "*")
+    result = check_liveness(instance, named or None, options)
+    return replace(
+        result.exploration,
+        verdict=worst_verdict((result.exploration.verdict, *result.verdicts.values())),
+        properties=(*result.exploration.properties, *result.verdicts),
+        peak_rss_bytes=result.peak_rss_bytes,
+    )
+
+
+def require_positive(argument: str, value: int) -> int:
+    """Return the value if it is at least 1. Raises UserError otherwise."""
+    if value < 1:
+        raise UserError(f"{argument} {value}: must be 1 or more")
+    return value
+
+
+def parse_size(text: str) -> int:
+    """Parse a number of bytes, such as 512M or 4G. Raises UserError."""
+    digits, unit = (text[:-1], text[-1:].upper()) if text[-1:].upper() in SIZES else (text, "")
+    if not digits.isdecimal() or not digits.isascii() or not digits.strip("0"):
+        raise UserError(f"--max-memory {text}: write a number of bytes, or one with K, M or G, as in 4G")
+    return min(int(digits) * SIZES.get(unit, 1), ADDRESSES)
+
+
+def json_head(instance: Instance, verdict: Verdict) -> dict[str, Any]:
+    """The first fields of the JSON output: the arguments and the verdict."""
+    return {
+        "spec": instance.spec.name,
+        "variant": instance.variant.name,
+        "ablation": "+".join(further_ablations(instance)) or None,
+        "bounds": instance.bounds,
+        "verdict": verdict.verdict,
+        "property": verdict.broken if isinstance(verdict, Violated) else None,
+        "reason": verdict.reason if isinstance(verdict, Unknown) else None,
+    }
+
+
+def as_json(arguments: Namespace, instance: Instance, result: Exploration) -> dict[str, Any]:
+    """What --json prints."""
+    verdict = result.verdict
+    violated = isinstance(verdict, Violated)
+    return json_head(instance, verdict) | {
+        "distinct_states": result.distinct_states,
+        "transitions": result.transitions,
+        "depth": verdict.trace.depth if isinstance(verdict, Violated) else result.max_depth,
+        "max_depth": result.max_depth,
+        "seconds": round(result.seconds, 6),
+        "compile_seconds": round(result.compile_seconds, 6),
+        "states_per_second": round(result.states_per_second),
+        "peak_rss_bytes": result.peak_rss_bytes,
+        "actions": dict(result.fired),
+        "reachable": dict(result.reached),
+        "properties": list(result.properties),
+        "not_checked": [*not_checked(instance, result)],
+        "symmetry": result.symmetric,
+        "miss_probability": result.miss_probability,
+        "notes": list(result.notes),
+        "unreached": None if result.unreached is None else list(result.unreached),
+        "saved": str(arguments.save) if violated and arguments.save is not None else None,
+    }
+
+
+def not_checked(instance: Instance, result: Exploration) -> dict[str, str]:
+    """The properties that are checked only on request and were not, each with the option that requests it."""
+    declared = dict.fromkeys((refinement.name for refinement in instance.spec.refines), "--refine")
+    declared |= dict.fromkeys((eventually.name for eventually in instance.spec.liveness), "--liveness")
+    return {name: option for name, option in declared.items() if name not in result.properties}
+
+
+def title(instance: Instance) -> list[str]:
+    """The spec, its variant and its bounds on one line, followed by a line for each ablation."""
+    version = f"{instance.spec.name} ({instance.variant.name})"
+    bounds = (f"{name}={value}" for name, value in instance.bounds.items())
+    return [" ".join([version, *bounds]), *describe_ablations(instance)]
+
+
+def lines(arguments: Namespace, instance: Instance, result: Exploration) -> Iterator[str]:
+    """Yield the verdict and the figures of a search."""
+    yield from title(instance)
+    yield from result.notes
+    if isinstance(result.verdict, Unknown):
+        yield f"unknown: {result.verdict.reason}"
+    elif isinstance(result.verdict, Violated):
+        steps = quantity(result.verdict.trace.depth, "step")
+        yield f"violated: {result.verdict.broken}, by a counterexample of {steps}"
+    else:
+        yield f"holds: {', '.join(result.properties) or 'nothing was asked'}"
+    for option, names in groupby(not_checked(instance, result).items(), key=itemgetter(1)):
+        yield f"not checked: {', '.join(name for name, _ in names)} (use {option})"
+    yield (
+        f"{result.distinct_states:,} distinct states{' up to symmetry' if result.symmetric else ''}, "
+        f"{result.transitions:,} transitions, depth {result.max_depth}"
+    )
+    yield (
+        f"{result.seconds:.2f} s, {result.states_per_second:,.0f} states/s, compiled or loaded in "
+        f"{result.compile_seconds:.2f} s, {result.peak_rss_bytes >> 20:,} MiB"
+    )
+    if arguments.compact:
+        yield f"compact: a state was missed with a probability of at most {result.miss_probability:.2g}"
+    yield "actions: " + ", ".join(f"{name} {count:,}" for name, count in result.fired.items())
+    if result.reached:
+        met = (f"{name} {'never' if d is None else f'at depth {d}'}" for name, d in result.reached.items())
+        yield "reachable: " + ", ".join(met)
+    if result.unreached is not None:
+        so_far = "" if result.verdict.verdict == "holds" else " so far"
+        yield f"never run{so_far}:" if result.unreached else "coverage: every line has run"
+        yield from (f"  {line}" for line in result.unreached)

@@ -1,0 +1,122 @@
+"""`logproof findings`: lists the bugs that logproof has found in current versions of Apache Kafka, and reproduces them.
+
+With `--reproduce`, the scenario of a finding is played on an unmodified cluster on this machine, and the history
+checkers analyse what the clients saw. The exit code is 0 if the expected result was reached: the bug was seen in at
+least one round, or, with `--control`, no round has any fault. Otherwise it is 1, or 2 if rounds without a verdict leave
+this open.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
+from dataclasses import asdict
+from difflib import get_close_matches
+from inspect import cleandoc
+from pathlib import Path
+from textwrap import wrap
+from typing import Any
+
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.verdict import UserError
+from logproof.cli.bugs import command_for
+from logproof.reports.counterexample import draw, terminal_look
+from logproof.reports.gallery.variants import counterexample_of
+from logproof.specs.finding import Finding
+from logproof.specs.findings import FINDINGS
+
+WIDTH_MAX = 100
+VERSION = "4.4.0"
+"""The version in which all findings were seen."""
+ROUNDS = 3
+LABELS = {
+    "affected": "Affected",
+    "cause": "Cause",
+    "mend": "What would correct it",
+    "until_then": "Until then",
+    "likelihood": "How likely",
+    "known": "Known",
+}
+"""The parts of a finding that are printed after its story, in order."""
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument("name", nargs="?", help="the name of a finding; without it, all are listed")
+    parser.add_argument("--json", action="store_true", help="print JSON")
+    parser.add_argument(
+        "--html", type=Path, metavar="FILE", help="write it as a page, with a recording of a real cluster"
+    )
+    parser.add_argument("--reproduce", action="store_true", help="reproduce the bug on a local cluster")
+    parser.add_argument("--kafka", default=VERSION, metavar="V", help=f"the version of Apache Kafka ({VERSION})")
+    parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"the number of rounds ({ROUNDS})")
+    parser.add_argument("--control", action="store_true", help="leave out the step that triggers the bug")
+    parser.add_argument("--out", type=Path, metavar="FILE", help="keep the history of each round")
+
+
+def run(arguments: Namespace) -> int:
+    """List the findings, describe one, or reproduce it. See the module for the exit codes."""
+    if arguments.name is None:
+        if arguments.html is not None:
+            raise UserError("--html needs the name of a finding")
+        if arguments.json:
+            print(json.dumps([as_json(finding) for finding in FINDINGS]))
+            return 0
+        for finding in FINDINGS:
+            print(f"{finding.name}\n    {finding.title}")
+        return 0
+    finding = find(arguments.name)
+    for path in (arguments.html, arguments.out):
+        refuse_unwritable(path)
+    if arguments.reproduce:
+        from logproof.cli.recording.reproduction import show_on_cluster  # noqa: PLC0415 - --help starts without
+
+        return show_on_cluster(finding, arguments)
+    if arguments.html is not None:
+        from logproof.reports.pages.finding_page import finding_page  # noqa: PLC0415 - few need pages
+
+        parts = [(label, getattr(finding, part)) for part, label in LABELS.items()]
+        write_atomically(arguments.html, finding_page(finding, parts).encode())
+        return 0
+    if arguments.json:
+        print(json.dumps(as_json(finding)))
+        return 0
+    for line in page(finding):
+        print(line)
+    return 0
+
+
+def find(name: str) -> Finding:
+    """Find a finding by its name. Raises UserError, with similar names, if there is none."""
+    findings = {finding.name: finding for finding in FINDINGS}
+    if name not in findings:
+        near = ", ".join(get_close_matches(name, findings, cutoff=0.5))
+        hint = f"did you mean {near}?" if near else "`logproof findings` lists all names"
+        raise UserError(f"there is no finding {name!r}; {hint}")
+    return findings[name]
+
+
+def page(finding: Finding) -> Iterator[str]:
+    """Yield the description of a finding: its story, a counterexample, its consequences, and what to do."""
+    yield from (finding.title, "", cleandoc(finding.story), "")
+    for spec, variant in finding.shown_by:
+        yield from counterexample(spec, variant)
+    width = min(shutil.get_terminal_size((WIDTH_MAX, 0)).columns, WIDTH_MAX)
+    for part, label in LABELS.items():
+        yield from wrap(f"{label}: {getattr(finding, part)}", width, subsequent_indent="  ")
+
+
+def counterexample(spec: str, variant: str) -> Iterator[str]:
+    """Yield the shortest counterexample of a spec with Kafka's behaviour, and the command that finds it."""
+    found = counterexample_of(spec, variant)
+    yield f"The spec {spec} with Kafka's rule, {variant}:"
+    yield draw(found.instance, found.violated, terminal_look())
+    yield from (f"To find it, run: {command_for(spec, variant)}", "")
+
+
+def as_json(finding: Finding) -> dict[str, Any]:
+    """What --json prints for a finding."""
+    commands = [command_for(spec, variant) for spec, variant in finding.shown_by]
+    return {**asdict(finding), "story": cleandoc(finding.story), "commands": commands}

@@ -1,0 +1,123 @@
+"""`logproof init`: writes an example of each kind of test, and a workflow for CI, into the user's repository."""
+
+from __future__ import annotations
+
+import json
+from argparse import ArgumentParser, Namespace
+from importlib.metadata import PackageNotFoundError, distribution
+from pathlib import Path
+from shlex import quote
+from string import Template
+from urllib.parse import unquote, urlsplit
+
+import logproof.testing
+from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.verdict import UserError
+
+EXAMPLE = Path(logproof.testing.__file__).parent / "replicated_log"
+FILES = ("replicated_log.py", "replicated_log_spec.py", "test_replicated_log.py")
+APPLICATION = EXAMPLE.with_name("kafka_worker")
+APPLICATION_FILES = ("worker.py", "test_worker.py")
+FOLDER = Path("tests/logproof_example")
+WORKFLOW = Path(".github/workflows/logproof.yml")
+PLACEHOLDER = "./path/to/logproof"
+WORKFLOW_TEXT = """\
+name: logproof
+on: [push, pull_request]
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    env:
+      LOGPROOF_CACHE: ${{ github.workspace }}/.logproof
+      LOGPROOF_CPU: generic
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with:
+          python-version: "3.12"
+      - uses: actions/cache/restore@v6  # the compiled specs
+        with:
+          path: .logproof
+          key: logproof-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: logproof-
+      - run: |
+          pip install pytest $needs $source
+      - run: |
+          pytest $folder
+      - uses: actions/cache/save@v6
+        if: always()
+        with:
+          path: .logproof
+          key: logproof-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@v7  # the histories and files that failed tests keep
+        if: failure()
+        with:
+          name: logproof
+          path: .pytest_cache/d/logproof
+          include-hidden-files: true
+"""
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "folder", nargs="?", type=Path, default=FOLDER, help=f"the folder for the example ({FOLDER.as_posix()})"
+    )
+    parser.add_argument("--app", action="store_true", help="write tests for an application that uses Kafka instead")
+
+
+def run(arguments: Namespace) -> int:
+    """Write the files. Raises UserError, and writes nothing, if one of them exists."""
+    folder: Path = arguments.folder
+    source, remark = find_source()
+    files = {folder / name: (EXAMPLE / name).read_text(encoding="utf-8") for name in FILES}
+    if arguments.app:
+        files = {folder / name: (APPLICATION / name).read_text(encoding="utf-8") for name in APPLICATION_FILES}
+    needs = "kio confluent-kafka" if arguments.app else "hypothesis"
+    files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(
+        needs=needs, source=quote(source), folder=quote(folder.as_posix())
+    )
+    there = [path.as_posix() for path in files if path.exists()]
+    if there:
+        raise UserError(
+            f"{', '.join(there)}: would be replaced; remove what is no longer needed, or name another folder"
+        )
+    for path, text in files.items():
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, text.encode())
+        print(f"wrote {path.as_posix()}")
+    finds = f"finds one bug in five ways. With BATCH = 1 in {FILES[0]}"
+    if arguments.app:
+        finds = (
+            f"needs {needs.replace(' ', ' and ')}, and finds a lost message. With CHECKS_DELIVERY = True in worker.py"
+        )
+    print(f"\npytest {quote(folder.as_posix())}\n\n{finds}, all tests pass. Then put your own code in its place.")
+    if remark:
+        print(remark)
+    return 0
+
+
+def find_source() -> tuple[str, str]:
+    """The URL or path from which CI can install this logproof, and a remark if the user must fill it in.
+
+    It is never the bare name: logproof is in no package index, so that name could install a stranger's package.
+    Source: PEP 610, for `direct_url.json`.
+    """
+    try:
+        origin = json.loads(distribution("logproof").read_text("direct_url.json") or "{}")
+    except PackageNotFoundError:
+        origin = {}
+    url, fill_in = (
+        origin.get("url"),
+        f"In {WORKFLOW.as_posix()}, replace {PLACEHOLDER} by a git URL or a path of logproof.",
+    )
+    if url is None:
+        return PLACEHOLDER, fill_in
+    if urlsplit(url).scheme != "file":
+        if "vcs_info" in origin:
+            url = f"{origin['vcs_info']['vcs']}+{url}@{origin['vcs_info']['commit_id']}"
+        return f"{url}#subdirectory={origin['subdirectory']}" if "subdirectory" in origin else url, ""
+    path = Path(unquote(urlsplit(url).path))
+    if path.is_relative_to(Path.cwd()):
+        return f"./{path.relative_to(Path.cwd()).as_posix()}", ""
+    return PLACEHOLDER, f"logproof was installed from {path}, which CI can't reach. {fill_in}"

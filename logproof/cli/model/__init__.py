@@ -1,0 +1,23 @@
+"""`logproof model`: what mathematical models say about a Kafka, in tables."""
+
+from __future__ import annotations
+
+from argparse import ArgumentParser, Namespace
+from importlib import import_module
+
+from logproof.cli.model.arguments import TOPICS
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the topics with their arguments."""
+    topics = parser.add_subparsers(dest="topic", required=True, metavar="TOPIC")
+    for name, topic in TOPICS.items():
+        subparser = topics.add_parser(name, help=topic.question, description=topic.question)
+        topic.add(subparser)
+        subparser.add_argument("--json", action="store_true", help="print JSON")
+
+
+def run(arguments: Namespace) -> int:
+    """Run the module of a topic, which is imported only now. Returns 0."""
+    import_module(f"{__name__}.{arguments.topic}").run(arguments)
+    return 0

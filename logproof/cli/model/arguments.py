@@ -1,0 +1,99 @@
+"""The topics of `logproof model` with their arguments. This module imports nothing that computes them."""
+
+from __future__ import annotations
+
+from argparse import ArgumentParser
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from logproof.cli.model.units import count, positive_seconds, rate, seconds, size
+
+
+class Topic(NamedTuple):
+    """The question that a topic answers, and the function that declares its arguments."""
+
+    question: str
+    add: Callable[[ArgumentParser], object]
+
+
+def add_nothing(parser: ArgumentParser) -> None:
+    """A topic without arguments."""
+    del parser
+
+
+def add_queue(parser: ArgumentParser) -> None:
+    """The arguments of a queue."""
+    parser.add_argument("--rate", type=rate, required=True, metavar="N", help="requests per second, at random times")
+    parser.add_argument(
+        "--service", type=positive_seconds, required=True, metavar="TIME", help="mean service time, such as 5ms"
+    )
+    parser.add_argument("--servers", type=count, default=1, metavar="N", help="threads, disks or connections (1)")
+    parser.add_argument("--room", type=count, metavar="N", help="refuse requests while there are so many (no limit)")
+
+
+def add_durability(parser: ArgumentParser) -> None:
+    """The arguments of the forecast of losses. Their defaults are guesses, which people should replace."""
+    for name, default, text in (
+        ("--mtbf", "90d", "mean time between failures of a broker"),
+        ("--mttr", "1h", "mean time until a broker is back and has caught up"),
+        ("--rack-mtbf", "5y", "mean time between failures of a rack, with all its brokers"),
+    ):
+        parser.add_argument(name, type=positive_seconds, default=default, metavar="TIME", help=f"{text} ({default})")
+    parser.add_argument(
+        "--lost", type=float, default=0.05, metavar="SHARE",
+        help="share of failures that lose records: broken disks, crashes of a machine before a flush (0.05)",
+    )  # fmt: skip
+    parser.add_argument("--racks", type=count, default=3, metavar="N", help="the replicas are spread over N racks (3)")
+
+
+def add_throughput(parser: ArgumentParser) -> None:
+    """The arguments of a topic and its hardware."""
+    for name, number, text in (
+        ("partitions", 12, "partitions of the topic"),
+        ("brokers", 3, "brokers"),
+        ("replicas", 3, "replication factor"),
+        ("producers", 1, "producers that send as fast as they can"),
+        ("consumers", 1, "members of the consumer group"),
+        ("in-flight", 5, "max.in.flight.requests.per.connection"),
+    ):
+        parser.add_argument(f"--{name}", type=count, default=number, metavar="N", help=f"{text} ({number})")
+    for name, default, text in (
+        ("batch", "16KiB", "batch.size; the batches are full"),
+        ("fetch", "1MiB", "max.partition.fetch.bytes"),
+        ("network", "125MB/s", "what a node can send per second, and also receive"),
+        ("disk", "200MB/s", "what a broker can write per second"),
+    ):
+        parser.add_argument(f"--{name}", type=size, default=default, metavar="SIZE", help=f"{text} ({default})")
+    for name, default, text in (
+        ("rtt", "1ms", "round trip between any two nodes"),
+        ("jitter", "100us", "mean of what a message needs on top at random"),
+        ("linger", "5ms", "linger.ms, for the latency at low load"),
+    ):
+        parser.add_argument(f"--{name}", type=seconds, default=default, metavar="TIME", help=f"{text} ({default})")
+    parser.add_argument("--plot", type=Path, metavar="FILE", help="draw the limits by batch size, as .svg or .png")
+
+
+def add_causality(parser: ArgumentParser) -> None:
+    """The arguments of the search for early effects."""
+    parser.add_argument("history", type=Path, metavar="HISTORY", help="a recorded history, as for `logproof check`")
+
+
+def add_compression(parser: ArgumentParser) -> None:
+    """The arguments of the table of codecs."""
+    parser.add_argument("--speed", action="store_true", help="also measure how fast this machine encodes batches")
+
+
+TOPICS: Mapping[str, Topic] = {
+    "cap": Topic("what clients get from Kafka while the network is partitioned, for each setting", add_nothing),
+    "causality": Topic("which messages of a recorded history were read before their causes", add_causality),
+    "compression": Topic("how well record batches compress, by codec and batch size", add_compression),
+    "durability": Topic(
+        "how likely acknowledged records are lost, and for how long writes are refused", add_durability
+    ),
+    "throughput": Topic(
+        "how many bytes per second a topic can take, what the limit is, and what would raise it", add_throughput
+    ),
+    "queue": Topic("how long requests wait at a given load", add_queue),
+}
+"""Each topic is a module of the same name."""

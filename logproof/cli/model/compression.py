@@ -1,0 +1,64 @@
+"""`logproof model compression`: how well record batches compress, by codec, contents and number of records."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+
+from logproof.checkers.clock import now
+from logproof.cli.model.tables import Cell, Column, Table, print_tables
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.compression import Compression
+from logproof.model.log.records.record import Record
+from logproof.model.theory.entropy import PAYLOADS, CompressionRow, compression_table
+
+BATCH_SIZES = (1, 10, 100, 1000)
+VALUE_BYTES = 100
+SEED = 5
+TIMES = 20
+"""So often a batch is encoded to measure the speed. The fastest time counts, since others use the machine, too."""
+MB = 1e6
+
+
+def run(arguments: Namespace) -> None:
+    """Print a table for each kind of contents."""
+    rows = compression_table(np.random.default_rng(SEED), BATCH_SIZES, VALUE_BYTES)
+    columns = [Column("codec"), *(Column(f"{size:,} record{'s' * (size > 1)}", ".2f") for size in BATCH_SIZES)]
+    if arguments.speed:
+        columns += [Column(f"MB/s with {size:,}", ".3g") for size in BATCH_SIZES]
+    tables = []
+    for payload in PAYLOADS:
+        of_payload = [row for row in rows if row.payload == payload]
+        cells = [cells_of(payload, codec, of_payload, speed=arguments.speed) for codec in Compression]
+        entropy = of_payload[0].block_entropy
+        title = f"{payload} values: bytes of the values per byte of the batch; {entropy:.1f} bits of entropy per byte"
+        tables.append(Table(title, columns, cells))
+    note = (
+        f"Each value has {VALUE_BYTES} bytes. The header of a batch and the overhead of its records count. The entropy "
+        "is that of pairs of bytes, so codecs that find longer repetitions can do better."
+    )
+    print_tables(arguments, tables, [note])
+
+
+def cells_of(payload: str, codec: Compression, rows: Sequence[CompressionRow], *, speed: bool) -> list[Cell]:
+    """The row of a codec."""
+    ratios: list[Cell] = [row.ratio for row in rows if row.compression is codec]
+    return [codec.name.lower(), *ratios, *(measure_speed(payload, codec) if speed else ())]
+
+
+def measure_speed(payload: str, codec: Compression) -> Iterator[float]:
+    """The MB of values per second that are encoded on this machine, for each number of records."""
+    data = PAYLOADS[payload](np.random.default_rng(SEED), max(BATCH_SIZES) * VALUE_BYTES)
+    values = [data[at : at + VALUE_BYTES] for at in range(0, len(data), VALUE_BYTES)]
+    for size in BATCH_SIZES:
+        batch = Batch(0, [Record(n, n, None, value) for n, value in enumerate(values[:size])], compression=codec)
+        yield size * VALUE_BYTES / min(seconds_to_encode(batch) for _ in range(TIMES)) / MB
+
+
+def seconds_to_encode(batch: Batch) -> float:
+    """How long it takes once."""
+    started = now()
+    encode(batch)
+    return now() - started

@@ -1,0 +1,62 @@
+"""`logproof model durability`: the risk of losing acknowledged records, and the time without writes."""
+
+from __future__ import annotations
+
+import sys
+from argparse import Namespace
+
+from logproof.checkers.verdict import UserError
+from logproof.cli.model.tables import Column, Table, print_tables
+from logproof.cli.model.units import SECONDS, format_seconds
+from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast, majority
+
+SCHEMES = (
+    *(
+        Scheme(replicas, needed)
+        for replicas, needed in ((1, 1), (2, 1), (2, 2), (3, 1), (3, 2), (3, 3), (4, 2), (5, 3))
+    ),
+    Scheme(3, 1, unclean_elections=True),
+    majority(3),
+    majority(5),
+)
+COLUMNS = (
+    Column("replicas"),
+    Column("needed for a write"),
+    Column("record lost within a year", ".2g"),
+    Column("that is once in", lambda years: f"{float(f'{years:.2g}'):,g} years", "years"),
+    Column("writes refused per year", format_seconds, "seconds"),
+)
+NOTE = (
+    "For one partition, and acks=all. ISR: the controller elects only replicas that have all acknowledged records. "
+    "Majority: any majority elects a leader, as in Raft."
+)
+
+
+def run(arguments: Namespace) -> None:
+    """Print a row for each way to replicate."""
+    hour = SECONDS["h"]
+    try:
+        failures = Failures(
+            arguments.mtbf / hour, arguments.mttr / hour, arguments.lost, arguments.racks, arguments.rack_mtbf / hour
+        )
+    except ValueError as error:
+        raise UserError(str(error)) from error
+    title = (
+        f"A broker fails every {format_seconds(arguments.mtbf)} and is back after {format_seconds(arguments.mttr)}. "
+        f"{arguments.lost:.3g} of the failures lose records. There are {arguments.racks} racks."
+    )
+    print_tables(arguments, [Table(title, COLUMNS, [row_of(scheme, failures) for scheme in SCHEMES])], [NOTE])
+
+
+def row_of(scheme: Scheme, failures: Failures) -> tuple[str | float, ...]:
+    """The row of a way to replicate."""
+    found = forecast(scheme, failures)
+    needed = "majority" if scheme.is_quorum else f"ISR of {scheme.needed}"
+    needed += ", unclean elections" * scheme.unclean_elections
+    return (
+        scheme.replicas,
+        needed,
+        found.loss_within_a_year,
+        1 / found.losses_per_year if found.losses_per_year >= sys.float_info.min else "never",
+        found.unavailable * HOURS_PER_YEAR * SECONDS["h"],
+    )

@@ -1,0 +1,71 @@
+"""`logproof model throughput`: which resource limits a topic, and what doubling each setting would change."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from pathlib import Path
+
+from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.verdict import UserError
+from logproof.cli.model.tables import Column, Table, print_tables
+from logproof.cli.model.units import format_seconds, format_size
+from logproof.model.theory.capacity import Topic, doublings, limits
+from logproof.model.theory.performance import Hardware, latency_percentile
+
+NAMES = {"in_flight": "in-flight", "round_trip": "rtt"}
+"""The options of the settings that are named differently."""
+NOTICEABLE = 0.01
+"""A change of the throughput below this share is none."""
+
+
+def run(arguments: Namespace) -> None:
+    """Draw the limits if asked for, and print them with the changes and the latency."""
+    try:
+        topic = Topic(
+            arguments.partitions, arguments.brokers, arguments.replicas, arguments.producers, arguments.consumers,
+            arguments.in_flight, arguments.batch, arguments.fetch, arguments.rtt, arguments.network, arguments.disk,
+        )  # fmt: skip
+        found = limits(topic)
+    except ValueError as error:
+        raise UserError(str(error)) from error
+    lowest = min(found, key=lambda name: found[name])
+    by_limit = sorted(found.items(), key=lambda item: item[1])
+    changes = [
+        (f"--{NAMES.get(name, name)}", factor - 1)
+        for name, factor in doublings(topic).items()
+        if abs(factor - 1) > NOTICEABLE
+    ]
+    tables = [
+        Table(
+            f"{format_size(found[lowest])} per second; the limit is: {lowest}",
+            (Column("resource"), Column("allows per second", format_size, "bytes")),
+            by_limit,
+        ),
+        Table("What doubling one setting would change", (Column("setting"), Column("throughput", "+.0%")), changes),
+    ]
+    if arguments.plot is not None:
+        draw(topic, arguments.plot)
+    print_tables(arguments, tables, [latency_note(arguments, topic)])
+
+
+def latency_note(arguments: Namespace, topic: Topic) -> str:
+    """The latency at low load, in a sentence."""
+    hardware = Hardware(topic.round_trip / 2, arguments.jitter)
+    median, slow = (
+        format_seconds(latency_percentile(share, hardware, topic.replicas - 1, arguments.linger))
+        for share in (0.5, 0.99)
+    )
+    return (
+        f"While the topic is not busy, half of the records are acknowledged within {median} and 99% within {slow}. "
+        "Consumers have them at about the same time."
+    )
+
+
+def draw(topic: Topic, file: Path) -> None:
+    """Draw the limits by batch size. Raises UserError without matplotlib."""
+    refuse_unwritable(file)
+    try:
+        from logproof.cli.model.limits_plot import plot_limits  # noqa: PLC0415 - only this option needs it
+    except ImportError as error:
+        raise UserError("--plot needs matplotlib: pip install matplotlib") from error
+    plot_limits(topic, file)

@@ -1,0 +1,60 @@
+"""The `logproof` program.
+
+Its exit code is 1 only if something is violated. So nothing else of logproof is imported before errors are handled.
+"""
+
+from __future__ import annotations
+
+import codecs
+import io
+import sys
+from collections.abc import Callable, Sequence
+
+END_THEIR_SYSTEMS = ("record", "systems", "findings", "groups")
+"""The commands that handle Ctrl-C themselves, because they must stop the systems that they started."""
+LOOK_ALIKES = str.maketrans("│─┼└┌", "|-+++")
+"""What stands for the lines of drawings where they can't be printed."""
+
+
+def main() -> int:
+    """Run the command that the arguments name, and return its exit code."""
+    codecs.register_error("look-alikes", print_look_alikes)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="look-alikes")
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)  # also into a pipe, where somebody may be reading along
+    try:
+        from logproof.checkers.platforms import describe_unsupported  # noqa: PLC0415 - an import may fail
+
+        if (unsupported := describe_unsupported()) is not None:
+            print(unsupported, file=sys.stderr)
+            return 2
+        return load_program()(sys.argv[1:])
+    except Exception as error:  # noqa: BLE001 - Python would end with 1, which means "violated"
+        print(f"logproof: can't run, no verdict: {type(error).__name__}: {error}", file=sys.stderr)
+        return 2
+
+
+def load_program() -> Callable[[Sequence[str]], int]:
+    """The function that runs a command."""
+    from logproof.cli.interruption import run_interruptibly  # noqa: PLC0415 - an import may fail
+    from logproof.cli.main import main as run_command  # noqa: PLC0415
+
+    def run(arguments: Sequence[str]) -> int:
+        if arguments[:1] and arguments[0] in END_THEIR_SYSTEMS:
+            return run_command(arguments)
+        return run_interruptibly(lambda: run_command(arguments))
+
+    return run
+
+
+def print_look_alikes(error: UnicodeError) -> tuple[str, int]:
+    """Replace characters that the encoding of the output lacks."""
+    assert isinstance(error, UnicodeEncodeError)
+    text = error.object[error.start : error.end].translate(LOOK_ALIKES)
+    return text.encode("ascii", "backslashreplace").decode("ascii"), error.end
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,107 @@
+"""`logproof prove`: runs proofs, each with its negative controls, or searches the traces of a spec."""
+
+from __future__ import annotations
+
+import json
+from argparse import ArgumentParser, Namespace
+from collections.abc import Sequence
+
+from logproof.checkers.prove.catalogue import find_proofs
+from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import EXIT_CODES, worst
+from logproof.cli.interruption import on_interrupt
+from logproof.cli.prove import traces
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "names",
+        nargs="*",
+        metavar="NAME",
+        help="the proofs to run (default: all that are not deep); with --steps, a spec",
+    )
+    parser.add_argument("--deep", action="store_true", help="larger sizes and every negative control")
+    parser.add_argument("--json", action="store_true", help="print JSON")
+    traces.add(parser)
+
+
+def run(arguments: Namespace) -> int:
+    """Run proofs, or search all traces of a spec up to a length."""
+    if arguments.steps is not None:
+        return traces.run(arguments)
+    traces.refuse_options_without_steps(arguments)
+    return run_proofs(arguments)
+
+
+def run_proofs(arguments: Namespace) -> int:
+    """Run proofs, and print a line for each, followed by the counterexample if it fails.
+
+    Returns 1 if a proof is violated or a negative control did not fail, and 2 if a proof is unknown.
+    """
+    done: list[tuple[Proof, ProofResult]] = []
+    proofs = find_proofs(arguments.names, deep=arguments.deep)
+    on_interrupt(lambda: summary_at_interrupt(arguments, done, len(proofs)))
+    for proof in proofs:
+        proved = carry_out(proof, deep=arguments.deep)
+        done.append((proof, proved))
+        if not arguments.json:
+            print(format_proof(proof, proved, deep=arguments.deep))
+            for line in proved.detail.splitlines():
+                print(f"  {line}")
+    if arguments.json:
+        print(list_as_json(arguments, done))
+    return exit_code([proved for _, proved in done])
+
+
+def list_as_json(arguments: Namespace, done: Sequence[tuple[Proof, ProofResult]]) -> str:
+    """What --json prints."""
+    return json.dumps([as_json(proof, proved, deep=arguments.deep) for proof, proved in done])
+
+
+def summary_at_interrupt(arguments: Namespace, done: Sequence[tuple[Proof, ProofResult]], proofs: int) -> str:
+    """The results of the proofs that were finished before Ctrl-C."""
+    if arguments.json:
+        return list_as_json(arguments, done)
+    return f"interrupted (Ctrl-C): {len(done)} of {quantity(proofs, 'proof')} done, the others are unknown"
+
+
+def exit_code(done: list[ProofResult]) -> int:
+    """The exit code for all results. A proof whose negative control doesn't fail counts as violated."""
+    return EXIT_CODES[worst("violated" if p.verdict == "holds" and not p.is_sound else p.verdict for p in done)]
+
+
+def format_proof(proof: Proof, proved: ProofResult, *, deep: bool) -> str:
+    """Format the result of a proof: the verdict, the statement, the bounds, the figures and the negative controls."""
+    bounds = " ".join(f"{name}={value}" for name, value in proof.bounds_of(deep=deep).items())
+    figures = f"{quantity(proved.obligations, 'obligation')}, {quantity(proved.paths, 'path')}, {proved.seconds:.1f} s"
+    statement = proof.statement.removesuffix(".")
+    return (
+        f"{proved.verdict:8} {proof.name} ({', '.join(proof.guarantees)}): {statement}; {bounds}; {figures}; "
+        f"negative control: {format_controls(proved)}"
+    )
+
+
+def format_controls(proved: ProofResult) -> str:
+    """What was broken on purpose, and whether the proof then failed."""
+    failed = ", ".join(c.broken for c in proved.controls if c.failed)
+    silent = ", ".join(c.broken for c in proved.controls if not c.failed)
+    said = (f"fails for {failed}" if failed else "", f"DOES NOT FAIL for {silent}" if silent else "")
+    return ", ".join(filter(None, said)) or "none"
+
+
+def as_json(proof: Proof, proved: ProofResult, *, deep: bool) -> dict[str, object]:
+    """What --json prints for a proof."""
+    return {
+        "name": proof.name,
+        "guarantee": list(proof.guarantees),
+        "statement": proof.statement,
+        "verdict": proved.verdict,
+        "bounds": dict(proof.bounds_of(deep=deep)),
+        "obligations": proved.obligations,
+        "paths": proved.paths,
+        "seconds": round(proved.seconds, 6),
+        "negative_control": [{"broken": c.broken, "failed": c.failed, "detail": c.detail} for c in proved.controls],
+        "detail": proved.detail,
+    }

@@ -1,0 +1,260 @@
+"""`logproof record`: records a history of a system. The workload and the faults are drawn from a seed.
+
+With a recipe, they are those that answer its question, and the answer is told at the end.
+"""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+from types import FrameType
+
+from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.history.formats.json_lines_writer import Recorder
+from logproof.checkers.verdict import EXIT_CODES, UserError
+from logproof.cli.recording import SIMULATION
+from logproof.cli.recording.figures import as_json, as_text
+from logproof.systems.brokers.existing_cluster import Cluster
+from logproof.systems.catalogue import SYSTEMS, find_system
+from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in
+from logproof.systems.system import System
+from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe
+from logproof.systems.workload.record import HEALED, Recording, record
+from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
+from logproof.systems.workload.settings import KAFKA_NAMES, check_acks, draw_workload, format_workload
+
+OPERATIONS = 1_000
+INCOMPLETE = 2
+"""The exit code for an incomplete recording, which is not a pass."""
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "system",
+        nargs="?",
+        metavar="SYSTEM",
+        help=f"{SIMULATION} (the simulated reference cluster), {', '.join(SYSTEMS)}, or one of your own as {EXAMPLE}",
+    )
+    parser.add_argument("--bootstrap", metavar="HOST:PORT", help="record a cluster that you run yourself")
+    parser.add_argument(
+        "--client", action="append", default=[], metavar="NAME=VALUE", help="a setting of librdkafka for --bootstrap"
+    )
+    parser.add_argument(
+        "--recipe", metavar="NAME", help=f"answer a question: {', '.join(RECIPES)} (see `logproof recipes`)"
+    )
+    parser.add_argument(
+        "--out", type=Path, metavar="FILE", help="write the history to FILE, as JSON Lines (with --recipe: NAME.jsonl)"
+    )
+    parser.add_argument(
+        "--seed", type=int, default=0, metavar="N", help="the random seed for all settings that --set does not give (0)"
+    )
+    parser.add_argument(
+        "--operations", type=int, metavar="N", help=f"the total number of operations ({OPERATIONS}, or the recipe's)"
+    )
+    parser.add_argument(
+        "--set",
+        action="append",
+        default=[],
+        dest="settings",
+        metavar="NAME=VALUE",
+        help="set a setting instead of drawing it at random",
+    )
+    parser.add_argument("--plan", action="store_true", help="print the plan as lines of JSON and record nothing")
+    parser.add_argument("--json", action="store_true", help="print the figures as one JSON object")
+
+
+def run(arguments: Namespace) -> int:
+    """Record a history. Returns 0, or 2 if a client gave up or not everything could be read at the end.
+
+    With a recipe, it is also 1 or 2 if the history does not show what the recipe promises (see `Outcome`). Without one,
+    the code for a user's cluster is that of the verdict on its history.
+    """
+    refuse_unwritable(arguments.out)
+    recipe = None if arguments.recipe is None else find_recipe(arguments.recipe)
+    if arguments.operations is None:
+        arguments.operations = recipe.operations if recipe else OPERATIONS
+    if recipe is not None and arguments.out is None:
+        arguments.out = Path(f"{arguments.recipe}.jsonl")
+    if recipe is not None and not (arguments.json or arguments.plan):
+        print(recipe.question)
+    result = _record_requested(arguments, recipe)
+    if result is None:
+        return 0
+    if recipe is None and result.complete and arguments.bootstrap is not None and arguments.out.is_file():
+        return _judge(result, arguments)
+    if recipe is None or not result.complete:
+        _print_figures(result, arguments, {})
+        return 0 if result.complete else INCOMPLETE
+    from logproof.checkers.history.formats.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.cli.recording.recipe_outcome import judge_recording, tell_story  # noqa: PLC0415
+
+    history = read_history(arguments.out)
+    outcome = judge_recording(recipe, history)
+    more = {
+        "recipe": arguments.recipe,
+        "as_expected": outcome.code == 0,
+        "outcome": outcome.sentence,
+        "findings": outcome.findings,
+    }
+    _print_figures(result, arguments, more)
+    if not arguments.json:
+        print("", *tell_story(recipe, history, outcome), "", f"{arguments.recipe}: {outcome.sentence}", sep="\n")
+        if recipe.control:
+            print(f"to compare: logproof record {arguments.system or 'SYSTEM'} --recipe {recipe.control}")
+        print(f"all findings, and a page: logproof check {arguments.out} --html {arguments.out.with_suffix('.html')}")
+    return outcome.code
+
+
+def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
+    """Raise UserError if a recipe needs a known bug, and the system can't be given one."""
+    if recipe is not None and recipe.mutant is not None and (arguments.system != SIMULATION or arguments.bootstrap):
+        raise UserError(f"--recipe {arguments.recipe}: needs a known bug, so it is for `logproof record {SIMULATION}`")
+
+
+def _judge(result: Recording, arguments: Namespace) -> int:
+    """Tell the verdict on the recording of a user's cluster, and under which faults it was made."""
+    from logproof.checkers.history.formats.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.cli.recording.recipe_outcome import tell_verdict  # noqa: PLC0415
+
+    verdict, lines = tell_verdict(read_history(arguments.out))
+    _print_figures(result, arguments, {"verdict": verdict})
+    if not arguments.json:
+        seen = "; ".join(dict.fromkeys(text for text in result.faults if text != HEALED))
+        print(
+            "", *lines, f"faults seen: {seen or 'none, so this says nothing about what a failure would do'}", sep="\n"
+        )
+    return EXIT_CODES[verdict]
+
+
+def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording | None:
+    """Record the requested system. Returns None if only the plan was to be printed."""
+    _refuse_real_system(arguments, recipe)
+    given = parse_settings("--set", arguments.settings)
+    if arguments.system == SIMULATION and arguments.bootstrap is None:
+        from logproof.cli.recording.simulation import (  # noqa: PLC0415 - --help starts without
+            record_recipe,
+            record_simulation,
+        )
+
+        if recipe is not None:
+            return record_recipe(arguments, {**recipe.settings, **given})
+        result, configuration = record_simulation(arguments, given)
+        if not arguments.json:
+            print("the simulated reference cluster, with", *configuration, sep="\n")
+        return result
+    system, settings, file = _requested_system(arguments)
+    asked = {**(recipe.settings if recipe else {}), **given}
+    asked = {**settings, **_defaults_of(system, arguments, asked), **asked}
+    if recipe is not None:
+        asked["fault_kinds"] = _possible_fault(system, asked)
+    workload = draw_workload(arguments.seed, arguments.operations, asked, system.faults)
+    plan = draw_plan(workload)
+    if arguments.plan:
+        for line in plan_lines(plan):
+            print(line)
+        return None
+    if arguments.out is None:
+        raise UserError("--out FILE is missing: it names the file to which the history is written")
+    if file is None:
+        check_acks(workload)
+    if not arguments.json:
+        print(f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}")
+    with interrupt_on_sigterm(), report_errors_in(file) if file else nullcontext():
+        return _record(system, plan, arguments)
+
+
+def _defaults_of(cluster: System, arguments: Namespace, asked: Mapping[str, object]) -> Mapping[str, object]:
+    """Say what will be created in a user's cluster, and find out what its topics are like unless that is given."""
+    if not isinstance(cluster, Cluster) or arguments.plan or arguments.out is None:
+        return {}
+    draw_workload(arguments.seed, arguments.operations, {**asked, "fault_kinds": ""})  # it refuses a wrong setting
+    if not arguments.json:
+        print(f"this creates topics, groups and transactional ids named {cluster.prefix}*, and removes the first two")
+    is_given = {"replication", "min_insync_replicas"} <= {KAFKA_NAMES.get(name, name) for name in asked}
+    return {} if is_given else cluster.defaults()
+
+
+def _possible_fault(system: System, asked: Mapping[str, object]) -> object:
+    """The fault of a recipe. Raises UserError if the system can't have it, unless no fault is to be caused."""
+    kind = asked["fault_kinds"]
+    if kind in system.faults:
+        return kind
+    if str(asked["faults"]) == "0":
+        return ""
+    raise UserError(
+        f"the recipe needs the fault {kind}, which {system.name} can't have: add --set faults=0, and cause it yourself"
+    )
+
+
+def _print_figures(result: Recording, arguments: Namespace, more: Mapping[str, object]) -> None:
+    """Print the figures of a recording. `more` is added to --json."""
+    if arguments.json:
+        print(json.dumps(as_json(result, arguments.seed) | dict(more)))
+        return
+    for line in as_text(result):
+        print(line)
+
+
+def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
+    def tell(text: str) -> None:
+        if not arguments.json:
+            print(text)
+
+    recorder = Recorder(arguments.out)
+    try:
+        with recorder:
+            return record(system, plan, recorder, tell)
+    except UserError as error:
+        raise UserError(f"{error}; {recorder.partial_notice}" if recorder.partial_notice else str(error)) from error
+    except BaseException:
+        if recorder.partial_notice:
+            print(f"logproof: {recorder.partial_notice}", file=sys.stderr)
+        raise
+
+
+def _requested_system(arguments: Namespace) -> tuple[System, Mapping[str, object], Path | None]:
+    """The requested system, its default settings, and the user's file that defines it, if any."""
+    if (arguments.system is None) == (arguments.bootstrap is None):
+        raise UserError(f"name either a system ({', '.join(SYSTEMS)}, {EXAMPLE}) or --bootstrap HOST:PORT")
+    if arguments.bootstrap is not None:
+        return Cluster(arguments.bootstrap, parse_settings("--client", arguments.client)), {}, None
+    if arguments.client:
+        raise UserError("--client can be used only with --bootstrap")
+    if names_a_file(arguments.system):
+        file, system = load_system(arguments.system)
+        return system, SIMPLE, file
+    entry = find_system(arguments.system)
+    if not arguments.plan:
+        entry.check_ready()
+    return entry.make(), entry.settings, None
+
+
+def parse_settings(option: str, texts: Sequence[str]) -> dict[str, str]:
+    """Parse settings of the form NAME=VALUE. Raises UserError for any other."""
+    result = {}
+    for text in texts:
+        name, equals, value = text.partition("=")
+        if not equals or not name:
+            raise UserError(f"{option} {text}: must be NAME=VALUE")
+        result[name] = value
+    return result
+
+
+@contextmanager
+def interrupt_on_sigterm() -> Iterator[None]:
+    """Within this context, SIGTERM acts like Ctrl-C, so that all processes of the system are stopped."""
+
+    def interrupt(_number: int, _frame: FrameType | None) -> None:
+        raise KeyboardInterrupt
+
+    before = signal.signal(signal.SIGTERM, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)

@@ -1,0 +1,47 @@
+"""`logproof record cluster` with settings of a consumer group, such as `--set group.protocol=consumer`.
+
+Consumers die now and then, and the broker that coordinates the group is killed and paused. The seed decides when.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.runs.known_switches import PARTS, bugs_of
+from logproof.checkers.runs.scenarios.course import PROTOCOLS, Settings
+from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
+from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
+from logproof.checkers.verdict import UserError
+from logproof.cli.simulate.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
+
+GROUP_MUTANTS: Final = tuple(name for name, part in PARTS.items() if part == "group")
+POLLS_PER_CRASH: Final = 50
+FAULT_MS: Final = 15_000
+"""It is longer than the session of a broker, so another one takes over."""
+
+
+def asks_for_group(given: Mapping[str, str]) -> bool:
+    """Whether some settings are those of a consumer group, or a bug of one."""
+    return not given.keys().isdisjoint(NAMES) or given.get("mutant") in GROUP_MUTANTS
+
+
+def record_requested_group(given: Mapping[str, str], operations: int, seed: int) -> GroupRecording:
+    """Record the history of a group in which so many polls return records. Raises UserError for a wrong setting."""
+    texts = [f"{name}={value}" for name, value in given.items() if name != "mutant"]
+    if PROTOCOL not in given and STRATEGY not in given:
+        texts.append(f"{STRATEGY}=range")
+    settings = settings_of(texts)[0]
+    if "mutant" in given:
+        if given["mutant"] not in GROUP_MUTANTS:
+            raise UserError(f"--set mutant={given['mutant']}: for a group, choose from {', '.join(GROUP_MUTANTS)}")
+        settings = replace(settings, switches=bugs_of(given["mutant"]).group)
+    faults = PlannedFault("kill", operations // 3, FAULT_MS), PlannedFault("pause", 2 * operations // 3, FAULT_MS)
+    return record_group(GroupWorkload(settings, operations, operations // POLLS_PER_CRASH, faults), seed)
+
+
+def describe_group(settings: Settings) -> Iterator[str]:
+    """What the group is like."""
+    yield f"  a consumer group: {PROTOCOLS[settings.protocol]}, assignor={settings.assignor.removeprefix('server-')}"
+    yield f"  members={settings.members}, partitions={settings.partitions}"

@@ -1,0 +1,82 @@
+"""What a recording shows of the question of its recipe, with the story of what became of the messages."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from logproof.checkers.history.anomalies.settings import settings_of
+from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.findings.failure_rule import FailureRule, Judgement, judge
+from logproof.checkers.history.history import NONE, History
+from logproof.checkers.history.missing_faults import missing_faults
+from logproof.checkers.verdict import VerdictName
+from logproof.reports.history_verdict.json_form import losses_in
+from logproof.reports.history_verdict.text import format_evidence, report, tell_losses, verdict_line
+from logproof.systems.workload.recipes import Recipe
+
+EVIDENCE_MAX = 3
+"""How many cases of an expected finding are told."""
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """Whether a recording shows what its recipe promises."""
+
+    code: int
+    """The exit code: 0 if so, 1 if the promise is broken, 2 if nothing is shown."""
+    sentence: str
+    found: CheckResult
+    judgement: Judgement
+
+    @property
+    def findings(self) -> tuple[str, ...]:
+        """What is wrong with the recording."""
+        return tuple(finding.name for finding in self.judgement.failures)
+
+
+def judge_recording(recipe: Recipe, history: History) -> Outcome:
+    """Judge a recording by its recipe."""
+    found = check_history(history, CheckOptions(settings=settings_of(history)))
+    judgement = judge(found, FailureRule())
+    return Outcome(*_compare(recipe, history, judgement), found, judgement)
+
+
+def tell_verdict(history: History) -> tuple[VerdictName, list[str]]:
+    """The verdict on a recording without a recipe, and what `logproof check` says of it."""
+    found = check_history(history, CheckOptions(settings=settings_of(history)))
+    judgement = judge(found, FailureRule())
+    return judgement.verdict, list(report(history, found, judgement, everything=False))
+
+
+def _compare(recipe: Recipe, history: History, judgement: Judgement) -> tuple[int, str]:
+    """The exit code and the sentence for a judgement."""
+    if judgement.failures and not recipe.shows:
+        return 1, f"NOT as expected: {', '.join(finding.name for finding in judgement.failures)}"
+    if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in judgement.failures):
+        return 2, f"nothing is shown, because this run has none of {', '.join(sorted(recipe.shows))}"
+    missing = [name for name in recipe.needs if NONE == history.functions.find(name) == history.errors.find(name)]
+    if missing:
+        return 2, f"nothing is shown, because this never happened: {', '.join(missing)}"
+    if missing_faults(history) and not recipe.shows:
+        return 2, f"nothing is shown, because the run was too short: {missing_faults(history)}"
+    if judgement.verdict == "unknown":
+        return 2, "nothing is shown, because the verdict on the history is unknown"
+    return 0, f"as expected, {recipe.outcome}"
+
+
+def tell_story(recipe: Recipe, history: History, outcome: Outcome) -> Iterator[str]:
+    """Yield what became of the acknowledged messages, or all findings if the outcome is not as expected."""
+    found, judgement = outcome.found, outcome.judgement
+    if outcome.code:
+        yield from report(history, found, judgement, everything=False)
+        return
+    losses = losses_in(found)
+    yield verdict_line(found, judgement, losses)
+    if losses is not None:
+        yield from tell_losses(history, losses, is_headline=not judgement.failures)
+    if losses is None or not losses.gone:
+        for finding in judgement.failures:
+            if finding.name in recipe.shows:
+                yield f"  {finding.explanation}"
+                yield from (f"    {format_evidence(one)}" for one in found.anomalies[finding.name][:EVIDENCE_MAX])

@@ -1,0 +1,80 @@
+"""`logproof replay`: repeats a saved counterexample: the steps of a spec in plain Python, or a run of the cluster."""
+
+from __future__ import annotations
+
+import json
+from argparse import ArgumentParser, Namespace
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from shlex import quote
+
+from logproof.checkers.counterexample.file_format import from_json
+from logproof.checkers.counterexample.itf import to_itf
+from logproof.checkers.counterexample.replay import Stale, replay
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.json_input import read_json
+from logproof.checkers.load_spec import relative_subject
+from logproof.checkers.verdict import UserError, Violated
+from logproof.reports.counterexample import draw, terminal_look
+from logproof.reports.gallery import FOLDER
+from logproof.specs.language.instance import Instance
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "file",
+        type=Path,
+        help="a counterexample that `--save` wrote, or the name of one in the gallery",
+    )
+    parser.add_argument("--spec", metavar="FILE:SPEC", help="where the spec's own file is now, if it was moved")
+    parser.add_argument("--html", type=Path, metavar="FILE", help="also draw it as a page, to be read step by step")
+    parser.add_argument("--svg", type=Path, metavar="FILE", help="also draw it as an image, for documents")
+    parser.add_argument("--itf", type=Path, metavar="FILE", help="also write it as ITF, the format of trace viewers")
+    parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
+    runs = parser.add_argument_group("saved runs of the reference cluster")
+    runs.add_argument("--evidence", action="store_true", help="judge the saved trace or history, and run no cluster")
+    runs.add_argument("--save", type=Path, metavar="FILE", help="save the run again, in the newest format")
+
+
+def run(arguments: Namespace) -> int:
+    """Replay a counterexample. Returns 1 if it still violates the property, and 2 if it no longer applies."""
+    for path in (arguments.html, arguments.svg, arguments.itf, arguments.save):
+        refuse_unwritable(path)
+    committed = FOLDER / f"{arguments.file}.json"
+    node = read_json(committed if committed.is_file() else arguments.file)
+    if isinstance(node.value, dict) and node.value.get("kind") == "cluster":
+        from logproof.cli.replay_run import replay_run  # noqa: PLC0415 - specs replay without the cluster
+
+        return replay_run(node, arguments, partial(show, arguments=arguments))
+    if arguments.evidence or arguments.save is not None:
+        raise UserError(f"{arguments.file}: is a counterexample of a spec; --evidence and --save are for saved runs")
+    counterexample = from_json(node)
+    if arguments.spec is not None:
+        counterexample = replace(counterexample, subject=relative_subject(arguments.file.parent, arguments.spec))
+    result = replay(counterexample)
+    if isinstance(result, Stale):
+        print(f"{arguments.file}: no longer applies: {result}")
+        return 2
+    show(result.instance, result.violated, arguments)
+    return 1
+
+
+def show(instance: Instance, violated: Violated, arguments: Namespace) -> None:
+    """Draw a counterexample, and write the files that the user asks for."""
+    print(draw(instance, violated, terminal_look(full=arguments.full)), end="")
+    if arguments.itf is not None:
+        write_atomically(arguments.itf, json.dumps(to_itf(instance, violated), indent=1).encode())
+    if arguments.svg is not None:
+        from logproof.reports.pages.counterexample import title_of  # noqa: PLC0415 - few need pages
+        from logproof.reports.pages.space_time import lay_out  # noqa: PLC0415
+        from logproof.reports.pages.space_time_svg import as_svg  # noqa: PLC0415
+
+        drawing = as_svg(lay_out(instance, violated.trace), title_of(instance, violated))
+        write_atomically(arguments.svg, drawing.encode())
+    if arguments.html is not None:
+        from logproof.reports.pages.counterexample import counterexample_page  # noqa: PLC0415 - few need pages
+
+        page = counterexample_page(instance, violated, f"logproof replay {quote(str(arguments.file))}")
+        write_atomically(arguments.html, page.encode())

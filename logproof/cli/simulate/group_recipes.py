@@ -1,0 +1,124 @@
+"""`logproof simulate cluster --recipe ...`, for recipes about consumer groups: what something costs your group.
+
+It draws who reads which partition, once for each protocol, and compares what this costs. The recipe `protocols`
+compares the protocols in all recipes, for groups of 3 to 50 consumers.
+"""
+
+from __future__ import annotations
+
+import json
+from argparse import Namespace
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+from shlex import quote
+from textwrap import wrap
+from typing import Final
+
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.runs.scenarios.course import PROTOCOLS, SECOND, Cost, Course, cost_of, window_of
+from logproof.checkers.runs.scenarios.rebalances import COMPARISON, QUESTIONS, SCENARIOS, Scenario, play
+from logproof.checkers.verdict import UserError
+from logproof.cli.simulate.group_drawing import LETTERS, draw, happenings_of, legend
+from logproof.cli.simulate.group_settings import settings_of
+from logproof.reports.counterexample import terminal_look
+from logproof.reports.progress import status_line
+from logproof.reports.text_table import Row, lines_of, widths_of
+
+SIZES: Final = (3, 10, 50)
+"""The numbers of consumers that `protocols` compares. Each has two partitions."""
+HEADINGS: Final = ("partitions moved", "without an owner", "not read", "longest stop", "records read twice")
+"""What a recipe costs a group."""
+TIMES: Final = "Times are sums over all partitions. The longest stop is that of a single partition."
+
+
+def run(arguments: Namespace) -> int:
+    """Play a recipe with each protocol, and print what it costs. Returns 0."""
+    if arguments.recipe == COMPARISON:
+        return compare_protocols(arguments)
+    refuse_unwritable(arguments.html)
+    scenario = SCENARIOS[arguments.recipe]
+    courses = [play(scenario, settings) for settings in settings_of(arguments.set)]
+    rows = [("protocol", *HEADINGS), *((course.protocol, *cells_of(cost_of(course))) for course in courses)]
+    if arguments.json:
+        costs = list(map(as_json, courses))
+        print(json.dumps({"recipe": arguments.recipe, "question": scenario.question, "costs": costs}))
+    else:
+        print("\n".join(lines(scenario, courses, rows)))
+    if arguments.html is not None:
+        from logproof.reports.pages.rebalance_page import rebalance_page  # noqa: PLC0415 - starts without jinja2
+
+        options = "".join(f" --set {text}" for text in arguments.set)
+        command = f"logproof simulate cluster --recipe {arguments.recipe}{options} --html {quote(str(arguments.html))}"
+        write_atomically(arguments.html, rebalance_page(scenario, courses, command, rows).encode())
+    return 0
+
+
+def lines(scenario: Scenario, courses: Sequence[Course], rows: Sequence[Sequence[str]]) -> Iterator[str]:
+    """What the command prints for people."""
+    look, window = terminal_look(), window_of(courses)
+    yield from (scenario.question, *wrap(scenario.answer, look.width), "", *happenings_of(courses[0]), "")
+    if courses[0].settings.members <= LETTERS:
+        for course in courses:
+            yield from (f"{course.protocol} ({course.assignor})", *draw(course, window, look), "")
+        yield from legend()
+    else:
+        yield "There are too many consumers for a drawing with letters. --html FILE draws them all."
+    yield ""
+    yield from table(rows, look.width)
+    yield from wrap(TIMES, look.width)
+    for course in courses:
+        if course.uncommitted_ms() > 2 * course.settings.auto_commit_interval_ms:
+            yield f"{course.protocol}: nobody could commit for {course.uncommitted_ms() / SECOND:.1f} s"
+
+
+def table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
+    """A table with a header."""
+    cells = [Row(tuple(row)) for row in rows]
+    return lines_of(cells, widths_of(cells, width), [str] * len(rows[0]))
+
+
+def as_json(course: Course) -> dict[str, object]:
+    """What a recipe has cost a group."""
+    settings = course.settings
+    sizes = {"members": settings.members, "partitions": settings.partitions}
+    costs = {**asdict(cost_of(course)), "uncommitted_ms": course.uncommitted_ms()}
+    return {"protocol": settings.protocol.value, "assignor": course.assignor, **sizes, **costs}
+
+
+def cells_of(cost: Cost) -> tuple[str, ...]:
+    """What a recipe costs a group, as texts for `HEADINGS`."""
+    times = (f"{duration_ms / SECOND:,.1f} s" for duration_ms in (cost.ownerless_ms, cost.still_ms, cost.longest_ms))
+    return f"{cost.moved:,}", *times, f"{cost.repeated:,}"
+
+
+def compare_protocols(arguments: Namespace) -> int:
+    """Print what each recipe costs groups of several sizes. Returns 0."""
+    if arguments.html is not None:
+        raise UserError("--html: the recipe `protocols` has no page; choose another recipe")
+    sizes = [()] if any(text.startswith("members=") for text in arguments.set) else [(f"members={n}",) for n in SIZES]
+    groups = [settings_of((*arguments.set, *size)) for size in sizes]
+    found = dict[tuple[str, int], list[Cost]]()
+    with status_line() as show:
+        for recipe, scenario in SCENARIOS.items():
+            for settings in groups:
+                show(f"{recipe} with {settings[0].members} consumers")
+                found[recipe, settings[0].members] = [cost_of(play(scenario, one)) for one in settings]
+    protocols = [PROTOCOLS[settings.protocol] for settings in groups[0]]
+    if arguments.json:
+        costs = [
+            {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
+            for (recipe, members), costs in found.items()
+            for protocol, cost in zip(protocols, costs, strict=True)
+        ]
+        print(json.dumps(costs))
+        return 0
+    order = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
+    print(*QUESTIONS[COMPARISON], order, TIMES, "", sep="\n")
+    print("\n".join(table([("recipe", "consumers", *HEADINGS), *map(row_of, found, found.values())], 200)))
+    return 0
+
+
+def row_of(case: tuple[str, int], costs: Sequence[Cost]) -> tuple[str, ...]:
+    """A recipe, a number of consumers, and what this costs with each protocol."""
+    columns = zip(*map(cells_of, costs), strict=True)
+    return case[0], str(case[1]), *(" / ".join(cell.removesuffix(" s") for cell in column) for column in columns)

@@ -1,0 +1,90 @@
+"""`logproof simulate`: takes random walks through a spec whose state space is too large to search completely."""
+
+from __future__ import annotations
+
+import json
+from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from logproof.checkers.counterexample.file_format import from_violation, save
+from logproof.checkers.explore.random_walk import Walker, WalkResult
+from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import EXIT_CODES, Unknown, Violated
+from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, title
+from logproof.cli.interruption import on_interrupt
+from logproof.cli.spec_arguments import add_properties, add_subject, instance_of, requested_properties
+from logproof.specs.language.instance import Instance
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    add_subject(parser, "`cluster`, the reference cluster; `controllers`, its quorum; `groups`, consumer groups; ")
+    add_properties(parser)
+    parser.add_argument(
+        "--seed", type=int, default=0, metavar="N", help="the random seed; the same seed gives the same walks (0)"
+    )
+    parser.add_argument("--walks", type=int, default=10_000, metavar="N", help="the number of walks (10000)")
+    parser.add_argument(
+        "--depth", type=int, default=100, metavar="N", help="the maximum number of steps in a walk (100)"
+    )
+    parser.add_argument(
+        "--save", type=Path, metavar="FILE", help="save the counterexample to FILE for `logproof replay`"
+    )
+    parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
+    parser.add_argument("--json", action="store_true", help="print one JSON object")
+
+
+def run(arguments: Namespace) -> int:
+    """Take random walks.
+
+    Returns 1 if a property is violated, and otherwise 2, since walks can't prove that it holds.
+    """
+    refuse_unwritable(arguments.save)
+    instance = instance_of(arguments)
+    nothing = WalkResult(INTERRUPTED, arguments.seed, 0, 0, {}, None, 0.0, 0.0)
+    on_interrupt(lambda: as_text(arguments, instance, nothing))
+    walker = Walker(instance, arguments.seed, arguments.depth, requested_properties(arguments, instance))
+    on_interrupt(lambda: as_text(arguments, instance, walker.result_so_far(INTERRUPTED)))
+    result = walker.result(arguments.walks)
+    if isinstance(result.verdict, Violated) and arguments.save is not None:
+        save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
+    print(as_text(arguments, instance, result))
+    return EXIT_CODES[result.verdict.verdict]
+
+
+def as_text(arguments: Namespace, instance: Instance, result: WalkResult) -> str:
+    """What the command prints: text, with the counterexample if there is one, or JSON."""
+    if arguments.json:
+        return json.dumps(as_json(instance, result))
+    drawing = draw_violation(arguments, instance, result.verdict) if isinstance(result.verdict, Violated) else []
+    return "\n".join([*lines(instance, result), *drawing])
+
+
+def as_json(instance: Instance, result: WalkResult) -> dict[str, Any]:
+    """What --json prints."""
+    verdict = result.verdict
+    return json_head(instance, verdict) | {
+        "depth": verdict.trace.depth if isinstance(verdict, Violated) else None,
+        "seed": result.seed,
+        "walks": result.walks,
+        "steps": result.steps,
+        "seconds": round(result.seconds, 6),
+        "steps_per_second": round(result.steps_per_second),
+        "actions": dict(result.fired),
+    }
+
+
+def lines(instance: Instance, result: WalkResult) -> Iterator[str]:
+    """Yield the verdict and the figures as text."""
+    yield from title(instance)
+    walks, steps = quantity(result.walks, "walk"), quantity(result.steps, "step")
+    yield f"seed {result.seed}: {walks}, {steps}, {result.steps_per_second:,.0f} steps/s"
+    if isinstance(result.verdict, Unknown):
+        yield f"unknown: {result.verdict.reason}"
+    else:
+        found = result.found.depth if result.found is not None else result.verdict.trace.depth
+        walk = f"a walk of {quantity(found, 'step')}, shortened to {result.verdict.trace.depth}"
+        yield f"violated: {result.verdict.broken}; {walk}"

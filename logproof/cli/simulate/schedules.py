@@ -1,0 +1,157 @@
+"""`logproof simulate cluster --schedule ...`: runs of the reference cluster whose events come from its spec.
+
+A schedule is a counterexample of the spec from the gallery, or one of the walks that cover the spec's state graph.
+"""
+
+from __future__ import annotations
+
+import json
+from argparse import Namespace
+from collections.abc import Iterator
+from dataclasses import dataclass, fields
+
+from logproof.checkers.clock import now
+from logproof.checkers.counterexample.file_format import load
+from logproof.checkers.counterexample.validation import instance_of, violation_of
+from logproof.checkers.quantity import quantity
+from logproof.checkers.refinement.spec_judge import Wrong
+from logproof.checkers.runs.judged_run import Plan, Result
+from logproof.checkers.runs.schedules.client_judgement import Complaint, complaint_after
+from logproof.checkers.runs.schedules.counterexamples import Followed, follow
+from logproof.checkers.runs.schedules.state_cover import SMALL, explore_and_cover
+from logproof.checkers.runs.shrinking import shrink
+from logproof.checkers.verdict import UserError
+from logproof.cli.simulate import run_report
+from logproof.model.cluster.switches import NO_BUGS, Switches
+from logproof.reports.gallery import FOLDER
+from logproof.reports.text_table import Row, lines_of, widths_of
+from logproof.specs.kraft_replication import protocol
+from logproof.specs.language.instance import at
+
+WIDTH = 120
+
+
+@dataclass(frozen=True, slots=True)
+class Judged:
+    """A counterexample of the spec, and what the judges say of clusters that follow it."""
+
+    mutant: str
+    breaks: str
+    steps: int
+    refused_action: str
+    with_bug: Followed
+    without_bug: Followed
+    complaint: Complaint | None
+    """What clients of the cluster with the bug see afterwards."""
+
+
+def run(arguments: Namespace, switches: Switches) -> int:
+    """Run the cluster with the given kind of schedule."""
+    return run_cover(arguments, switches) if arguments.schedule == "cover" else run_counterexamples(arguments)
+
+
+def run_counterexamples(arguments: Namespace) -> int:
+    """Let clusters follow the counterexamples of a bug, or of all bugs. Returns 0 if all find what they should."""
+    rows = list(judge_counterexamples(arguments.mutant))
+    if not rows:
+        raise UserError(f"--mutant {arguments.mutant}: the spec has no counterexample of it; try --schedule random")
+    print(json.dumps([as_json(row) for row in rows]) if arguments.json else "\n".join(table(rows)))
+    return 0 if all(is_as_expected(row) for row in rows) else 1
+
+
+def judge_counterexamples(mutant: str | None) -> Iterator[Judged]:
+    """The counterexamples in the gallery of bugs that the cluster can have."""
+    known = {switch.name for switch in fields(Switches)}
+    for path in sorted(FOLDER.glob(f"{protocol.SPEC.name}-*.json")):
+        counterexample = load(path)
+        name = counterexample.variant
+        if name not in known or mutant not in (None, name):
+            continue
+        instance = instance_of(counterexample)
+        trace = violation_of(counterexample, instance).trace
+        with_bug, without_bug = (follow(instance, trace, switches) for switches in (Switches(**{name: True}), NO_BUGS))
+        refused = trace.steps[with_bug.refused_step - 1].step.action
+        complaint = complaint_after(with_bug.plan)
+        yield Judged(name, counterexample.broken, trace.depth, refused, with_bug, without_bug, complaint)
+
+
+def is_as_expected(row: Judged) -> bool:
+    """Whether the spec finds the bug at the step that it refuses, and finds nothing without the bug."""
+    wrong = row.with_bug.wrong
+    is_found = wrong is not None and wrong.events == row.with_bug.refused_step
+    return is_found and row.without_bug.wrong is None and complaint_after(row.without_bug.plan) is None
+
+
+def table(rows: list[Judged]) -> Iterator[str]:
+    """What the command prints for people."""
+    yield "Clusters with a known bug follow a counterexample of the spec with the same bug."
+    yield ""
+    header = Row(("bug", "property that breaks", "steps", "first wrong step", "late", "what clients see"))
+    cells = [header, *(Row(cells_of(row)) for row in rows)]
+    yield from lines_of(cells, widths_of(cells, WIDTH), [str] * len(header.cells))
+    yield ""
+    yield "first wrong step: the one that the spec without the bug refuses"
+    yield "late: how many events later the spec finds the bug in the cluster"
+    seen = {row.mutant for row in rows if row.complaint}
+    for mutant in dict.fromkeys(row.mutant for row in rows if row.mutant not in seen):
+        yield f"gap: clients see nothing of {mutant}"
+    wrong = [row for row in rows if not is_as_expected(row)]
+    yield from (f"not as expected: {row.mutant}, {row.breaks}" for row in wrong)
+    if not wrong:
+        yield "A cluster without the bug leaves each counterexample at the first wrong step. Both judges find nothing."
+
+
+def cells_of(row: Judged) -> tuple[str, ...]:
+    """A line of the table."""
+    wrong, refused, complaint = row.with_bug.wrong, row.with_bug.refused_step, row.complaint
+    late = "not found" if wrong is None else str(wrong.events - refused)
+    seen = f"{', '.join(complaint.anomalies)}, if broker {complaint.elected} is elected" if complaint else "nothing"
+    return row.mutant, row.breaks, str(row.steps), f"{refused}: {row.refused_action}", late, seen
+
+
+def as_json(row: Judged) -> dict[str, object]:
+    """A line of the table for --json."""
+    wrong, unharmed, complaint = row.with_bug.wrong, row.without_bug.wrong, row.complaint
+    return {
+        "mutant": row.mutant,
+        "breaks": row.breaks,
+        "steps": row.steps,
+        "refused_step": row.with_bug.refused_step,
+        "found_at": wrong and wrong.events,
+        "found_step": wrong and wrong.step,
+        "clients": list(complaint.anomalies) if complaint else None,
+        "found_without_bug": unharmed and unharmed.step,
+    }
+
+
+def run_cover(arguments: Namespace, switches: Switches) -> int:
+    """Let clusters take every step of a small state graph. Returns 1 if one goes wrong."""
+    started = now()
+    cover = explore_and_cover(at(protocol.SPEC, **SMALL))
+    result = cover.run(switches)
+    wrong = result.wrong
+    if arguments.json:
+        figures = {"states": cover.graph.nodes, "edges": cover.graph.edges, "steps": result.steps}
+        found = {"step": wrong and wrong.step, "problem": wrong and wrong.problem, "refused": result.refused}
+        print(json.dumps({"verdict": "violated" if wrong else "holds"} | figures | found))
+        return 1 if wrong else 0
+    graph = f"{quantity(cover.graph.nodes, 'state')} and {quantity(cover.graph.edges, 'step')}"
+    print(f"a state graph of {graph}, covered by {quantity(len(cover.schedules.ends), 'schedule')}")
+    print(f"the cluster took {quantity(result.steps, 'step')} in {now() - started:.0f} s")
+    if wrong is None:
+        print(f"it did the same as the spec in each, and refused {quantity(result.refused, 'event')} as the spec does")
+        return 0
+    assert result.plan is not None
+    print(f"violated by a schedule of {quantity(len(result.plan), 'event')}")
+    print("\n".join(explain(result.plan, wrong, full=arguments.full)))
+    return 1
+
+
+def explain(plan: Plan, wrong: Wrong, *, full: bool) -> Iterator[str]:
+    """The shortest part of a schedule that goes wrong in the same way, drawn; or the schedule, if no spec judges it."""
+    if wrong.judge == "schedule":
+        yield f"{'; '.join(map(run_report.describe, plan.events))}"
+        yield f"then {wrong.step}: {wrong.problem}"
+        return
+    small = shrink(Result(plan, 0, wrong))
+    yield from run_report.explain(small, full=full)

@@ -1,0 +1,158 @@
+"""`logproof verify`: runs the checks that provide evidence, and reports the results for each guarantee.
+
+The results are kept, so that the next time only what has changed since is checked.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from argparse import ArgumentParser, Namespace
+from collections.abc import Collection, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from logproof.checkers.evidence.check import EFFORTS, Check
+from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage, refuted_evidence
+from logproof.checkers.evidence.results.kept_results import KeptResults
+from logproof.checkers.evidence.results.runner import Resources, Result, run_checks
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import UserError
+from logproof.cli.interruption import on_interrupt
+from logproof.cli.terminal import print_command
+from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
+from logproof.reports.evidence.machine_readable import as_json, as_junit
+from logproof.reports.evidence.text import count_problems, failures, report
+from logproof.reports.progress import check_progress
+from logproof.specs.guarantees import AREAS, GUARANTEES
+
+RESULTS: Final = "results"
+"""The folder of the kept results, in that of the compiled specs."""
+
+
+def add(parser: ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument("ids", nargs="*", metavar="ID", help="a guarantee such as REP-3, or an area such as REP")
+    effort = parser.add_mutually_exclusive_group()
+    effort.add_argument("--quick", action="store_const", const="quick", dest="effort", help="only the cheap checks")
+    effort.add_argument(
+        "--deep", action="store_const", const="deep", dest="effort", help="also the checks that take minutes each"
+    )
+    parser.add_argument(
+        "--fresh", action="store_true", help="repeat all checks, not only those for which something has changed"
+    )
+    parser.add_argument("--full", action="store_true", help="show all evidence, as for a guarantee that is named")
+    parser.add_argument("--max-seconds", type=float, metavar="N", help="what is not done by then is unknown")
+    parser.add_argument("--workers", type=int, metavar="N", help="the number of processes (default: all processors)")
+    parser.add_argument("--executor", metavar="dask://HOST:PORT", help="run the checks on a Dask cluster instead")
+    parser.add_argument("--html", type=Path, metavar="FILE", help="also write a page with everything that was checked")
+    parser.add_argument("--junit", type=Path, metavar="FILE", help="also write a JUnit report")
+    parser.add_argument(
+        "--format",
+        choices=("text", "json", "github"),
+        default="text",
+        help="github: text, annotations for what has failed, and a job summary",
+    )
+    parser.add_argument("--json", action="store_const", const="json", dest="format", help="short for --format json")
+    parser.set_defaults(effort="default")
+
+
+def run(arguments: Namespace) -> int:
+    """Run the checks. Returns 0 if all have the expected result, 1 if some don't, and 2 if some are unknown."""
+    refuse_bad_limits(arguments)
+    refuse_unwritable(arguments.junit)
+    refuse_unwritable(arguments.html)
+    ids = select_guarantees(arguments.ids)
+    kept = KeptResults(results_folder(), reuse=not arguments.fresh)
+    checks, others = select_checks(ids, arguments.effort)
+    results = run_all(checks, Resources(arguments.workers, arguments.executor, arguments.max_seconds), kept)
+    refuted = refuted_evidence([(result.check, result.outcome) for result in results])
+    left_out = all_evidence(others) if arguments.effort == "quick" else ()
+    covered = [one for one in coverage(all_evidence(checks), refuted, left_out) if one.guarantee.id in ids]
+    if arguments.junit is not None:
+        write_atomically(arguments.junit, as_junit(results))
+    if arguments.html is not None:
+        from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
+
+        write_atomically(arguments.html, guarantees_page(covered, results).encode())
+    print_results(
+        arguments.format, covered, results, ids if arguments.full else {name.upper() for name in arguments.ids}
+    )
+    codes = {result.outcome.exit_code for result in results}
+    return next((code for code in (1, 2) if code in codes), 0)
+
+
+def refuse_bad_limits(arguments: Namespace) -> None:
+    """Raise UserError for limits that are not positive."""
+    for name, value in (("max-seconds", arguments.max_seconds), ("workers", arguments.workers)):
+        if value is not None and not value > 0:
+            raise UserError(f"--{name} {value:g}: must be more than 0")
+
+
+def results_folder() -> Path:
+    """The folder of the kept results."""
+    from logproof.checkers.machine_code.cache_folder import cache_folder  # noqa: PLC0415 - --help starts without
+
+    return cache_folder() / RESULTS
+
+
+def select_guarantees(names: Sequence[str]) -> frozenset[str]:
+    """The guarantees that the arguments name in any case, or all of them without arguments. Raises UserError."""
+    found: set[str] = set()
+    for name in names:
+        wanted = name.upper()
+        members = {known for known, one in GUARANTEES.items() if wanted in {known, one.area}}
+        if not members:
+            raise UserError(f"unknown guarantee {name}; choose from {', '.join((*AREAS, *sorted(GUARANTEES)))}")
+        found |= members
+    return frozenset(found) or frozenset(GUARANTEES)
+
+
+def select_checks(ids: frozenset[str], effort: str) -> tuple[list[Check], list[Check]]:
+    """The checks that support some of the guarantees: those that take no more effort, and the others.
+
+    Raises UserError if there are none to run.
+    """
+    from logproof.checkers.evidence import catalogue  # noqa: PLC0415 - it imports all engines, and --help starts without
+
+    affordable = EFFORTS[: EFFORTS.index(effort) + 1]
+    supporting = [c for c in catalogue.all_checks() if any(evidence.guarantee in ids for evidence in c.evidence)]
+    checks = [check for check in supporting if check.effort in affordable]
+    if not checks:
+        reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"
+        raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
+    return checks, [check for check in supporting if check.effort not in affordable]
+
+
+def run_all(checks: Sequence[Check], resources: Resources, kept: KeptResults) -> list[Result]:
+    """The results in the order of the checks. Meanwhile, show the progress."""
+    results: list[Result] = []
+    with check_progress(len(checks)) as progress:
+        on_interrupt(partial(summary_at_interrupt, results, len(checks)))
+        for result in run_checks(checks, resources, kept):
+            results.append(result)
+            progress.add(result)
+    places = {check.name: place for place, check in enumerate(checks)}
+    return sorted(results, key=lambda result: places[result.check.name])
+
+
+def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:
+    """The number of checks that were run before Ctrl-C, and the failed ones."""
+    counts = f"{len(results)} of {quantity(checks, 'check')} done, {count_problems(results)}"
+    return "\n".join([*failures(results), f"interrupted (Ctrl-C): {counts}"])
+
+
+def print_results(form: str, covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str]) -> None:
+    """Print the results as JSON or text, and for GitHub also the annotations and the summary of the job."""
+    if form == "json":
+        print(json.dumps({"guarantees": [as_json(one, results) for one in covered]}))
+        return
+    print("\n".join(report(covered, results, detailed)))
+    if form == "github":
+        for line in annotate(results):
+            print_command(line)
+        if os.environ.get(SUMMARY_VARIABLE):
+            with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8") as file:
+                file.write(job_summary(covered, results))

@@ -1,0 +1,211 @@
+"""The fixture `crashing_disk`: every crash of a short program that uses files, judged by a function of the test."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any, NoReturn
+
+from logproof.checkers.awaiting import run_to_end
+from logproof.checkers.crash_consistency.any_program import (
+    JOURNALED,
+    MEDIA,
+    Crash,
+    Crashes,
+    RecordedProgram,
+    find_crashes,
+    random_crashes,
+    record_program,
+    simple_crashes,
+)
+from logproof.checkers.simulation.disk.disk import Image
+from logproof.checkers.simulation.disk.medium import Medium
+from logproof.checkers.simulation.recorded_files.calls import without_flushes
+from logproof.checkers.simulation.recorded_files.folder import write_folder
+from logproof.checkers.simulation.recorded_files.readers import WatchedFolder
+from logproof.checkers.verdict import UserError
+from logproof.testing.crash_message import draw_crash
+from logproof.testing.kept_files import shorten_path
+
+Judge = Callable[[list[Any]], object]
+Outcome = tuple[int, Image]
+"""What a judge can tell about a crash: how much was acknowledged, and what is left."""
+
+
+class NothingAcknowledged(list[Any]):
+    """What a judge gets if the program never acknowledges anything. A judge that looks at it would check nothing."""
+
+    def _refuse(self, *_: object) -> NoReturn:
+        raise UserError(
+            "the judge asks what was acknowledged, but the program never calls crashing_disk.acknowledge(VALUE)"
+        )
+
+    __iter__ = __len__ = __eq__ = __contains__ = _refuse
+    __hash__ = None
+
+
+class CrashingDisk:
+    """A folder whose disk loses power. Everything below it that was not flushed may be lost or torn."""
+
+    def __init__(self, folder: Path, kept: Path) -> None:
+        self.folder = folder
+        """Where the program and the judge find their files."""
+        self._kept = kept
+        self._acknowledge: Callable[[object], None] | None = None
+        if kept.exists():
+            shutil.rmtree(kept)  # an earlier run left it
+
+    def acknowledge(self, value: object) -> None:
+        """Note that the program has promised something, such as that a record is stored. The judge is told."""
+        if self._acknowledge is None:
+            raise UserError("crashing_disk.acknowledge(...) is called by the program, while assert_survives runs it")
+        self._acknowledge(value)
+
+    def assert_survives(
+        self, program: Callable[[], object], judge: Judge, *, during_recovery: bool = False, journaled: bool = False
+    ) -> Crashes:
+        """Assert that the files of a program survive every crash. The program and the judge may be `async def`.
+
+        Args:
+            program: Works on the files in `folder`, and calls `acknowledge` for what must not get lost. It runs once.
+            judge: Finds in `folder` what is left after a crash, and gets a list of what had been acknowledged before.
+                It should open the files as after a restart, and raise an AssertionError if something is wrong.
+            during_recovery: Whether power also fails a second time, while the judge works.
+            journaled: Whether the file system has a journal, as ext4 and XFS do. Then names change in their order, the
+                flush of a file makes those durable that changed before the file last did, and a file is not extended
+                without its data. By default, the disk guarantees only what POSIX does.
+
+        Returns:
+            All crashes of the program that were tried.
+
+        Raises:
+            UserError: The program changed no file, or in a way that can't be recorded (mmap, C code), or too many.
+                Or the judge never looks at the folder.
+
+        """
+        __tracebackhide__ = True
+        recorded = record_program(self.folder, partial(self._run, program))
+        if not recorded.changes:
+            raise UserError(
+                f"the program changed no file in {self.folder}, so there is nothing that a crash could damage"
+            )
+        media = JOURNALED if journaled else MEDIA
+        watched = WatchedFolder(self.folder)
+        with without_flushes(), watched.patched():
+            crashes = self._try_crashes(recorded, media, set(), partial(self._judge_watched, watched, judge, recorded))
+        if not watched.was_read and not self._needs_folder(judge, recorded):
+            raise UserError(
+                f"no verdict: the judge never looks at the files in {self.folder}, so it can't see a crash; let it "
+                "open them anew, as after a restart, and keep all files of the program there"
+            )
+        if during_recovery:
+            self._crash_again(recorded, crashes, judge, media)
+        return crashes
+
+    def _try_crashes(
+        self, program: RecordedProgram, media: Sequence[Medium], judged: set[Outcome], judge: Callable[[Crash], None]
+    ) -> Crashes:
+        """Judge the simple crashes of a program, and then all, except those that are in `judged` already.
+
+        If even that takes a coarser disk than the first, or is refused, some random crashes of the first are judged.
+        """
+        __tracebackhide__ = True
+
+        def judge_new(crashes: Iterable[Crash]) -> None:
+            __tracebackhide__ = True
+            for crash in crashes:
+                if outcome_of(crash) not in judged:
+                    judged.add(outcome_of(crash))
+                    write_folder(self.folder, crash.left)
+                    judge(crash)
+
+        judge_new(simple_crashes(program, media[0]))
+        refusal = None
+        try:
+            found = find_crashes(program, media)
+        except UserError as error:
+            refusal = error
+        else:
+            judge_new(found.crashes)
+        if refusal is not None or found.medium != media[0]:
+            judge_new(random_crashes(program, media[0]))
+        if refusal is not None:
+            raise UserError(f"no verdict: the judge accepts some simple and random crashes, but {refusal}")
+        return found
+
+    def _judge_watched(self, watched: WatchedFolder, judge: Judge, program: RecordedProgram, crash: Crash) -> None:
+        __tracebackhide__ = True
+        with watched.watching():
+            self._judge(judge, ((program, crash),))
+
+    def _needs_folder(self, judge: Judge, program: RecordedProgram) -> bool:
+        """Whether a judge fails without the folder. Then it reads the folder in a way that can't be watched."""
+        shutil.rmtree(self.folder)
+        try:
+            ask(judge, program, program.acknowledged_before(len(program.changes) + 1))
+        except Exception:  # noqa: BLE001 - any complaint will do
+            return True
+        finally:
+            self.folder.mkdir(exist_ok=True)
+            write_folder(self.folder, program.files_after(len(program.changes)))
+        return False
+
+    def _crash_again(self, program: RecordedProgram, crashes: Crashes, judge: Judge, media: Sequence[Medium]) -> None:
+        """Let power fail during the recovery from each crash. What was judged before is not judged again."""
+        __tracebackhide__ = True
+        judged = set(map(outcome_of, crashes.crashes))
+        for first in crashes.crashes:
+            write_folder(self.folder, first.left)
+            recovery = record_program(self.folder, partial(self._recover, judge, (program, first)))
+            recovery = replace(recovery, acknowledged=[(0, value) for value in first.acknowledged])
+            with without_flushes():
+                self._try_crashes(
+                    recovery, media, judged, partial(self._judge_second, judge, (program, first), recovery)
+                )
+
+    def _judge_second(
+        self, judge: Judge, first: tuple[RecordedProgram, Crash], recovery: RecordedProgram, second: Crash
+    ) -> None:
+        __tracebackhide__ = True
+        self._judge(judge, (first, (recovery, second)))
+
+    def _recover(self, judge: Judge, crash: tuple[RecordedProgram, Crash], _acknowledge: object) -> None:
+        """Judge, while the changes of the judge are recorded."""
+        self._judge(judge, (crash,))
+
+    def _judge(self, judge: Judge, crashes: Sequence[tuple[RecordedProgram, Crash]]) -> None:
+        """Judge what some crashes, one after the other, have left in the folder."""
+        __tracebackhide__ = True
+        last = crashes[-1][1]
+        try:
+            ask(judge, crashes[0][0], last.acknowledged)
+        except Exception as error:
+            self._kept.mkdir(exist_ok=True)
+            write_folder(self._kept, last.left)
+            drawings = [line for program, crash in crashes for line in draw_crash(program, crash)]
+            more = f"see more: the files that are left are in {shorten_path(self._kept)}"
+            error.add_note("\n".join([*drawings, more]))
+            raise
+
+    def _run(self, program: Callable[[], object], acknowledge: Callable[[object], None]) -> None:
+        __tracebackhide__ = True
+        self._acknowledge = acknowledge
+        try:
+            run_to_end("the program", program)
+        finally:
+            self._acknowledge = None
+
+
+def ask(judge: Judge, program: RecordedProgram, acknowledged: Sequence[object]) -> None:
+    """Let a judge look at the folder. Raises its complaint."""
+    __tracebackhide__ = True
+    if run_to_end("the judge", judge, list(acknowledged) if program.acknowledged else NothingAcknowledged()) is False:
+        raise AssertionError("the judge returned False")
+
+
+def outcome_of(crash: Crash) -> Outcome:
+    """What tells a crash from others."""
+    return len(crash.acknowledged), crash.left

@@ -1,0 +1,135 @@
+"""What a test is told about its history: a drawing of the operations that contradict each other, or of an anomaly."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+import numpy as np
+
+from logproof.check_request import LogOptions, command_words
+from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, OF_ACCOUNTS
+from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.printable import printable
+from logproof.checkers.verdict import UserError
+from logproof.reports.account_story import suggestions
+from logproof.reports.history_verdict.explanation import explanation
+from logproof.reports.history_verdict.json_form import doubts, losses_in
+from logproof.reports.history_verdict.text import LOST, format_evidence, tell_account, tell_losses
+from logproof.reports.involved_operations import operation_at, references
+from logproof.reports.loss_story import headline
+from logproof.reports.timeline import Timeline, draw_timeline
+from logproof.testing.kept_files import shorten_path
+from logproof.testing.message import message_look
+
+SHOWN = 3
+"""The number of pieces of evidence that are shown for each anomaly."""
+
+
+# -------------------------------------------------------------------------------------------------------- linearizable
+
+
+def linearizability_failure(history: History, found: CheckResult) -> str | None:
+    """Why a history can't be called linearizable, with a drawing; None if it is linearizable."""
+    for result in found.linearizabilities:
+        if result.violation is not None:
+            return "\n".join(explanation(history, result, everything=False)).strip()
+    reasons = [result.reason or "unknown" for result in found.linearizabilities if result.verdict != "holds"]
+    reasons += [] if found.has_one_order else ["linearizability needs to know when a topic was created again"]
+    reasons += doubts(found)
+    return f"no verdict: {printable(' '.join(reasons))}" if reasons else None
+
+
+# ----------------------------------------------------------------------------------------------------------- anomalies
+
+SENDS, RECORDS, COMMITS = "acknowledged sends", "polled records", "committed offsets"
+KINDS: Mapping[str, Kind] = {SENDS: Kind.SEND, RECORDS: Kind.RECORD, COMMITS: Kind.COMMIT}
+NEEDS: Mapping[str, tuple[str, ...]] = {
+    "unseen": (SENDS, "poll"),
+    "lost_write": (SENDS, RECORDS),
+    "duplicate": (SENDS,),
+    "inconsistent_offsets": (SENDS,),
+    "nonmonotonic_send": (SENDS,),
+    "int_send_skip": (SENDS,),
+    "int_nonmonotonic_send": (SENDS,),
+    "write_cycle": (SENDS,),
+    "write_cycle_process": (SENDS,),
+    "write_cycle_realtime": (SENDS,),
+    "committed_offset_regression": (COMMITS,),
+    "missed_by_group": (SENDS, COMMITS, "poll"),
+    "two_owners": ("assigned",),
+    "sequence_out_of_order": ("batch",),
+    "sequence_repeated": ("batch",),
+    "high_watermark_regression": ("high_watermark",),
+    "last_stable_offset_regression": ("last_stable_offset",),
+    "divergent_leaders": ("leader",),
+}
+"""What a history must have so that it could show an anomaly: rows of a kind, or a function. Others need RECORDS."""
+
+
+def require_evidence(history: History, names: Sequence[str], options: LogOptions) -> str | None:
+    """Why a history could not show one of these anomalies, so that their absence says nothing; None if it could.
+
+    Raises UserError for an unknown anomaly.
+    """
+    for name in names:
+        if name not in EXPLANATIONS:
+            raise UserError(f"unknown anomaly {name!r}; choose from {', '.join(EXPLANATIONS)}")
+        if name in ("missing_output", "duplicate_output") and not options.get("pipeline"):
+            raise UserError(f'{name} is about a pipeline: name its topics with pipeline="in:out"')
+        if name == "duplicate_output" and options.get("promise") != "exactly-once":
+            raise UserError(f'{name} breaks only promise="exactly-once"')
+    missing = [(need, name) for name in names for need in NEEDS.get(name, (RECORDS,)) if not has(history, need)]
+    if not missing:
+        return None
+    needs, unseen = (list(dict.fromkeys(column)) for column in zip(*missing, strict=True))
+    lacks = " and ".join(f"no {need if need in KINDS else f'successful {need}'}" for need in needs)
+    return f"no verdict: the history has {lacks}, so it can't show {', '.join(unseen)}"
+
+
+def has(history: History, need: str) -> bool:
+    """Whether a successful operation of a history has a kind of row or a function."""
+    ok = history.type == EventType.OK
+    if need in KINDS:
+        return bool(np.any(ok[history.event] & (history.kind == KINDS[need])))
+    return bool(np.any(ok & (history.function == history.functions.find(need))))
+
+
+def describe_anomalies(history: History, result: CheckResult, names: Sequence[str]) -> Iterator[str]:
+    """Yield what is wrong: what became of acknowledged messages, and each anomaly with the operations involved."""
+    found = {name: evidence for name, evidence in result.anomalies.items() if name in names}
+    losses = None if LOST.isdisjoint(found) else losses_in(result)
+    if losses is not None:
+        yield headline(losses)
+        yield from tell_losses(history, losses, is_headline=False)
+    if found and result.account is not None and not {*OF_ACCOUNTS, "lost_write"}.isdisjoint(found):
+        yield from map(printable, tell_account(result.account, everything=False))
+    yield from map(printable, suggestions(result)) if found else ()
+    involved: set[int] = set()
+    for name, evidence in found.items():
+        yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
+        yield from (f"  {format_evidence(one)}" for one in evidence[:SHOWN])
+        involved |= {operation_at(history, index) for one in evidence[:SHOWN] for index in references(one)}
+    operations = sorted(involved - {NONE})
+    if operations:
+        yield draw_timeline(Timeline(history, operations), message_look()).rstrip("\n")
+
+
+def unseen_warning(result: CheckResult) -> str:
+    """What a test that names only `lost_write` is told about acknowledged messages that nobody has read."""
+    keys = "".join(f"\n  {format_evidence(one)}" for one in result.anomalies["unseen"][:SHOWN])
+    return (
+        "acknowledged messages were never read. That is no lost_write, which needs a later message to be read. "
+        f'If the test reads everything, they are gone: use history.assert_no("lost_write", "unseen"){keys}'
+    )
+
+
+def check_command(path: Path, model: str | None, initial: Json, options: LogOptions | None = None) -> str:
+    """The command that judges a kept history again and shows everything."""
+    words = ["logproof", "check", shorten_path(path)]
+    words += [] if model is None else ["--model", model]
+    words += [] if initial is None else ["--initial", json.dumps(initial)]
+    return f"see more: {' '.join([shlex.join(words), *command_words(options or {}), '--html page.html'])}"

@@ -1,0 +1,200 @@
+"""The fixture `kafka_cluster`: the reference cluster for real clients, with faults on demand.
+
+    kafka_cluster.create_topic("orders", partitions=3)
+    kafka_cluster.lose_next_answer("Produce")
+    place_order(kafka_cluster.bootstrap_servers)
+    assert len(kafka_cluster.read("orders")) == 1
+
+The brokers run in a thread of their own, so tests may block, or have an event loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import warnings
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from threading import Thread
+from typing import Any, Final
+
+from logproof.checkers.verdict import UserError
+from logproof.model.client.partitioner import partition_of
+from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.records import has_records
+from logproof.systems.wire.apis.table import APIS, REFUSABLE, error_code
+from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.control import Control, StoredRecord, until
+from logproof.systems.wire.listeners import Disconnect, Listeners, Serve
+from logproof.systems.wire.recording import Recording
+from logproof.testing.recorded_history import RecordedHistory
+
+LOSE: Final = 0
+"""In place of an error code."""
+Value = bytes | str | None
+
+
+class KafkaCluster:
+    """Three brokers, numbered from 0, on free ports of 127.0.0.1."""
+
+    def __init__(self, history_path: Path) -> None:
+        self.history = RecordedHistory(history_path)
+        """What the brokers were sent and have served, with the assertions of the fixture `history`."""
+        self._recording = Recording(self.history.record)
+        self._planned: dict[str, list[int]] = defaultdict(list)
+        self._complaints: list[str] = []
+        self._loop = asyncio.new_event_loop()
+        self._thread = Thread(target=self._loop.run_forever, name="kafka_cluster", daemon=True)
+        self._thread.start()
+        self._control: Control = self._run(Control)
+        self._listeners = Listeners(self._control.new_site(), self._intercept, self._complaints.append)
+        self._run(self._control.start)
+        self._run(self._listeners.open)
+        self.bootstrap_servers = self._listeners.bootstrap_servers
+
+    # -- records
+
+    def create_topic(
+        self, name: str, partitions: int = 1, replicas: int = 3, config: Mapping[str, object] | None = None
+    ) -> None:
+        """Create a topic. `config` has Kafka's names, such as `cleanup.policy`."""
+        texts = {key: str(value) for key, value in (config or {}).items()}
+        self._run(self._control.create_topic, name, partitions, replicas, texts)
+
+    def write(self, topic: str, values: Iterable[Value], key: Value = None, partition: int | None = None) -> int:
+        """Append records with one key, as one batch. Returns the first offset. The partition follows from the key."""
+        if isinstance(values, str | bytes) or not (entries := [(as_bytes(key), as_bytes(it)) for it in values]):
+            raise UserError(f"kafka_cluster.write({topic!r}, {values!r}): give a list of one or more values")
+
+        async def write() -> int:
+            ids, known = self._control.partitions(topic), as_bytes(key)
+            index = partition if partition is not None else 0 if known is None else partition_of(known, len(ids))
+            batch = self._control.batch_of(entries)
+            sends = self._recording.send(self._recording.key_of(topic, ids[0], index), batch)
+            offset = await self._control.write(topic, index, batch)
+            self._recording.answer(sends, offset, is_acknowledged=True)
+            return offset
+
+        return int(self._run(write))
+
+    def read(self, topic: str, partition: int | None = None) -> list[StoredRecord]:
+        """All that a consumer with read_committed can read now, of one partition or of one after the other."""
+
+        def read() -> list[StoredRecord]:
+            ids, found = self._control.partitions(topic), list[StoredRecord]()
+            for index in range(len(ids)) if partition is None else (partition,):
+                records = self._control.read(topic, index)
+                self._recording.poll("read", self._recording.key_of(topic, ids[0], index), 0, records)
+                found += records
+            return found
+
+        return list(self._run(read))
+
+    def committed(self, group: str, topic: str) -> dict[int, int]:
+        """The committed offset of each partition that has one."""
+        return dict(self._run(self._control.committed, group, topic))
+
+    def leader(self, topic: str, partition: int = 0) -> int:
+        """The broker that leads a partition."""
+        return int(self._run(self._control.leader, topic, partition))
+
+    # -- faults
+
+    def kill_broker(self, broker: int) -> None:
+        """Stop a broker. Others take over its partitions at once."""
+        self._run(self._control.cluster.kill, self._checked(broker))
+
+    def restart_broker(self, broker: int) -> None:
+        """Start a broker that was killed, and wait until it is in sync."""
+        self._run(self._control.cluster.restart, self._checked(broker))
+        self._run(self._catch_up, broker)
+
+    def cut_off(self, broker: int) -> None:
+        """Cut a broker off from the other brokers. Clients still reach it, and it believes that it still leads."""
+        self._run(self._control.cluster.cut_off, self._checked(broker))
+
+    def reconnect(self, broker: int) -> None:
+        """End a cut, and wait until the broker is in sync."""
+        self._run(self._control.cluster.reconnect, self._checked(broker))
+        self._run(self._catch_up, broker)
+
+    def move_leader(self, topic: str, partition: int = 0) -> int:
+        """Let another broker lead a partition. Returns it."""
+        leader = self._run(lambda: self._control.cluster.move_leader(self._control.partition(topic, partition)))
+        if leader is None:
+            raise UserError(f"{topic}-{partition} has no other replica that is in sync")
+        return int(leader)
+
+    def lose_next_answer(self, api: str = "Produce") -> None:
+        """Carry out the next request of a kind, but close its connection. Only fetches that return records count."""
+        self._plan(api, [known.name for known in APIS.values()], LOSE)
+
+    def refuse_next(self, api: str = "Produce", error: str | int = "NOT_ENOUGH_REPLICAS") -> None:
+        """Answer the next request of a kind with an error, by its name or its code, and do not carry it out."""
+        self._plan(api, REFUSABLE, error_code(error))
+
+    def rebalance(self, group: str) -> None:
+        """Begin a rebalance. Members notice with their next heartbeat."""
+        if not self._run(self._control.rebalance, group):
+            raise UserError(f"kafka_cluster.rebalance({group!r}): the group has no members; poll first")
+
+    # -- its life
+
+    def close(self, *, keep: bool) -> None:
+        """Stop the brokers. Warns of faults that never happened, and of requests that were malformed."""
+        try:
+            self._run(self._listeners.close)
+            self._run(self._control.cluster.close)
+        finally:
+            self._loop.call_soon_threadsafe(self._loop.stop)
+            self._thread.join()
+            self._loop.close()
+            self.history.close(keep=keep)
+        unused = [f"no {api} came for a fault that was planned" for api, faults in self._planned.items() if faults]
+        for text in () if keep else dict.fromkeys((*unused, *self._complaints)):
+            warnings.warn(f"kafka_cluster: {text}", stacklevel=2)
+
+    def _run(self, function: Callable[..., Any], *arguments: object) -> Any:
+        async def call() -> Any:
+            result = function(*arguments)
+            return await result if inspect.isawaitable(result) else result
+
+        return asyncio.run_coroutine_threadsafe(call(), self._loop).result()
+
+    def _checked(self, broker: int) -> int:
+        if broker not in self._control.cluster.brokers:
+            raise UserError(f"kafka_cluster has the brokers 0, 1 and 2, not {broker!r}")
+        return broker
+
+    async def _catch_up(self, broker: int) -> None:
+        cluster = self._control.cluster
+
+        def is_in_sync() -> bool:
+            states = (state for _, state in cluster.model.metadata.partitions_at(broker) if state.leader is not None)
+            return broker not in cluster.model.metadata.fenced and all(broker in state.isr for state in states)
+
+        await until(lambda: broker in cluster.down | cluster.cut or is_in_sync(), f"broker {broker} to be in sync")
+
+    def _plan(self, api: str, possible: Iterable[str], error: int) -> None:
+        if api not in possible:
+            raise UserError(f"kafka_cluster has no such fault for {api!r}, but for {', '.join(possible)}")
+        self._run(lambda: self._planned[api].append(error))
+
+    async def _intercept(self, call: Call, serve: Serve) -> Fields | None:
+        planned = self._planned.get(call.api)
+        if not planned or (call.api == "Fetch" and not (has_records(await serve()) and planned)):
+            return await self._recording.intercept(call, serve)
+        call.refusal = planned.pop(0)
+        call.is_carried_out = call.refusal == LOSE
+        response = await self._recording.intercept(call, serve, is_answered=call.refusal != LOSE)
+        if call.refusal == LOSE:
+            raise Disconnect
+        return response
+
+
+def as_bytes(value: Value) -> bytes | None:
+    """A key or a value."""
+    if not isinstance(value, bytes | str | None):
+        raise UserError(f"kafka_cluster.write: {value!r} must be bytes, text or None")
+    return value.encode() if isinstance(value, str) else value

@@ -1,0 +1,34 @@
+"""What the messages of failed tests share: the width of drawings, and how commands find a spec."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from pathlib import Path
+
+from logproof.api import is_included
+from logproof.reports.counterexample import WIDTH, Look
+from logproof.specs.language import Spec
+from logproof.testing.kept_files import shorten_path
+
+MARGIN = len("E           ")
+"""What pytest puts before each line of a message."""
+
+
+def message_look() -> Look:
+    """Drawings as wide as the terminal, with room for the margin that pytest adds."""
+    return Look(shutil.get_terminal_size((WIDTH, 0)).columns - MARGIN)
+
+
+def subject_of(spec: Spec) -> str | None:
+    """The name with which commands find a spec: its own, or FILE.py:NAME. None if no module has it in a variable."""
+    if is_included(spec):
+        return spec.name
+    modules = {function.__module__ for function in (*spec.actions, spec.initial)} | {spec.state.__module__}
+    for name in sorted(modules):
+        module = sys.modules.get(name)
+        file = getattr(module, "__file__", None)
+        for variable, value in vars(module).items() if file else ():
+            if value is spec:
+                return f"{shorten_path(Path(file or ''))}:{variable}"
+    return None

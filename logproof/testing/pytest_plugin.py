@@ -1,0 +1,126 @@
+"""The pytest plugin: the fixtures `history`, `kafka_cluster` and `crashing_disk`, and the files that failed tests keep.
+
+pytest loads this module in every project where logproof is installed. So it imports nothing of logproof until a test
+uses a fixture.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Iterator
+from inspect import signature
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from logproof.testing.crashing_disk import CrashingDisk
+    from logproof.testing.kafka_cluster import KafkaCluster
+    from logproof.testing.recorded_history import RecordedHistory
+
+FAILED = pytest.StashKey[bool]()
+"""Whether a test or its setup has failed."""
+KEPT = pytest.StashKey[dict[str, Callable[[], str]]]()
+"""What a test keeps if it fails: the title of a section of its report, and a function that returns its text, if any."""
+PASSED = pytest.StashKey[bool]()
+"""Whether the body of a test has ended without an exception."""
+HISTORY = pytest.StashKey["RecordedHistory"]()
+SHARED = pytest.StashKey[bool]()
+"""Whether a fixture or a finalizer can reach the history, and so may still judge it after the body of the test."""
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(
+    fixturedef: pytest.FixtureDef[object], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Notice another fixture that can reach the history."""
+    value = yield
+    is_foreign = not fixturedef.func.__module__.startswith((__name__, "_pytest."))
+    if HISTORY in request.node.stash and is_foreign and {"history", "request"} & set(fixturedef.argnames):
+        request.node.stash[SHARED] = True
+    return value
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Fail a test whose history nobody has judged. If somebody still can, the end of the fixture decides."""
+    __tracebackhide__ = True
+    yield
+    is_alone = HISTORY in item.stash and SHARED not in item.stash
+    if is_alone and isinstance(item, pytest.Function) and "request" not in signature(item.obj).parameters:
+        item.stash[HISTORY].require_use()
+    item.stash[PASSED] = True
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Remember that a test has failed, and say in its report what it keeps."""
+    report = yield
+    kept = item.stash.get(KEPT, None)
+    if kept and report.failed:
+        item.stash[FAILED] = True
+        report.sections += [(title, words) for title, text in kept.items() if (words := text())]
+    return report
+
+
+def kept_file(request: pytest.FixtureRequest, ending: str) -> Path:
+    """The file that a test keeps if it fails. It is in pytest's cache, or in `tmp_path` if there is no cache."""
+    from logproof.testing.kept_files import name_of_file  # noqa: PLC0415 - see the module
+
+    cache = getattr(request.config, "cache", None)
+    folder: Path = request.getfixturevalue("tmp_path") if cache is None else cache.mkdir("logproof")
+    return folder / name_of_file(request.node.nodeid, ending)
+
+
+@pytest.fixture
+def history(request: pytest.FixtureRequest) -> Iterator[RecordedHistory]:
+    """Record the calls of any client, from any thread or asyncio task, and judge them at the end.
+
+    with history.call("write", "x", 1) as call: ...; call.ok()
+    history.assert_linearizable("register")
+
+    A test fails if it records a history and neither judges nor saves it.
+    """
+    from logproof.testing.recorded_history import RecordedHistory  # noqa: PLC0415 - see the module
+
+    __tracebackhide__ = True
+    recorded = RecordedHistory(kept_file(request, ".jsonl"))
+    stash = request.node.stash
+    stash.setdefault(KEPT, {})["history"] = recorded.describe
+    stash[HISTORY] = recorded
+    yield recorded
+    keep = True
+    try:
+        if FAILED not in stash:
+            if PASSED in stash:
+                recorded.require_use()
+            keep = False
+    finally:
+        recorded.close(keep=keep)
+
+
+@pytest.fixture
+def kafka_cluster(request: pytest.FixtureRequest) -> Iterator[KafkaCluster]:
+    """Three brokers for any Kafka client, at `kafka_cluster.bootstrap_servers`, with faults on demand.
+
+    kafka_cluster.lose_next_answer("Produce"); ...; kafka_cluster.history.assert_no("duplicate")
+    """
+    from logproof.testing.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
+
+    cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"))
+    request.node.stash.setdefault(KEPT, {})["kafka_cluster"] = cluster.history.describe
+    yield cluster
+    cluster.close(keep=FAILED in request.node.stash)
+
+
+@pytest.fixture
+def crashing_disk(request: pytest.FixtureRequest, tmp_path: Path) -> CrashingDisk:
+    """Try every crash of a program that works on the files in `crashing_disk.folder`.
+
+    crashing_disk.assert_survives(program, judge)
+    """
+    from logproof.testing.crashing_disk import CrashingDisk  # noqa: PLC0415 - see the module
+
+    folder = tmp_path / "disk"
+    folder.mkdir()
+    return CrashingDisk(folder, kept_file(request, ".crash"))

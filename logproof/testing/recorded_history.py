@@ -1,0 +1,286 @@
+"""A history that a test records while it uses any client, from any thread or asyncio task, and then judges.
+
+    with history.call("send", "orders", 17) as call:
+        call.ok(client.send("orders", 17))
+    history.assert_no("lost_write")
+
+The calls of one thread or task count as those of one client, one after the other. A thread that uses several clients
+names them: `history.call("poll", client="reader")`. After a call with an unknown outcome, the same client counts as a
+new one, because the old call may still take effect.
+
+Source: the processes of Jepsen's histories.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import warnings
+from collections import defaultdict
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from threading import Lock, current_thread
+from types import TracebackType
+from typing import Any, Self, Unpack
+from weakref import WeakKeyDictionary
+
+from logproof.check_request import LogOptions, request_of
+from logproof.checkers.history.check_history import LOG, OFFSETS, CheckOptions, CheckResult
+from logproof.checkers.history.check_recordings import check_recordings
+from logproof.checkers.history.findings.failure_rule import OTHERS, SHORTENED_LOG
+from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
+from logproof.checkers.history.history import History, Json
+from logproof.checkers.load_spec import instantiate
+from logproof.checkers.printable import printable
+from logproof.checkers.verdict import UserError
+from logproof.reports.history_verdict.json_form import doubts
+from logproof.specs.language import Spec
+from logproof.testing.call_values import Invocation, invocation_of
+from logproof.testing.history_message import (
+    check_command,
+    describe_anomalies,
+    linearizability_failure,
+    require_evidence,
+    unseen_warning,
+)
+from logproof.testing.message import subject_of
+
+
+class Call:
+    """A call of a client, as a context. Its beginning and its end are recorded.
+
+    If the block raises an exception, the call may or may not have taken effect. If the block just ends, the call has
+    succeeded, unless its function returns something: then `ok` must be called with the result.
+    """
+
+    def __init__(self, history: RecordedHistory, function: str, invocation: Invocation, client: str | None) -> None:
+        self._history, self._function, self._invocation, self._client = history, function, invocation, client
+        self._process: str | None = None
+
+    def ok(self, result: Any = None, **fields: Json) -> None:
+        """The call has succeeded and returned `result`. `fields` are further fields of the event, such as `version`."""
+        self._end("ok", self._invocation.completed(result), None, fields)
+
+    def fail(self, error: object = None) -> None:
+        """The call has certainly not taken effect, and never will."""
+        self._end("fail", self._invocation.value, error, {})
+
+    def unknown(self, error: object = None) -> None:
+        """The call may or may not have taken effect, or may still do so."""
+        self._end("info", self._invocation.value, error, {})
+
+    def _end(self, outcome: Completion, value: Json, error: object, fields: Mapping[str, Json]) -> None:
+        if self._process is None:
+            raise UserError(
+                f"history.call({self._function!r}): the outcome of a call is recorded once, within its block"
+            )
+        process, self._process = self._process, None
+        text = None if error is None else str(error) or type(error).__name__
+        fields = {**self._invocation.fields, **fields}
+        self._history.record(Event(outcome, process, self._function, value, text, fields))
+        if outcome != "info":
+            self._history.processes.give_back(process)
+
+    def __enter__(self) -> Self:
+        self._process = self._history.processes.take(self._client)
+        self._history.record(
+            Event("invoke", self._process, self._function, self._invocation.value, None, self._invocation.fields)
+        )
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if self._process is None:
+            return
+        if error is not None:
+            self.unknown(f"{type(error).__name__}: {error}")
+        elif self._invocation.result != "required":
+            self.ok()
+        else:
+            self.unknown("the test recorded no result")
+            right = "end it with call.ok(RESULT), call.fail() or call.unknown()"
+            raise UserError(f"history.call({self._function!r}): the block ended without a result; {right}")
+
+
+class Processes:
+    """The names under which clients appear in the history. A process has one open call at a time."""
+
+    def __init__(self) -> None:
+        self._lock = Lock()
+        self._callers: WeakKeyDictionary[object, str] = WeakKeyDictionary()
+        self._numbers = count()
+        self._free: dict[str, list[str]] = defaultdict(list)
+        self._counts: dict[str, int] = defaultdict(int)
+        self._client_of: dict[str, str] = {}
+
+    def take(self, client: str | None) -> str:
+        """A process of a client that has no open call; by default, of the current task or thread."""
+        with self._lock:
+            client = self._caller() if client is None else client
+            if self._free[client]:
+                return self._free[client].pop()
+            self._counts[client] += 1
+            process = client if self._counts[client] == 1 else f"{client}/{self._counts[client]}"
+            self._client_of[process] = client
+            return process
+
+    def give_back(self, process: str) -> None:
+        """The process can make another call."""
+        with self._lock:
+            self._free[self._client_of[process]].append(process)
+
+    def _caller(self) -> str:
+        """The client that stands for the current task or thread."""
+        caller: object = current_thread()
+        with suppress(RuntimeError):  # no event loop is running in this thread
+            caller = asyncio.current_task() or caller
+        if caller not in self._callers:
+            self._callers[caller] = f"client-{next(self._numbers)}"
+        return self._callers[caller]
+
+
+class RecordedHistory:
+    """The fixture `history`. Its file has every event at once, also if the test is killed."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        """The file in which the history of a failed test is kept."""
+        self.processes = Processes()
+        self._recorder = Recorder(path)
+        self._has_told = False
+        self._is_used = False
+
+    def call(self, function: str, *arguments: Any, client: str | None = None, **fields: Json) -> Call:
+        """A call that begins now. Use it in a `with` statement.
+
+        Args:
+            function: What is called: `send`, `poll`, `read`, `write` or another function of the format of histories, or
+                an action of your own specification.
+            *arguments: Its arguments, such as the key and the value.
+            client: The name of the client, if one thread uses several.
+            **fields: Further fields of the event, such as `group` or `generation`.
+
+        """
+        invocation = invocation_of(function, arguments)
+        return Call(self, function, replace(invocation, fields={**invocation.fields, **fields}), client)
+
+    def observe(self, function: str, value: Json, *, client: str = "observer", **fields: Json) -> None:
+        """Record something that is no call, such as `high_watermark` with `{key: offset}`."""
+        self.record(Event("ok", client, function, value, None, fields))
+
+    def record(self, event: Event) -> None:
+        """Record an event. Raises UserError if it has something that JSON can't express."""
+        try:
+            self._recorder.record(event)
+        except (TypeError, ValueError) as error:
+            right = "use numbers, text, lists and dicts that stand for the values"
+            raise UserError(f"history.call({event.function!r}) with {event.value!r}: {error}; {right}") from error
+
+    def check(
+        self,
+        model: str | Spec | None = None,
+        *,
+        level: str | None = None,
+        initial: Json = None,
+        **options: Unpack[LogOptions],
+    ) -> CheckResult:
+        """Check what was recorded so far. The arguments are those of `logproof.check_history`."""
+        return self._check(self._read(), model, level, initial, options)
+
+    def assert_linearizable(
+        self, model: str | Spec | None = None, *, initial: Json = None, **options: Unpack[LogOptions]
+    ) -> None:
+        """Assert that some order of the calls explains all results and agrees with real time.
+
+        `model` is the kind of object, such as "register", "log" or "queue", or a specification of your own. By default,
+        it follows from the functions. Raises AssertionError also if there is no verdict.
+        """
+        __tracebackhide__ = True
+        history = self._read()
+        found = self._check(history, model, None, initial, options)
+        self._fail_if(linearizability_failure(history, found), model, initial, options)
+
+    def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
+        """Assert that a history of logs has none of these anomalies. Without names: none that Kafka's settings forbid.
+
+        The options are those of `logproof.check_history`, such as `partial=True` or `pipeline="in:out"`. Raises
+        AssertionError also if the history could not show the anomalies, for example because nobody polled. Warns if
+        `lost_write` is named without `unseen`, and acknowledged messages were never read.
+        """
+        __tracebackhide__ = True
+        history = self._read()
+        self._fail_if(require_evidence(history, anomalies, options), options=options)
+        found = self._check(history, None, None, None, options)
+        if not anomalies and not {LOG, OFFSETS} & {found.model, *(result.model for result in found.others)}:
+            self._fail_if(f"no verdict: the history has no logs, but {found.model}; use assert_linearizable()")
+        self._fail_if("\n".join(describe_anomalies(history, found, anomalies or found.forbidden)), options=options)
+        if found.shortened_logs and not anomalies:
+            self._fail_if(OTHERS[SHORTENED_LOG], options=options)
+        if (
+            found.uncovered.counts
+            or (found.silent_models and not anomalies)
+            or (found.account and found.account.doubts)
+        ):
+            self._fail_if(f"no verdict: {printable(' '.join(doubts(found)))}", options=options)
+        if "lost_write" in anomalies and "unseen" in found.forbidden:
+            warnings.warn(unseen_warning(found), stacklevel=2)
+
+    def save(self, path: str | Path) -> None:
+        """Copy what was recorded so far to a file of JSON lines, which `logproof check` can judge later."""
+        try:
+            shutil.copyfile(self._recorder.partial, path)
+        except OSError as error:
+            raise UserError(f"history.save({str(path)!r}): can't be written: {error.strerror or error}") from error
+        self._is_used = True
+
+    def require_use(self) -> None:
+        """Raise AssertionError if something was recorded, but neither judged nor saved."""
+        __tracebackhide__ = True
+        if len(self._recorder) and not self._is_used:
+            right = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
+            self._fail_if(f"no verdict: the history was recorded, but never judged; {right}")
+
+    def describe(self) -> str:
+        """Where the history of a failed test is, unless the message of an assertion has said so."""
+        return "" if self._has_told or not len(self._recorder) else check_command(self.path, None, None)
+
+    def close(self, *, keep: bool) -> None:
+        """End the recording. The file stays only if it is kept."""
+        if keep:
+            self._recorder.finish()
+        else:
+            self._recorder.close()
+            self._recorder.partial.unlink(missing_ok=True)
+            self.path.unlink(missing_ok=True)
+
+    def _read(self) -> History:
+        __tracebackhide__ = True
+        self._is_used = True
+        if not len(self._recorder):
+            raise AssertionError("no verdict: the history is empty; record calls with history.call(...)")
+        return read_history(self._recorder.partial, "json-lines")
+
+    @staticmethod
+    def _check(
+        history: History, model: str | Spec | None, level: str | None, initial: Json, options: LogOptions
+    ) -> CheckResult:
+        asked = instantiate(model, {}) if isinstance(model, Spec) else model
+        return check_recordings(history, request_of(CheckOptions(asked, level=level, initial=initial), options))[1]
+
+    def _fail_if(
+        self,
+        message: str | None,
+        model: str | Spec | None = None,
+        initial: Json = None,
+        options: LogOptions | None = None,
+    ) -> None:
+        __tracebackhide__ = True
+        if message:
+            self._has_told = True
+            name = subject_of(model) if isinstance(model, Spec) else model
+            raise AssertionError(f"{message}\n\n{check_command(self.path, name, initial, options)}")

@@ -1,0 +1,99 @@
+"""A Hypothesis state machine whose rules are the enabled actions of a spec."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, cast
+
+from hypothesis import Phase, settings, strategies
+from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
+
+from logproof.api import instance_of
+from logproof.checkers.refinement.adapter import Adapter, ProgramInStep, Schedule, name_of
+from logproof.specs.language import Spec
+from logproof.specs.language.instance import FIXED
+
+PHASES = [phase for phase in Phase if phase is not Phase.explain]
+"""Hypothesis need not explain a failure by lines of code: the program explains it."""
+
+
+class StateMachine(RuleBasedStateMachine):
+    """A program of a class and a spec in step, whose steps Hypothesis chooses."""
+
+    schedule: Schedule
+    adapter: Adapter
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.program = ProgramInStep(self.schedule, self.adapter)
+        self.drawn: dict[str, int] = {}
+        """The parameters that were drawn for the next step."""
+
+    def bindings(self, action: str) -> list[dict[str, int]]:
+        """The parameters with which an action is enabled, as far as they agree with those drawn."""
+        every = (dict(step.parameters) for step, _ in self.program.successors if step.action == action)
+        return [binding for binding in every if self.drawn.items() <= binding.items()]
+
+    def take(self, action: str, parameters: dict[str, int]) -> None:
+        """Take a step. Where the spec allows no further one, a new program begins."""
+        __tracebackhide__ = True
+        self.drawn = {}
+        taken = (
+            (step, after)
+            for step, after in self.program.successors
+            if step.action == action and dict(step.parameters) == parameters
+        )
+        self.program.take(*next(taken))
+        if not self.program.successors:
+            self.program.end()
+            self.program = ProgramInStep(self.schedule, self.adapter)
+
+    def teardown(self) -> None:
+        """End the program."""
+        self.program.end()
+
+
+def state_machine(
+    spec: Spec | str, adapter: Adapter, *, ablations: Iterable[str] = (), **bounds: int
+) -> type[StateMachine]:
+    """A Hypothesis state machine that runs a class in step with a spec. The arguments are those of `assert_in_step`.
+
+    Its `TestCase` is a test that pytest and unittest find:
+
+        TestLog = logproof.state_machine(SPEC, Log, log_size=5).TestCase
+
+    Hypothesis draws programs, shrinks one that fails, and tries it again next time. Its settings are in
+    `TestLog.settings`.
+    """
+    schedule = Schedule(instance_of(spec, FIXED, ablations, bounds))
+    members: dict[str, Any] = {"schedule": schedule, "adapter": staticmethod(adapter), "__module__": __name__}
+    for action in schedule.instance.actions:
+        members[action.name] = make_rule(action.name, [name for name, _ in action.parameters])
+    machine = cast("type[StateMachine]", type(f"{name_of(adapter)}Machine", (StateMachine,), members))
+    machine.TestCase.settings = settings(machine.TestCase.settings, phases=PHASES)
+    return machine
+
+
+def make_rule(action: str, parameters: list[str]) -> Callable[..., None]:
+    """The rule for an action. It can be chosen while the action is enabled."""
+
+    def take(machine: StateMachine, **values: int) -> None:
+        __tracebackhide__ = True
+        machine.take(action, values)
+
+    def is_enabled(machine: StateMachine) -> bool:
+        return bool(machine.bindings(action))
+
+    take.__name__ = action
+    arguments: dict[str, Any] = {name: draw_parameter(action, name) for name in parameters}
+    declare: Any = rule(**arguments)
+    return cast("Callable[..., None]", precondition(is_enabled)(declare(take)))
+
+
+@strategies.composite
+def draw_parameter(draw: strategies.DrawFn, action: str, name: str) -> int:
+    """Draw a parameter with which the action is enabled, given the parameters that were drawn before it."""
+    machine: StateMachine = draw(strategies.runner())
+    value = draw(strategies.sampled_from(sorted({binding[name] for binding in machine.bindings(action)})))
+    machine.drawn[name] = value
+    return value

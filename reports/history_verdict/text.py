@@ -1,0 +1,263 @@
+"""Prints the verdict on a history: first what became of the acknowledged messages, then all findings by severity."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator
+
+from logproof.checkers.history.accounting.account import Account
+from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.findings.failure_rule import (
+    OFFSET_JUMP,
+    OTHERS,
+    SHORTENED_LOG,
+    STALE_END_OFFSET,
+    Finding,
+    Judgement,
+)
+from logproof.checkers.history.findings.faults import announced_faults, faults_of
+from logproof.checkers.history.findings.losses import Losses
+from logproof.checkers.history.findings.severity import SEVERITIES
+from logproof.checkers.history.grouping import Evidence
+from logproof.checkers.history.history import History, Json
+from logproof.checkers.history.missing_faults import describe_missing, missing_faults
+from logproof.checkers.printable import printable
+from logproof.checkers.quantity import quantity
+from logproof.reports.account_story import explain_table, suggestions, table_of, tell_sources, worst_group
+from logproof.reports.counterexample import terminal_look
+from logproof.reports.history_clock import clock_of
+from logproof.reports.history_verdict.explanation import explain_cores
+from logproof.reports.history_verdict.json_form import doubts, losses_in
+from logproof.reports.loss_story import describe_groups, follow, headline
+from logproof.reports.text_table import wrap
+
+SHOWN = 5
+"""The number of pieces of evidence that are shown for each anomaly without --all."""
+LIST_MAX = 8
+"""The number of values of a list that are shown."""
+LOST = frozenset({"lost_write", "unseen", "inconsistent_offsets"})
+"""The findings that the headline about acknowledged messages sums up."""
+LEVEL_REMARK = (
+    "linearizability checks each record and each end offset on its own; --level also checks the order within an event "
+    "and the positions of consumers, so it can be violated although linearizability holds"
+)
+
+
+def report(history: History | None, found: CheckResult, judgement: Judgement, *, everything: bool) -> Iterator[str]:
+    """Yield the result as lines of text. Without `everything`, only some evidence is shown for each finding.
+
+    There is no history for several files, or for the output of tools.
+    """
+    yield from map(printable, summary(history, found, judgement, everything=everything))
+    yield from map(printable, findings(found, judgement, None if everything else SHOWN))
+    yield from () if history is None else explain_cores(history, found, everything=everything)
+
+
+def summary(history: History | None, found: CheckResult, judgement: Judgement, *, everything: bool) -> Iterator[str]:
+    """Yield the verdict, what would change it, the table of the account, and what became of the messages."""
+    losses, account = losses_in(found), found.account
+    yield verdict_line(found, judgement, losses)
+    options = f"{'--partial, ' if found.settings.partial else ''}--fail-on {judgement.rule}"
+    if history is not None:
+        operations = quantity(found.operations, "operation")
+        processes = quantity(len(history.processes.names), "process", "processes")
+        models = ", ".join((found.model, *(other.model for other in found.others)))
+        yield f"{history.source}: {operations} of {processes} ({models}), {options}"
+    elif account is not None:
+        yield f"{quantity(len(account.sources), 'file')}, {options}"
+    yield from suggestions(found)
+    if account is not None:
+        yield from tell_account(account, everything=everything)
+    if losses is not None and (losses.gone or losses.never_polled or not found.shortened_logs):
+        yield from tell_losses(history, losses, is_headline=not tells_of_losses(judgement, losses))
+    yield from remarks(history, found)
+
+
+def tell_account(account: Account, *, everything: bool) -> Iterator[str]:
+    """Yield the table with an empty line on both sides, and the sentences that go with it."""
+    table = table_of(account, everything=everything)
+    if table.rows:
+        rows = [[*map(printable, row)] for row in (table.headings, *table.rows)]
+        widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+        yield ""
+        for row in rows:
+            cells = zip(row, widths, strict=True)
+            yield "  " + "  ".join(
+                cell.ljust(width) if at < 2 else cell.rjust(width) for at, (cell, width) in enumerate(cells)
+            )
+        yield from [f"  and {quantity(table.more, 'more row')} (--all shows them)"] if table.more else []
+        yield ""
+    yield from explain_table(account, everything=everything)
+
+
+def verdict_line(found: CheckResult, judgement: Judgement, losses: Losses | None) -> str:
+    """The verdict with what decided it, and with what was tolerated."""
+    tolerated = ", ".join(title(finding) for finding in judgement.tolerated)
+    verdict = f"{judgement.verdict}, tolerating {tolerated}" if tolerated else judgement.verdict
+    if judgement.verdict == "holds" and found.account is not None and len(found.account.jumps):
+        verdict += f", with {quantity(len(found.account.jumps), 'jump')} in the offsets of a reader"
+    reasons = (
+        headline(losses) if losses and tells_of_losses(judgement, losses) else ", ".join(reasons_of(found, judgement))
+    )
+    return f"{verdict}: {reasons}" if reasons else verdict
+
+
+def tells_of_losses(judgement: Judgement, losses: Losses | None) -> bool:
+    """Whether the acknowledged messages that are gone are the reason for the verdict."""
+    if losses is None or losses.gone + losses.never_polled == 0:
+        return False
+    return any(finding.name in (LOST if losses.gone else {"unseen"}) for finding in judgement.failures)
+
+
+def reasons_of(found: CheckResult, judgement: Judgement) -> Iterator[str]:
+    """Yield what decided the verdict, in a few words each."""
+    account = found.account
+    if account is not None and judgement.failures and judgement.failures[0].name == "missed_by_group":
+        yield worst_group(account)
+    yield from dict.fromkeys(
+        title(finding)
+        for finding in judgement.failures
+        if finding.name != "missed_by_group" or finding is not judgement.failures[0]
+    )
+    if judgement.verdict == "unknown":
+        yield from (result.reason for result in found.linearizabilities if result.reason)
+        if found.uncovered.counts:
+            yield "operations that no model covers"
+        if found.silent_models:
+            yield "no operation succeeded that could show a fault"
+        if account is not None and account.doubts:
+            yield "the recording does not show enough"
+
+
+def page_headline(found: CheckResult, judgement: Judgement, losses: Losses | None) -> str:
+    """The verdict in a sentence, for the top of a page."""
+    if losses is not None and (judgement.verdict == "holds" or tells_of_losses(judgement, losses)):
+        text = headline(losses, is_alarm=judgement.verdict == "violated")
+    elif judgement.failures and judgement.failures[0].name == "missed_by_group":
+        text = next(reasons_of(found, judgement))
+    elif judgement.failures:
+        worst = judgement.failures[0]
+        times = f" ({worst.count:,} times)" if worst.count > 1 else ""
+        text = f"{worst.explanation.partition(' (')[0].rstrip('.')}{times}"
+    elif judgement.verdict == "unknown":
+        text = f"no verdict: {', '.join(reasons_of(found, judgement))}"
+    elif not found.has_one_order:
+        text = "no message is known to be lost"
+    else:
+        text = "the operations can be explained by one order"
+    return f"{text[0].upper()}{text[1:]}."
+
+
+def title(finding: Finding) -> str:
+    """How a finding is called in a sentence: an anomaly by its name, everything else in words."""
+    return finding.name.replace("_", " ") if finding.name in OTHERS else finding.name
+
+
+def tell_losses(history: History | None, losses: Losses, *, is_headline: bool) -> Iterator[str]:
+    """Yield what became of the acknowledged messages: which are gone, and the story of one of them."""
+    if is_headline:
+        yield headline(losses, is_alarm=False)
+    if history is None:
+        return
+    clock, width = clock_of(history), terminal_look().width
+    for line in describe_groups(losses, clock):
+        yield from indent(line, width)
+    if losses.example is not None:
+        yield from ("", "What became of one of them:")
+        steps = follow(history, losses.example)
+        times = [clock.tell(step.event) for step in steps]
+        margin = max(map(len, times))
+        for time, step in zip(times, steps, strict=True):
+            first, *rest = indent(step.sentence, width - margin, 0)
+            yield from [f"  {time.rjust(margin)}{first}", *(f"  {' ' * margin}{line}" for line in rest)]
+
+
+def indent(text: str, width: int, further: int = 2) -> Iterator[str]:
+    """Yield a text on indented lines. The second and all further ones are indented a little more."""
+    first, *rest = map(printable, wrap(text, max(width - 2 - further, 40)))
+    yield f"  {first}"
+    yield from (f"  {' ' * further}{line}" for line in rest)
+
+
+def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Iterator[str]:
+    """Yield the findings by severity, with evidence, and at the end the anomalies that the settings allow."""
+    width = terminal_look().width
+    wrong = [
+        finding
+        for finding in (*judgement.failures, *judgement.tolerated)
+        if finding.name in found.anomalies or finding.name in {SHORTENED_LOG, STALE_END_OFFSET, OFFSET_JUMP}
+    ]
+    for severity, meaning in SEVERITIES.items():
+        group = [finding for finding in wrong if finding.severity == severity]
+        if group:
+            yield from ("", meaning)
+        for finding in group:
+            evidence = found.anomalies.get(finding.name, ())
+            tolerated = ", tolerated" if finding in judgement.tolerated else ""
+            yield from indent(f"{title(finding)} ({finding.count:,}){tolerated}: {finding.explanation}", width)
+            yield from (f"    {format_evidence(one)}" for one in evidence[:shown])
+            if shown is not None and len(evidence) > shown:
+                yield f"    and {len(evidence) - shown:,} more (--all shows them)"
+    allowed = [name for name in found.anomalies if name not in {finding.name for finding in wrong}]
+    if allowed:
+        yield from ("", "allowed by the settings")
+    for name in allowed:
+        yield from indent(f"{name} ({len(found.anomalies[name]):,}), {found.allowed[name]}", width)
+    for violation in found.violations[:shown]:
+        yield from ("", f"{violation.level}: {violation.sentence}")
+
+
+def remarks(history: History | None, found: CheckResult) -> Iterator[str]:
+    """Yield what the verdict doesn't cover, and what would change it."""
+    yield from doubts(found)
+    if history is not None:
+        yield from remarks_on_recording(history)
+    elif found.account is not None:
+        yield from tell_sources(found.account)
+    if "unseen" in found.forbidden and "lost_write" not in found.anomalies:
+        yield "If the consumers stopped before they had polled everything, use --ends-early."
+    for model, start in found.suggested_initial_values.items():
+        value = json.dumps(start, ensure_ascii=False)
+        yield f"It holds if every object of the model {model} starts with {value}: use --initial {shlex.quote(value)}."
+    for other in found.weaker_models.values():
+        yield f"It holds as {other}: use --model {other}."
+    passed = [
+        f"{name} ({count:,})" for name, count in found.uncovered_functions.items() if name not in found.uncovered.counts
+    ]
+    if passed:
+        yield f"not checked, because no selected model covers these functions: {', '.join(passed)}"
+    if found.linearizability.sends_without_offset:
+        yield (
+            "acknowledged sends left out of the real-time order, because no operation reveals their offsets: "
+            f"{found.linearizability.sends_without_offset:,}"
+        )
+    if found.violations and found.linearizability.verdict == "holds":
+        yield LEVEL_REMARK
+
+
+def remarks_on_recording(history: History) -> Iterator[str]:
+    """Yield what is missing from a history."""
+    yield from (f"{history.source}: {note}" for note in history.notes)
+    announced, happened = announced_faults(history), len(faults_of(history))
+    missing = missing_faults(history)
+    if not missing and announced is not None and happened < announced:
+        missing = describe_missing(announced, happened)
+    if missing:
+        yield f"The history shows less than planned: {missing}."
+
+
+def format_evidence(evidence: Evidence) -> str:
+    """Format a piece of evidence on one line: the sentences of a cycle, or the fields. Long lists are cut short."""
+    steps = evidence.get("edges")
+    if isinstance(steps, list):
+        return printable("; ".join(str(step["sentence"]) for step in steps))
+    return printable(
+        ", ".join(f"{name}={_format_field(value)}" for name, value in evidence.items() if value is not None)
+    )
+
+
+def _format_field(value: Json) -> str:
+    if isinstance(value, list) and len(value) > LIST_MAX:
+        return f"{json.dumps(value[:LIST_MAX])[:-1]}, and {len(value) - LIST_MAX} more]"
+    return json.dumps(value)

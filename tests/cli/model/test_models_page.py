@@ -1,0 +1,37 @@
+"""The tables of docs/models.md are what the commands above them print. `pytest --rewrite-scenarios` writes them."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.command_line import logproof
+
+PAGE = Path(__file__).parents[3] / "docs" / "models.md"
+BLOCK = re.compile(r"```console\n\$ logproof (.*)\n((?:.*\n)*?)```")
+SLOW = ("model cap",)
+"""Commands that run simulations."""
+COMMANDS = [
+    pytest.param(command, marks=pytest.mark.deep if command.startswith(SLOW) else ())
+    for command, _ in BLOCK.findall(PAGE.read_text(encoding="utf-8"))
+]
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_the_page_shows_what_the_command_prints(
+    command: str, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "120")
+    code, lines = logproof(*command.split())
+    assert 0 == code
+    printed = "".join(f"{line}\n" for line in lines)
+    text = PAGE.read_text(encoding="utf-8")
+    shown = dict(BLOCK.findall(text))[command]
+    if request.config.getoption("--rewrite-scenarios"):
+        PAGE.write_text(
+            text.replace(f"$ logproof {command}\n{shown}```", f"$ logproof {command}\n{printed}```"), "utf-8"
+        )
+    else:
+        assert shown == printed

@@ -1,0 +1,89 @@
+"""`logproof bugs`, and that the known bugs and the ablations that cite them agree."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from logproof.cli.simulate.arguments import CONTROLLER_MUTANTS, GROUP_MUTANTS, MUTANTS
+from logproof.specs.catalogue import all_specs, find_spec, properties
+from logproof.specs.known_bugs import KNOWN_BUGS
+from logproof.specs.language.instance import variants
+from tests.command_line import logproof
+
+
+def run_command(*arguments: str) -> tuple[int, str]:
+    """The exit code and the output of a command."""
+    code, lines = logproof(*arguments)
+    return code, "\n".join(lines)
+
+
+def test_every_bug_that_a_variant_cites_is_known_and_names_the_variant() -> None:
+    shown_by = {bug.id: bug.demonstrated_by for bug in KNOWN_BUGS}
+    assert len(shown_by) == len(KNOWN_BUGS)
+    missing = [
+        (bug_id, spec.name, variant.name)
+        for spec in all_specs()
+        for variant in variants(spec).values()
+        for bug_id in re.findall(r"\b[RKPTOGCLSF]\d\d\b", variant.doc)
+        if spec.name != "replication_history"
+        and (bug_id not in shown_by or (variant.expects and (spec.name, variant.name) not in shown_by[bug_id]))
+    ]
+    assert missing == []
+
+
+def test_what_shows_a_bug_is_expected_to_break_a_property() -> None:
+    for bug in KNOWN_BUGS:
+        for spec_name, variant_name in bug.demonstrated_by:
+            spec = find_spec(spec_name)
+            assert variants(spec)[variant_name].expects[0].breaks in properties(spec)
+
+
+def test_a_bug_is_explained_with_the_command_that_shows_it() -> None:
+    code, text = run_command("bugs", "r06")
+    assert code == 0
+    assert text.startswith("R06: A follower fetches from a leader of another epoch\n")
+    assert text.splitlines()[-2:] == [
+        (
+            "  logproof explore replication --ablate unfenced_fetch --set replicas=3 --set log_size=1"
+            " --set max_records=2 --set max_leader_epoch=2 --property weak_isr"
+        ),
+        "  logproof explore replication_messages --ablate unfenced_fetch --property follower_prefix",
+    ]
+
+
+def test_a_bug_that_ends_no_election_is_shown_as_liveness() -> None:
+    assert run_command("bugs", "K11")[1].endswith(
+        "  logproof explore quorum_availability --ablate follower_refuses_pre_votes --liveness majority_has_a_leader"
+    )
+
+
+@pytest.mark.slow
+def test_a_bug_that_no_spec_shows_is_found_by_random_runs() -> None:
+    simulated = [shown_by for bug in KNOWN_BUGS for shown_by in bug.simulated_by]
+    assert len(simulated) == 6
+    for system, mutant in simulated:
+        assert mutant in {"cluster": MUTANTS, "groups": GROUP_MUTANTS, "controllers": CONTROLLER_MUTANTS}[system]
+    command = run_command("bugs", "K17")[1].splitlines()[-1]
+    assert command == "  logproof simulate cluster --mutant unfenced_only_at_log_end --seeds 100"
+    code, text = run_command(*command.split()[1:], "--events", "200")
+    assert (code, "after all faults had ended: the ISR is not full" in text) == (1, True)
+
+
+def test_a_bug_that_no_command_shows_says_why() -> None:
+    assert all(bool(bug.demonstrated_by or bug.simulated_by) != bool(bug.reason_not_shown) for bug in KNOWN_BUGS)
+    text = run_command("bugs", "K13")[1]
+    assert "No command shows it yet. The specs of replication have one controller" in text
+    assert text.endswith("tests/model/cluster/test_controller_quorum.py.")
+
+
+def test_bugs_are_listed_as_text_and_as_json() -> None:
+    assert "R06  A follower fetches from a leader of another epoch" in run_command("bugs")[1]
+    assert [bug["id"] for bug in json.loads(run_command("bugs", "--json")[1])] == [bug.id for bug in KNOWN_BUGS]
+
+
+def test_an_unknown_id_is_an_error_that_names_near_ones(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run_command("bugs", "R99") == (2, "")
+    assert "there is no known bug 'R99'; did you mean R" in capsys.readouterr().err

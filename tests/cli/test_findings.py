@@ -1,0 +1,100 @@
+"""`logproof findings`: the catalogue is whole, and each finding is told."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from logproof.checkers.evidence.histories import FOLDER
+from logproof.cli.findings import LABELS
+from logproof.cli.recording.reproduction import exit_code
+from logproof.specs.catalogue import find_spec, properties
+from logproof.specs.finding import Finding
+from logproof.specs.findings import FINDINGS
+from logproof.specs.language.instance import variants
+from logproof.systems.findings.reproduce import REPRODUCTIONS, Round, check_round
+from tests.checkers.history.test_recordings import FOLDER as RECORDINGS
+from tests.command_line import logproof
+
+
+@pytest.mark.parametrize("finding", FINDINGS, ids=lambda finding: finding.name)
+def test_every_finding_has_a_page_with_all_its_parts(finding: Finding) -> None:
+    code, lines = logproof("findings", finding.name)
+    text = "\n".join(lines)
+    assert code == 0
+    assert text.startswith(f"{finding.title}\n\n1. ")
+    assert [label for label in LABELS.values() if f"\n{label}: " not in text] == []
+    assert [variant for _, variant in finding.shown_by if variant not in text] == []
+
+
+def test_what_shows_a_finding_is_expected_to_break_a_property() -> None:
+    for finding in FINDINGS:
+        for spec_name, variant_name in finding.shown_by:
+            spec = find_spec(spec_name)
+            assert variants(spec)[variant_name].expects[0].breaks in properties(spec)
+
+
+def test_findings_are_listed_as_text_and_as_json() -> None:
+    names = [finding.name for finding in FINDINGS]
+    assert len(set(names)) == len(names)
+    assert [line for line in logproof("findings")[1] if not line.startswith(" ")] == names
+    assert [finding["name"] for finding in json.loads(logproof("findings", "--json")[1][0])] == names
+
+
+def test_an_unknown_finding_is_an_error_that_names_near_ones(capsys: pytest.CaptureFixture[str]) -> None:
+    assert logproof("findings", "returning-leadr") == (2, [])
+    assert "there is no finding 'returning-leadr'; did you mean returning-leader" in capsys.readouterr().err
+
+
+def check_recorded_round(name: str, file: str) -> Round:
+    """A round with a recorded history, as the reproduction of a finding judges it."""
+    return check_round(REPRODUCTIONS[name], FOLDER / file)
+
+
+SEEN = check_recorded_round("returning-leader", "findings/returning_leader.jsonl.zst")
+CLEAN = check_recorded_round("returning-leader", str(RECORDINGS / "reads_from_the_start_again.jsonl"))
+OTHER_FAULT = check_recorded_round("returning-leader", "minimal/duplicate.jsonl")
+NO_VERDICT = Round(problem="TimeoutError: nobody was elected")
+
+
+@pytest.mark.parametrize(
+    ("rounds", "code", "control_code"),
+    [
+        ([SEEN, CLEAN, NO_VERDICT], 0, 1),
+        ([CLEAN, CLEAN], 1, 0),
+        ([CLEAN, NO_VERDICT], 2, 2),
+        ([OTHER_FAULT, CLEAN], 1, 1),
+        ([NO_VERDICT], 2, 2),
+    ],
+)
+def test_the_exit_code_says_whether_a_run_has_shown_what_it_was_to_show(
+    rounds: list[Round], code: int, control_code: int
+) -> None:
+    assert (code, control_code) == (exit_code(rounds, is_control=False), exit_code(rounds, is_control=True))
+
+
+def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("logproof.cli.recording.reproduction.reproduce", lambda *_: iter([SEEN, NO_VERDICT, CLEAN]))
+    code, lines = logproof("findings", "returning-leader", "--reproduce", "--kafka", "4.1.0")
+    text = "\n".join(lines)
+    assert code == 0
+    assert text.startswith("returning-leader: Apache Kafka 4.1.0, one controller and three brokers\n")
+    assert "  round 1:\n    SEEN; verdict of the history: violated\n" in text
+    assert "\n    lost_write: An acknowledged message was never polled" in text
+    assert "  round 2:\n    no verdict: TimeoutError: nobody was elected\n" in text
+    assert text.endswith("seen in 1 of 3 rounds; without any fault: 1; without a verdict: 1")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "complaint"),
+    [
+        (("returning-leader", "--reproduce", "--rounds", "0"), "--rounds 0: must be 1 or more"),
+        (("returning-leader", "--reproduce", "--kafka", "newest"), "'newest' is not a version of Apache Kafka"),
+    ],
+)
+def test_what_can_not_be_reproduced_is_an_error(
+    arguments: tuple[str, ...], complaint: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert logproof("findings", *arguments)[0] == 2
+    assert complaint in capsys.readouterr().err

@@ -1,0 +1,67 @@
+"""`logproof recipes` and `logproof record --recipe`: a question, a recording, and the answer."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.command_line import logproof, logproof_json
+
+FEW = "--operations", 300, "--set", "pause_milliseconds_max=400"
+
+
+def test_the_recipe_of_the_readme_tells_the_story_that_stands_there(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = (Path(__file__).parents[2] / "README.md").read_text(encoding="utf-8")
+    (command,) = re.findall(r"^    logproof (record cluster .*)$", text, re.MULTILINE)
+    monkeypatch.chdir(tmp_path)
+    code, lines = logproof(*command.split())
+    assert (code, lines[0]) == (0, "Can acks=1 lose messages that Kafka has acknowledged?")
+    assert lines[-4:] == [
+        "",
+        "acks-1: as expected, acknowledged messages are lost",
+        "to compare: logproof record cluster --recipe acks-all",
+        "all findings, and a page: logproof check acks-1.jsonl --html acks-1.html",
+    ]
+    story = lines[lines.index("") + 1 : -4]
+    assert len(story) > 8
+    assert "\n".join(f"    {line}" if line else "" for line in story) in text
+    assert Path("acks-1.jsonl").is_file()
+
+
+def test_a_recipe_that_shows_nothing_is_no_pass(tmp_path: Path) -> None:
+    options = "--recipe", "acks-1", "--set", "faults=0", "--out", tmp_path / "calm"
+    code, found = logproof_json("record", "cluster", *options, *FEW)
+    assert (code, found["as_expected"], found["findings"]) == (2, False, [])
+
+
+def test_recipes_are_listed_with_their_commands() -> None:
+    code, found = logproof_json("recipes")
+    assert code == 0
+    assert {"acks-1", "acks-all", "unclean-election"} <= {recipe["name"] for recipe in found["record"]}
+    assert "messages take 1 to 10 ms" in found["simulate"]["none"]
+    _, lines = logproof("recipes", "acks-all")
+    assert lines[0] == "acks-all: Does acks=all keep them?"
+    assert "  --set acks=all" in lines
+
+
+def test_an_unknown_recipe_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
+    assert logproof("recipes", "acks_1")[0] == 2
+    assert "--recipe acks_1: did you mean acks-1?" in capsys.readouterr().err
+    assert logproof("record", "cluster", "--recipe", "rebalance")[0] == 2
+    assert "--recipe rebalance: is for `logproof simulate cluster`" in capsys.readouterr().err
+
+
+def test_a_check_says_that_planned_faults_are_missing(tmp_path: Path) -> None:
+    history = tmp_path / "history"
+    history.write_text(
+        '{"process": "faults", "type": "info", "f": "missing_faults", "value": "only 1 of 3 planned faults happened"}\n'
+        '{"process": 0, "type": "invoke", "f": "send", "value": [["send", "x", 1]]}\n'
+        '{"process": 0, "type": "ok", "f": "send", "value": [["send", "x", [0, 1]]]}\n',
+        encoding="utf-8",
+    )
+    _, lines = logproof("check", history)
+    assert "The history shows less than planned: only 1 of 3 planned faults happened." in lines

@@ -1,0 +1,167 @@
+"""A failing run of the cluster is saved, and replayed by one command. A damaged file is refused."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from dataclasses import fields
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from logproof.model.cluster.settings import Settings
+from tests.command_line import logproof, logproof_json
+
+RELEASED = Path(__file__).parents[1] / "released" / "5e26a40" / "files"
+COMMAND = "simulate", "cluster", "--seeds", 20, "--mutant", "stale_fetch_response"
+
+
+@pytest.fixture(scope="module")
+def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A run with a wrong step."""
+    file = tmp_path_factory.mktemp("run") / "run.json"
+    assert logproof(*COMMAND, "--save", file)[0] == 1
+    return file
+
+
+def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
+    code, lines = logproof("replay", saved)
+    run = json.loads(saved.read_bytes())
+    assert code == 1
+    assert lines[0] == f"violated: {run['property']}, after {len(run['events'])} events"
+    assert run["property"].startswith("follower_take_response(")
+    assert [name for name, is_on in run["settings"]["cluster"]["switches"].items() if is_on] == ["stale_fetch_response"]
+
+
+def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Path, tmp_path: Path) -> None:
+    run, again = json.loads(saved.read_bytes()), tmp_path / "again.json"
+    assert (run["format"], run["version"]) == ("logproof-run", 2)
+    assert list(run["settings"]["cluster"]) == [field.name for field in fields(Settings)]
+    options = [
+        word
+        for name, value in run["origin"].items()
+        if value not in (None, [], "cluster")
+        for word in (f"--{name}", value)
+    ]
+    assert logproof("simulate", "cluster", *options, "--save", again)[0] == 1
+    assert again.read_bytes() == saved.read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("kind", "code"),
+    [("spec", 1), ("clients", 1), ("convergence", 2), pytest.param("quorum", 1, marks=pytest.mark.deep)],
+)
+@pytest.mark.slow
+def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, code: int) -> None:
+    file = tmp_path / "run.json"
+    assert logproof("replay", RELEASED / f"run-{kind}.json", "--save", file)[0] == 1
+    run = json.loads(file.read_bytes())
+    file.write_text(json.dumps(run | {"cluster_version": 0, "settings": {"brokers": 3}, "events": [{"type": "tick"}]}))
+    found, lines = logproof("replay", file)
+    assert (found, run["property"] in lines[0]) == (code, True)
+
+
+def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None:
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    del run["trace"]["steps"][-1]
+    other.write_text(json.dumps(run))
+    code, lines = logproof("replay", other, "--evidence")
+    assert (code, "finds nothing wrong" in lines[0]) == (2, True)
+    run["trace"]["steps"][0]["changed"] = {}
+    other.write_text(json.dumps(run))
+    code, lines = logproof("replay", other, "--evidence")
+    assert (code, f"finds {run['trace']['steps'][0]['action']}(" in lines[0]) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("path", "value", "message"),
+    [
+        (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 512"),
+        (("trace", "subject"), "own.py:SPEC", "must be one of whole_replication, quorum"),
+        (("trace", "steps", 0, "action"), "vote", "trace.steps[0].action = vote: "),
+        (("version",), 3, "version = 3: a newer logproof has written this file"),
+    ],
+)
+def test_damaged_evidence_is_refused(
+    saved: Path, capsys: pytest.CaptureFixture[str], path: tuple[str | int, ...], value: object, message: str
+) -> None:
+    run, other = json.loads(saved.read_bytes()), saved.with_name("damaged.json")
+    set_at(*path, to=value)(run)
+    other.write_text(json.dumps(run))
+    assert logproof("replay", other, "--evidence") == (2, [])
+    assert message in capsys.readouterr().err
+
+
+@pytest.mark.deep
+def test_a_run_with_a_complaint_of_clients_can_be_saved(tmp_path: Path) -> None:
+    file = tmp_path / "run.json"
+    mutant = "--mutant", "one_batch_remembered"
+    assert logproof("simulate", "cluster", "--seeds", 60, "--events", 600, *mutant, "--save", file)[0] == 1
+    assert json.loads(file.read_bytes())["judge"] == "clients"
+    assert logproof("replay", file)[0] == 1
+
+
+@pytest.mark.slow
+def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
+    file = tmp_path / "run.json"
+    command = "simulate", "cluster", "--events", 200, "--mutant", "unfenced_only_at_log_end", "--seeds", 20
+    assert logproof(*command, "--save", file)[0] == 1
+    run = json.loads(file.read_bytes())
+    assert run["judge"] in ("convergence", "time")
+    assert len(run["events"]) < 30
+    assert logproof("replay", file)[1][0] == f"violated: {run['property']}, after {len(run['events'])} events"
+    del run["settings"]["cluster"]["switches"]
+    file.write_text(json.dumps(run))
+    assert logproof("replay", file)[0] == 2
+
+
+def test_a_run_without_its_bug_no_longer_applies(saved: Path, tmp_path: Path) -> None:
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    del run["settings"]["cluster"]["switches"]
+    other.write_text(json.dumps(run))
+    code, lines = logproof("replay", other)
+    assert code == 2
+    assert "no longer applies" in lines[0]
+
+
+def set_at(*path: str | int, to: object) -> Callable[[Any], None]:
+    """Damage one value of a file."""
+
+    def damage(run: Any) -> None:
+        for part in path[:-1]:
+            run = run[part]
+        run[path[-1]] = to
+
+    return damage
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        (set_at("events", 0, to={"event": "fence", "broker": 0, "at": 0}), "this event is impossible here"),
+        (set_at("events", 0, to={"event": "fetch", "partition": 0, "follower": 99, "at": 0}), "is impossible here"),
+        (set_at("events", 0, "event", to="vote"), 'events[0].event = "vote": is no event of the cluster'),
+        (set_at("events", 0, to={"event": "elect", "at": 0}), "missing required field `partition`"),
+        (set_at("events", 0, "at", to="x"), 'events[0].at = "x": must be an integer'),
+        (set_at("settings", "cluster", "brokers", to=1000), "brokers must be from 1 to 8"),
+        (set_at("settings", "fetch_sise", to=1), "settings.fetch_sise = 1: unknown field; the fields are "),
+        (set_at("settings", "cluster", "switches", "stale_fetch_response", to=1), "= 1: must be true or false"),
+        (set_at("judge", to="nobody"), 'judge = "nobody": must be one of spec, quorum'),
+        (set_at("verdict", to="holds"), 'verdict = "holds": must be "violated"'),
+    ],
+)  # fmt: skip
+def test_a_damaged_file_is_refused(
+    saved: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], damage: Callable[[Any], None], message: str
+) -> None:
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    damage(run)
+    other.write_text(json.dumps(run))
+    assert logproof("replay", other) == (2, [])
+    assert message in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_two_workers_print_the_same_as_one() -> None:
+    command = "simulate", "cluster", "--seeds", 4, "--events", 200
+    assert logproof_json(*command, "--workers", 2) == logproof_json(*command)

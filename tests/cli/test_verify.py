@@ -1,0 +1,257 @@
+"""`logproof verify`: which checks it runs, what it makes of their results, and its exit codes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from xml.etree.ElementTree import fromstring
+
+import pytest
+
+from logproof.checkers.evidence import catalogue
+from logproof.checkers.evidence.check import Check, Effort, Evidence, Outcome
+from logproof.checkers.evidence.model_checking import evidence_of, expected_violations, fixed_check, violation_check
+from logproof.checkers.evidence.results.kept_results import KeptResults
+from logproof.checkers.evidence.results.runner import Resources, Result, run_one
+from logproof.cli import verify
+from logproof.specs.alter_partition import SPEC as ALTER_PARTITION
+from logproof.specs.catalogue import find_spec
+from logproof.specs.guarantees import GUARANTEES
+from logproof.specs.log_order import SPEC as LOG_ORDER
+from tests.command_line import logproof, logproof_json
+
+ROOT = Path(__file__).parents[2]
+STRONG_ISR = Evidence("REP-3", "E", "replication", "strong_isr", ("some_bug",))
+HOLDS = Outcome("holds", "holds at 3/2")
+CAUGHT = Outcome("violated", "caught after 5 steps", caught="some_bug")
+LOST = Outcome("violated", "", "strong_isr is violated\nafter 5 steps")
+MISSED = Outcome("holds", "", "some_bug must be found, but it holds", caught="some_bug")
+UNKNOWN = Outcome("unknown", "", "memory ran out")
+
+
+def run_here(checks: Sequence[Check], resources: Resources, kept: KeptResults) -> Iterator[Result]:
+    """Run checks without processes of their own, which take time to start, and keep no results."""
+    del resources, kept
+    return (Result(check, *run_one(check.run)) for check in checks)
+
+
+@pytest.fixture(autouse=True)
+def in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(verify, "run_checks", run_here)
+
+
+@pytest.fixture
+def checks_of_log_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave the others to the tests that verify everything."""
+    monkeypatch.setattr(catalogue, "all_checks", lambda: (fixed_check(LOG_ORDER, evidence_of(LOG_ORDER)),))
+
+
+def give(monkeypatch: pytest.MonkeyPatch, *outcomes: Outcome, effort: Effort = "quick") -> None:
+    """Replace all checks by some with known outcomes."""
+    checks = tuple(
+        Check(f"check {number}", "", f"logproof explore {number}", (STRONG_ISR,), partial(replace, outcome), effort)
+        for number, outcome in enumerate(outcomes)
+    )
+    monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
+
+
+@pytest.mark.usefixtures("checks_of_log_order")
+def test_it_shows_the_evidence_for_a_guarantee() -> None:
+    code, found = logproof_json("verify", "LOG-2")
+    assert code == 0
+    (guarantee,) = found["guarantees"]
+    assert guarantee["id"] == "LOG-2"
+    assert set(guarantee["missing"]) < set(guarantee["needed"])
+    checks = [check for evidence in guarantee["evidence"] for check in evidence["checks"]]
+    assert {
+        "name": "log_order",
+        "command": "logproof explore log_order",
+        "verdict": "holds",
+        "as_expected": True,
+        "distinct_states": 65,
+        "depth": 7,
+        "bounds": {"log_size": 3, "max_records": 4},
+    } in checks
+    code, lines = logproof("verify", "log-2")  # in any case
+    assert code == 0
+    assert any("holds at log_size=3 max_records=4: 65 states, depth 7" in line for line in lines)
+    assert "1 check, 0 failed; 1 guarantee: " in lines[-1]
+
+
+@pytest.mark.usefixtures("checks_of_log_order")
+@pytest.mark.parametrize("area", ["LOG", "log"])
+def test_an_area_stands_for_all_its_guarantees(area: str) -> None:
+    code, found = logproof_json("verify", area)
+    assert code == 0
+    assert {g["id"] for g in found["guarantees"]} >= {"LOG-1", "LOG-2", "LOG-3"}
+    assert {g["id"].partition("-")[0] for g in found["guarantees"]} == {"LOG"}
+
+
+def test_a_known_bug_that_is_caught_elsewhere_than_expected_has_failed(monkeypatch: pytest.MonkeyPatch) -> None:
+    expected = next(expected_violations(ALTER_PARTITION))
+    deeper = replace(expected, expect=replace(expected.expect, depth=expected.expect.depth + 1))
+    checks = (violation_check(deeper, evidence_of(ALTER_PARTITION)),)
+    monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
+    code, found = logproof_json("verify")
+    (problem,) = {c["complaint"] for g in found["guarantees"] for e in g["evidence"] for c in e["checks"]}
+    assert code == 1
+    assert problem.endswith(f"but breaks {expected.expect.breaks} after {expected.expect.depth}")
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "code", "missing"),
+    [
+        ((HOLDS, CAUGHT), 0, ["P", "S"]),
+        ((HOLDS, MISSED), 1, ["E", "P", "S"]),
+        ((LOST, CAUGHT), 1, ["E", "P", "S"]),
+        ((UNKNOWN, CAUGHT), 2, ["E", "P", "S"]),
+        ((UNKNOWN, LOST), 1, ["E", "P", "S"]),
+        ((CAUGHT,), 0, ["E", "P", "S"]),
+    ],
+)
+def test_only_what_holds_and_whose_planted_bugs_are_caught_counts_as_evidence(
+    monkeypatch: pytest.MonkeyPatch, outcomes: Sequence[Outcome], code: int, missing: list[str]
+) -> None:
+    give(monkeypatch, *outcomes)
+    found_code, found = logproof_json("verify", "REP-3")
+    (guarantee,) = found["guarantees"]
+    assert (found_code, guarantee["missing"]) == (code, missing)
+    assert [evidence["counts"] for evidence in guarantee["evidence"]] == ["E" not in missing]
+
+
+def test_a_quick_run_says_what_it_has_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    proof = replace(STRONG_ISR, kind="P")
+    checks = (Check("a", "", "", (STRONG_ISR,), partial(replace, HOLDS)), Check("b", "", "", (proof,), int, "default"))
+    monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
+    code, lines = logproof("verify", "REP-3", "--quick")
+    said = [line.strip() for line in lines if line.startswith(("    missing: ", "    left out by --quick: "))]
+    assert code == 0
+    assert [line.partition(" (")[0] for line in said] == ["missing: S", "left out by --quick: P"]
+
+
+def test_the_report_ends_with_what_has_failed_and_the_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    give(monkeypatch, HOLDS, LOST, UNKNOWN)
+    code, lines = logproof("verify", "REP-3")
+    assert code == 1
+    assert lines[-9:-1] == [
+        "",
+        "check 1 FAILED: strong_isr is violated",
+        "    after 5 steps",
+        "    to reproduce: logproof explore 1",
+        "",
+        "check 2 has no verdict: memory ran out",
+        "    to reproduce: logproof explore 2",
+        "",
+    ]
+    assert lines[-1].startswith("3 checks, 1 failed, 1 unknown; 1 guarantee: 0 with all the evidence they need, ")
+
+
+def test_long_lines_are_broken_between_words(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "60")
+    name = "a_name_that_is_longer_than_a_line_but_is_not_broken_since_it_could_not_be_copied"
+    give(monkeypatch, HOLDS, replace(CAUGHT, caught=f"kip-101 {name}"))
+    _, lines = logproof("verify", "REP-3")
+    assert [line for line in lines if len(line) > 60] == [f"        {name}"]
+
+
+def test_an_error_in_a_check_is_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    broken = Check("broken", "", "", (STRONG_ISR,), partial(int, "x"))
+    monkeypatch.setattr(catalogue, "all_checks", lambda: (broken,))
+    code, lines = logproof("verify")
+    assert code == 2
+    assert any(line.startswith("broken has no verdict: internal error: ValueError: ") for line in lines)
+
+
+def test_a_junit_report_has_a_case_for_each_check(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    give(monkeypatch, HOLDS, LOST, UNKNOWN, replace(LOST, complaint='<a> & "b" \x00\x1b[1m'))
+    assert logproof("verify", "REP-3", "--junit", tmp_path / "junit.xml")[0] == 1
+    suites = fromstring((tmp_path / "junit.xml").read_bytes())  # noqa: S314 - we have written it
+    (suite,) = suites
+    assert [suite.attrib[name] for name in ("tests", "failures", "errors")] == ["4", "2", "1"]
+    assert [(case.attrib["classname"], case.attrib["name"], [part.tag for part in case]) for case in suite] == [
+        ("logproof.REP", "check 0", ["system-out"]),
+        ("logproof.REP", "check 1", ["failure"]),
+        ("logproof.REP", "check 2", ["error"]),
+        ("logproof.REP", "check 3", ["failure"]),
+    ]
+    assert suite[1][0].attrib == {"type": "violated", "message": "strong_isr is violated"}
+    assert suite[1][0].text == "strong_isr is violated\nafter 5 steps\nto reproduce: logproof explore 1"
+    assert suite[3][0].attrib["message"] == '<a> & "b" ??[1m'
+
+
+def test_a_junit_report_that_could_not_be_written_is_refused_at_once(tmp_path: Path) -> None:
+    assert logproof("verify", "--junit", tmp_path / "none" / "junit.xml") == (2, [])
+
+
+def test_github_gets_annotations_and_a_job_summary(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "summary.md"))
+    (tmp_path / "summary.md").write_text("of an earlier command\n")
+    give(monkeypatch, HOLDS, UNKNOWN, LOST)
+    code, lines = logproof("verify", "REP-3", "--format", "github")
+    assert code == 1
+    assert [re.sub(r"file=[^,]+\.py,line=\d+,", "", line) for line in lines[-2:]] == [
+        "::error title=check 2::strong_isr is violated%0Aafter 5 steps%0Ato reproduce: logproof explore 2",
+        "::warning title=check 1::memory ran out%0Ato reproduce: logproof explore 1",
+    ]
+    written = (tmp_path / "summary.md").read_text()
+    assert written.startswith("of an earlier command\n## logproof verify\n\n3 checks, 1 failed, 1 unknown; ")
+    assert "| check 2 | failed | strong_isr is violated<br>after 5 steps | `logproof explore 2` |\n" in written
+    monkeypatch.delenv("GITHUB_STEP_SUMMARY")
+    assert logproof("verify", "REP-3", "--format", "github") == (1, lines)
+
+
+def test_one_cause_has_one_annotation_at_the_property_that_is_broken(monkeypatch):
+    monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
+    give(monkeypatch, LOST, MISSED, UNKNOWN, UNKNOWN)
+    error, warning = [line for line in logproof("verify", "--format", "github")[1] if line.startswith("::")]
+    file, line = re.match(r"::error file=(.+?),line=(\d+),title=check 0::", error).groups()
+    assert file == "specs/replication/properties.py"
+    assert (ROOT / file).read_text().splitlines()[int(line) - 1].startswith("def strong_isr(")
+    assert (error[-20:], warning[-20:]) == ("%0Alikewise: check 1", "%0Alikewise: check 3")
+
+
+def test_an_internal_error_is_annotated_where_it_was_raised(monkeypatch):
+    monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
+    broken = Check("broken", "", "", (STRONG_ISR,), partial(find_spec, "none"))
+    monkeypatch.setattr(catalogue, "all_checks", lambda: (broken,))
+    assert logproof("verify", "--format", "github")[1][-1].startswith("::warning file=specs/catalogue.py,line=")
+
+
+@pytest.mark.parametrize(
+    ("outcome", "begins"),
+    [(HOLDS, "REP-3    lacks PS   E     Every"), (LOST, "REP-3    FAILED  "), (UNKNOWN, "REP-3    unknown  ")],
+)
+def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeypatch, outcome, begins):
+    give(monkeypatch, outcome)
+    lines = logproof("verify")[1]
+    assert [line.split()[0] for line in lines[: len(GUARANTEES)]] == list(GUARANTEES)
+    assert lines[list(GUARANTEES).index("REP-3")].startswith(begins)
+    asked = (["REP"], ["REP-3"], ["--full"])
+    assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in asked] == [0, 1, 1]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        (["LOG-99"], "unknown guarantee LOG-99; choose from LOG, PART, "),
+        (["--max-seconds", "0"], "--max-seconds 0: must be more than 0"),
+        (["--max-seconds", "nan"], "--max-seconds nan: must be more than 0"),
+        (["--workers", "-1"], "--workers -1: must be more than 0"),
+    ],
+)
+def test_bad_input_is_refused(capsys: pytest.CaptureFixture[str], arguments: list[str], said: str) -> None:
+    assert logproof("verify", *arguments) == (2, [])
+    assert capsys.readouterr().err.startswith(f"logproof: {said}")
+
+
+def test_nothing_to_check_is_no_pass(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    give(monkeypatch, HOLDS, effort="default")
+    assert logproof("verify", "REP-4") == (2, [])
+    assert logproof("verify", "REP-3", "--quick") == (2, [])
+    assert capsys.readouterr().err.splitlines() == [
+        "logproof: nothing to check for REP-4: there is no evidence for it yet",
+        "logproof: nothing to check for REP-3: its checks need more than --quick",
+    ]

@@ -1,0 +1,124 @@
+"""Rules for the source that import-linter and ruff do not state. Each test lists all offenders."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator
+from functools import cache
+from pathlib import Path
+from typing import cast
+
+ROOT = Path(__file__).parents[1]
+PACKAGES = ("logproof", "reports", "systems", "checkers", "specs", "model")
+FUNCTION_LINES_MAX = 45
+EXAMPLES = {Path("logproof/testing/replicated_log"), Path("logproof/testing/kafka_worker")}
+"""Projects as a user would write them, which import what users import."""
+TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks"), Path("guarantees"), Path("released")}
+"""Folders of tests that belong to no package."""
+CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
+OWNERS = {
+    ("checkers/clock.py", "time"),
+    ("checkers/files/atomic_write.py", "secrets"),
+    ("systems/wire/codec.py", "datetime"),
+}
+"""The modules that own the clock and, for names of temporary files, chance. The codec only has durations."""
+LOADERS_OF_CODE = {"pickle", "marshal", "shelve", "dill"}
+RUNNERS_OF_CODE = {"eval", "exec", "compile", "__import__"}
+RUN_SPECS = {"checkers/explore/translation/source.py", "checkers/explore/translation/overflow.py"}
+"""The modules that compile functions of a spec, which Python has run already."""
+
+
+@cache
+def sources() -> dict[str, list[ast.AST]]:
+    """The nodes of every module of the packages, by its path. The first node of each is the module."""
+    paths = sorted(
+        path
+        for package in PACKAGES
+        for path in (ROOT / package).rglob("*.py")
+        if path.parent.relative_to(ROOT) not in EXAMPLES
+    )
+    return {
+        path.relative_to(ROOT).as_posix(): list(ast.walk(ast.parse(path.read_text(encoding="utf-8")))) for path in paths
+    }
+
+
+def imported(nodes: Iterable[ast.AST]) -> Iterator[str]:
+    """The names of all modules that a module imports from, anywhere in it."""
+    for node in nodes:
+        if isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            assert node.level == 0, "imports are absolute"
+            yield from (
+                f"{node.module}.{alias.name}" if node.module == "logproof" else str(node.module) for alias in node.names
+            )
+
+
+def called(nodes: Iterable[ast.AST]) -> Iterator[str]:
+    """The bare names that a module calls."""
+    for node in nodes:
+        if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
+            yield node.func.id
+
+
+def test_the_parts_are_imported_through_logproof() -> None:
+    wrong = [
+        f"{path} imports {name}"
+        for path, nodes in sources().items()
+        for name in imported(nodes)
+        if name.partition(".")[0] in {*PACKAGES[1:], "tests"}
+    ]
+    assert wrong == [], "\n".join(wrong)
+
+
+def test_clocks_chance_and_code_are_left_to_the_modules_that_own_them() -> None:
+    wrong = [
+        f"{path} imports {name}"
+        for path, nodes in sources().items()
+        for name in {name.partition(".")[0] for name in imported(nodes)}
+        if name in LOADERS_OF_CODE or (name in CLOCKS_AND_CHANCE and (path, name) not in OWNERS)
+    ]
+    running = [
+        f"{path} calls {name}"
+        for path, nodes in sources().items()
+        for name in RUNNERS_OF_CODE.intersection(called(nodes))
+        if path not in RUN_SPECS or name not in {"exec", "compile"}
+    ]
+    assert wrong + running == [], "\n".join(wrong + running)
+
+
+def test_modules_say_what_they_are_and_functions_stay_short() -> None:
+    wrong = [
+        f"{path} has no docstring"
+        for path, nodes in sources().items()
+        if not ast.get_docstring(cast("ast.Module", nodes[0]))
+    ]
+    for path, nodes in sources().items():
+        functions = [n for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef)]
+        wrong += [f"{path}: {f.name} has {lines_of(f)} lines" for f in functions if lines_of(f) > FUNCTION_LINES_MAX]
+    assert wrong == [], "\n".join(wrong)
+
+
+def lines_of(function: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
+    """The lines of a function, its docstring not counted."""
+    first = function.body[0]
+    has_docstring = isinstance(first, ast.Expr) and isinstance(first.value, ast.Constant)
+    docstring = (first.end_lineno or first.lineno) - first.lineno + 1 if has_docstring else 0
+    return (function.end_lineno or function.lineno) - function.lineno + 1 - docstring
+
+
+def test_every_directory_of_code_is_a_package() -> None:
+    there = {path.name for path in ROOT.iterdir() if path.is_dir() and any(path.glob("*.py"))}
+    assert there - {"tests", "tools"} == set(PACKAGES)
+
+
+def test_tests_are_in_the_same_folders_as_what_they_test() -> None:
+    files = [path.relative_to(ROOT / "tests") for path in (ROOT / "tests").rglob("*.py")]
+    files = [file for file in files if not file.is_relative_to("released") or len(file.parts) == 2]  # not their files
+    packages = {Path(path).parent for path in sources()} | EXAMPLES
+    packages |= {package.relative_to("logproof") for package in packages if package.is_relative_to("logproof")}
+    with_tests = {file.parent for file in files if file.name.startswith("test_")}
+    in_use = {folder for file in files if file.name != "__init__.py" for folder in file.parents}
+    wrong = [f"there is tests/{folder}, but no {folder}" for folder in with_tests - packages - TESTS_OF_THE_WHOLE]
+    wrong += [f"tests/{folder} is empty" for folder in {file.parent for file in files} - in_use]
+    assert wrong == [], "\n".join(wrong)

@@ -1,0 +1,128 @@
+"""The fixture `kafka_cluster`: its faults reach real clients, and its history shows what they did."""
+
+import asyncio
+
+import pytest
+from aiokafka import AIOKafkaProducer
+from confluent_kafka import Consumer, Producer
+
+from logproof import UserError
+from logproof.testing.kafka_cluster import KafkaCluster
+
+QUICK = {"log_level": 0, "retry.backoff.ms": 1, "reconnect.backoff.ms": 1}
+
+
+def sender(cluster, **settings):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap_servers} | QUICK | settings)
+
+    def send(value):
+        results = []
+        producer.produce(
+            "t", value, on_delivery=lambda error, it: results.append(error.name() if error else it.offset())
+        )
+        producer.flush(20)
+        return results[0]
+
+    return send
+
+
+def values(cluster):
+    return [record.value for record in cluster.read("t")]
+
+
+@pytest.fixture
+def cluster(kafka_cluster):
+    kafka_cluster.create_topic("t")
+    return kafka_cluster
+
+
+def test_a_lost_answer_repeats_a_message_without_idempotence(cluster):
+    cluster.lose_next_answer()
+    assert sender(cluster)("a") == 1
+    assert values(cluster) == [b"a", b"a"]
+    with pytest.raises(AssertionError, match="duplicate"):
+        cluster.history.assert_no("duplicate")
+
+
+def test_an_idempotent_producer_in_a_coroutine_survives_faults(cluster):
+    async def send():
+        settings = {"bootstrap_servers": cluster.bootstrap_servers, "retry_backoff_ms": 1}
+        async with AIOKafkaProducer(**settings, enable_idempotence=True) as producer:
+            for fault in (cluster.lose_next_answer, cluster.refuse_next, lambda: cluster.move_leader("t")):
+                fault()
+                await producer.send_and_wait("t", b"a")
+
+    asyncio.run(send())
+    assert values(cluster) == [b"a"] * 3
+    cluster.history.assert_no()
+
+
+def test_a_leader_that_is_cut_off_loses_what_it_acknowledges_with_acks_1(cluster):
+    send, leader = sender(cluster, acks=1), cluster.leader("t")
+    assert send("kept") == 0
+    cluster.cut_off(leader)
+    assert send("lost") == 1
+    cluster.write("t", ["other"])
+    cluster.reconnect(leader)
+    assert values(cluster) == [b"kept", b"other"]
+    with pytest.raises(AssertionError, match="lost"):
+        cluster.history.assert_no()
+
+
+def test_records_survive_while_all_brokers_are_killed(cluster):
+    cluster.write("t", ["a", None], key="k")
+    for broker in (0, 1):
+        cluster.kill_broker(broker)
+    with pytest.raises(UserError, match="NOT_ENOUGH_REPLICAS"):
+        cluster.write("t", ["b"])
+    cluster.kill_broker(2)
+    with pytest.raises(UserError, match="t-0 has no leader"):
+        cluster.read("t")
+    for broker in range(3):
+        cluster.restart_broker(broker)
+    assert cluster.write("t", ["c"]) == 2
+    assert values(cluster) == [b"a", None, b"c"]
+
+
+def test_a_refusal_reaches_the_application(cluster):
+    cluster.refuse_next("Produce", "INVALID_RECORD")
+    assert (sender(cluster)("a"), values(cluster)) == ("INVALID_RECORD", [])
+
+
+@pytest.mark.parametrize("settings", [{"heartbeat.interval.ms": 10}, {"group.protocol": "consumer"}])
+def test_a_rebalance_takes_partitions_away(kafka_cluster, settings):
+    kafka_cluster.create_topic("t", 2)
+    consumer, calls = Consumer({"bootstrap.servers": kafka_cluster.bootstrap_servers, "group.id": "g"} | settings), []
+    consumer.subscribe(["t"], lambda *_: calls.append("assign"), lambda *_: calls.append("revoke"))
+    assert any(consumer.poll(0.01) or consumer.assignment() for _ in range(2000))
+    kafka_cluster.rebalance("g")
+    assert any(consumer.poll(0.01) or "revoke" in calls for _ in range(2000))
+    consumer.close()
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda c: c.create_topic("t"), "exists already"),
+        (lambda c: c.create_topic("u", 10**9), "room for 1,000"),
+        (lambda c: c.create_topic("u", config={"retention": 1}), "Unknown topic config name: retention"),
+        (lambda c: c.write("t", "abc"), "give a list"),
+        (lambda c: c.write("t", [1]), "must be bytes, text or None"),
+        (lambda c: c.read("u"), "there is no topic 'u'"),
+        (lambda c: c.read("t", 1), "has partitions 0 to 0, not 1"),
+        (lambda c: c.kill_broker(3), "0, 1 and 2, not 3"),
+        (lambda c: c.refuse_next("produce"), "but for Produce"),
+        (lambda c: c.refuse_next("Produce", "BAD"), "'BAD' is no error"),
+        (lambda c: c.rebalance("g"), "has no members"),
+    ],
+)
+def test_a_wrong_call_is_explained(cluster, call, message):
+    with pytest.raises(UserError, match=message):
+        call(cluster)
+
+
+def test_a_fault_that_never_happened_is_told(tmp_path):
+    cluster = KafkaCluster(tmp_path / "history.jsonl")
+    cluster.lose_next_answer("OffsetCommit")
+    with pytest.warns(UserWarning, match="no OffsetCommit came"):
+        cluster.close(keep=False)
