@@ -178,6 +178,7 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
     run(project, command, "explore", "replication")
     run(project, command, "replay", "replication-kip_279-strong_isr", "--html", "lost.html", code=1)
     run(project, command, "verify", "--quick", "--fresh", "--workers", 2, "REP-1")
+    run(project, command, "findings", "returning-leader", "--html", "finding.html")
     run(project, command, "init")
     assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")
 
@@ -188,7 +189,8 @@ def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
         names = {name for name in archive.namelist() if ".dist-info/" not in name}
     paths = [path.relative_to(ROOT) for path in files_of_the_tree()]
-    wanted = {f"logproof/{path.as_posix().removeprefix('logproof/')}" for path in paths if path.parts[0] in PACKAGES}
+    paths = [path for path in paths if path.parts[0] in PACKAGES or path.is_relative_to("docs/findings")]
+    wanted = {f"logproof/{path.as_posix().removeprefix('logproof/')}" for path in paths}
     assert names == wanted | {"logproof_old_names.pth"}
 
 
