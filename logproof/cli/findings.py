@@ -14,32 +14,25 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from dataclasses import asdict
 from difflib import get_close_matches
-from inspect import cleandoc
+from io import StringIO
 from pathlib import Path
 from textwrap import wrap
 from typing import Any
+
+from rich.console import Console
+from rich.markdown import Markdown
 
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.verdict import UserError
 from logproof.cli.bugs import command_for
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery.variants import counterexample_of
-from logproof.specs.finding import Finding
-from logproof.specs.findings import FINDINGS
+from logproof.specs.findings import FINDINGS, Finding, unlinked
 
 WIDTH_MAX = 100
 VERSION = "4.4.0"
 """The version in which all findings were seen."""
 ROUNDS = 3
-LABELS = {
-    "affected": "Affected",
-    "cause": "Cause",
-    "mend": "What would correct it",
-    "until_then": "Until then",
-    "likelihood": "How likely",
-    "known": "Known",
-}
-"""The parts of a finding that are printed after its story, in order."""
 
 
 def add(parser: ArgumentParser) -> None:
@@ -65,7 +58,7 @@ def run(arguments: Namespace) -> int:
             print(json.dumps([as_json(finding) for finding in FINDINGS]))
             return 0
         for finding in FINDINGS:
-            print(f"{finding.name}\n    {finding.title}")
+            print("\n".join(summary(finding)))
         return 0
     finding = find(arguments.name)
     for path in (arguments.html, arguments.out):
@@ -77,8 +70,7 @@ def run(arguments: Namespace) -> int:
     if arguments.html is not None:
         from logproof.reports.pages.finding_page import finding_page  # noqa: PLC0415 - few need pages
 
-        parts = [(label, getattr(finding, part)) for part, label in LABELS.items()]
-        write_atomically(arguments.html, finding_page(finding, parts).encode())
+        write_atomically(arguments.html, finding_page(finding, facts(finding)).encode())
         return 0
     if arguments.json:
         print(json.dumps(as_json(finding)))
@@ -98,25 +90,69 @@ def find(name: str) -> Finding:
     return findings[name]
 
 
+def summary(finding: Finding) -> Iterator[str]:
+    """Yield the entry of a finding in the list."""
+    yield finding.name + (" (loses records)" if finding.loses_records else "")
+    lines = finding.title, f"affects: {finding.affected}", f"remedy: {finding.advice}", finding.novelty
+    for line in lines:
+        yield from wrap(line, width(), initial_indent="    ", subsequent_indent="      ", break_on_hyphens=False)
+
+
 def page(finding: Finding) -> Iterator[str]:
-    """Yield the description of a finding: its story, a counterexample, its consequences, and what to do."""
-    yield from (finding.title, "", cleandoc(finding.story), "")
-    for spec, variant in finding.shown_by:
-        yield from counterexample(spec, variant)
-    width = min(shutil.get_terminal_size((WIDTH_MAX, 0)).columns, WIDTH_MAX)
-    for part, label in LABELS.items():
-        yield from wrap(f"{label}: {getattr(finding, part)}", width, subsequent_indent="  ")
+    """Yield the page of a finding, with the counterexample of its spec after the steps."""
+    yield from (finding.title, "")
+    for label, text in facts(finding).items():
+        yield from wrap(f"{label}: {text}", width(), subsequent_indent="  ", break_on_hyphens=False)
+    for heading, text in finding.sections.items():
+        yield from ("", heading, "-" * len(heading), render_markdown(text))
+        if heading == "Steps" and finding.spec is not None:
+            yield from counterexample(*finding.spec)
+
+
+def facts(finding: Finding) -> dict[str, str]:
+    """The header of a page, by labels."""
+    return {
+        "Affected": finding.affected,
+        "Needs": finding.needs,
+        "Remedy": finding.remedy,
+        "With the remedy": finding.with_remedy or "not tried",
+        "How new": finding.novelty,
+    }
+
+
+def width() -> int:
+    """The number of columns for text."""
+    return min(shutil.get_terminal_size((WIDTH_MAX, 0)).columns, WIDTH_MAX)
+
+
+def render_markdown(text: str) -> str:
+    """Lay out Markdown as plain text."""
+    console = Console(width=width(), color_system=None, file=(output := StringIO()))
+    console.print(Markdown(unlinked(text), hyperlinks=False))
+    return "\n".join(line.rstrip() for line in output.getvalue().splitlines()).strip("\n")
 
 
 def counterexample(spec: str, variant: str) -> Iterator[str]:
     """Yield the shortest counterexample of a spec with Kafka's behaviour, and the command that finds it."""
     found = counterexample_of(spec, variant)
-    yield f"The spec {spec} with Kafka's rule, {variant}:"
+    yield from ("", f"The spec {spec} with Kafka's rule, {variant}:")
     yield draw(found.instance, found.violated, terminal_look())
-    yield from (f"To find it, run: {command_for(spec, variant)}", "")
+    yield f"To find it, run: {command_for(spec, variant)}"
 
 
 def as_json(finding: Finding) -> dict[str, Any]:
-    """What --json prints for a finding."""
-    commands = [command_for(spec, variant) for spec, variant in finding.shown_by]
-    return {**asdict(finding), "story": cleandoc(finding.story), "commands": commands}
+    """What --json prints for a finding: its fields, and its parts under the keys that earlier releases had."""
+    shown_by = [] if finding.spec is None else [finding.spec]
+    sections = finding.sections
+    return {
+        **asdict(finding),
+        "story": sections["Steps"],
+        "affected": finding.affected,
+        "cause": sections["Cause"],
+        "mend": sections["Proposed change"],
+        "until_then": finding.advice,
+        "likelihood": sections["How likely it is"],
+        "known": f"{finding.novelty}. {sections.get('What is known', '')}".strip(),
+        "shown_by": shown_by,
+        "commands": [command_for(spec, variant) for spec, variant in shown_by],
+    }

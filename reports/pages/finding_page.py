@@ -1,13 +1,14 @@
-"""The page of a bug in Apache Kafka: its story, and side by side the steps of the spec and what clients saw."""
+"""The page of a finding: its text, and side by side the steps of the spec and what clients saw."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from inspect import cleandoc
 
 import numpy as np
+from markdown_it import MarkdownIt
+from markupsafe import Markup
 
 from logproof.checkers.evidence.histories import FOLDER as RECORDED
 from logproof.checkers.evidence.histories import model_in
@@ -21,7 +22,7 @@ from logproof.reports.history_clock import clock_of
 from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.pages.page import render_page
 from logproof.reports.pages.space_time import SCRIPT, STYLES, data_of, lay_out
-from logproof.specs.finding import Finding
+from logproof.specs.findings import Finding, unlinked
 
 SHOWN_MAX = 45
 """The largest number of operations that are shown."""
@@ -40,10 +41,15 @@ class Recorded:
     """What is wrong with it, in sentences."""
 
 
-def finding_page(finding: Finding, sections: Sequence[tuple[str, str]]) -> str:
-    """Render the page of a finding. `sections` follow the drawings, each with a heading."""
-    shown = [counterexample_of(spec, variant) for spec, variant in finding.shown_by]
-    diagram = lay_out(shown[0].instance, shown[0].violated.trace) if shown else None
+def finding_page(finding: Finding, facts: Mapping[str, str]) -> str:
+    """Render the page of a finding. `facts` stand below the title, each with its label."""
+    shown = None if finding.spec is None else counterexample_of(*finding.spec)
+    diagram = None if shown is None else lay_out(shown.instance, shown.violated.trace)
+    markdown = MarkdownIt("commonmark", {"html": False}).enable("table")
+    sections = {
+        heading: Markup(markdown.render(unlinked(text)))  # noqa: S704 - HTML in the text is escaped
+        for heading, text in finding.sections.items()
+    }
     return render_page(
         "finding.html",
         finding.title,
@@ -51,7 +57,8 @@ def finding_page(finding: Finding, sections: Sequence[tuple[str, str]]) -> str:
         scripts=[SCRIPT] if diagram else [],
         data=data_of(diagram) if diagram else None,
         finding=finding,
-        story=cleandoc(finding.story).splitlines(),
+        facts=facts,
+        steps=sections.pop("Steps"),
         diagram=diagram,
         recorded=recording_of(finding),
         sections=sections,

@@ -4,7 +4,7 @@ The history describes the leader of a partition as a register, which an election
 brokers learn of elections depends on the machine. So an election is regarded as done when the broker has had three
 times as long as it needed in the same round, after deletions of topics without committed offsets.
 
-Source: GroupCoordinatorService.handleTopicsDeletion of Apache Kafka; the story is in `specs.findings`.
+Source: GroupCoordinatorService.handleTopicsDeletion of Apache Kafka.
 """
 
 from __future__ import annotations

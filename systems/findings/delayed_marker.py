@@ -2,7 +2,7 @@
 
 The client is librdkafka, whose transactions have version 1. No process pauses or crashes, and there is no election.
 
-Source: WriteTxnMarkers of Apache Kafka's protocol; KIP-1228; the story is in `specs.findings`.
+Source: WriteTxnMarkers of Apache Kafka's protocol; KIP-1228.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 No process pauses or crashes. Only the leaders of the partitions of __consumer_offsets change.
 
-Source: CoordinatorRuntime.CoordinatorContext.load of Apache Kafka; the story is in `specs.findings`.
+Source: CoordinatorRuntime.CoordinatorContext.load of Apache Kafka.
 """
 
 from __future__ import annotations

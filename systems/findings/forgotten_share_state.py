@@ -3,7 +3,7 @@
 It has read that the group exists, but not yet that it has accepted records, so the group begins at the end of the log.
 No process pauses or crashes. Only the leaders of the partitions of __share_group_state change.
 
-Source: CoordinatorRuntime.CoordinatorContext.load of Apache Kafka; the story is in `specs.findings`.
+Source: CoordinatorRuntime.CoordinatorContext.load of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 The history describes the number of the topic's remote segments as a register. The operator's deletion makes it 0. It is
 regarded as done when a topic that was deleted later has lost its segments, and as much time and more has passed again.
 
-Source: ReplicaManager.applyDelta of Apache Kafka; the story is in `specs.findings`.
+Source: ReplicaManager.applyDelta of Apache Kafka.
 """
 
 from __future__ import annotations

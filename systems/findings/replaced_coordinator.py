@@ -3,7 +3,7 @@
 The client is librdkafka, whose transactions have version 1. Broker 0 leads the partition and is the coordinator. First
 it pauses, and then the controller does, so that it does not learn that it was replaced.
 
-Source: the verification of transactions by partition leaders (KIP-890, part 1); the story is in `specs.findings`.
+Source: the verification of transactions by partition leaders (KIP-890, part 1).
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The finding `returning-leader`: a leader that returns after a pause acknowledges a record that only it has.
 
-Source: kafka.cluster.Partition.makeLeader; the story is in `specs.findings`.
+Source: kafka.cluster.Partition.makeLeader.
 """
 
 from __future__ import annotations

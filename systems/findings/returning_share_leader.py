@@ -3,7 +3,7 @@
 Here, a confirmed acceptance is final: the history is checked as that of a queue that delivers each record once. Broker
 0 refuses the second acceptance, but by then the record was processed again.
 
-Source: SharePartitionManager.SharePartitionListener of Apache Kafka; the story is in `specs.findings`.
+Source: SharePartitionManager.SharePartitionListener of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -2,8 +2,7 @@
 
 Only the operations on the new topic are recorded. Nobody has committed an offset for it, so none should be returned.
 
-Source: GroupCoordinatorService.handleTopicsDeletion and KafkaApis.fetchOffsetsForGroup of Apache Kafka; the story is in
-`specs.findings`.
+Source: GroupCoordinatorService.handleTopicsDeletion and KafkaApis.fetchOffsetsForGroup of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -3,8 +3,7 @@
 Both members are ordinary consumers of librdkafka with group.protocol=consumer. They commit their position in a
 partition, also when it is revoked.
 
-Source: CurrentAssignmentBuilder.ownsRevokedPartitions and validateOffsetCommit of Apache Kafka; the story is in
-`specs.findings`.
+Source: CurrentAssignmentBuilder.ownsRevokedPartitions and validateOffsetCommit of Apache Kafka.
 """
 
 from __future__ import annotations

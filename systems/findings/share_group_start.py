@@ -1,7 +1,6 @@
 """The finding `share-group-start`: a new share group loses its first records when another leader is elected.
 
-Source: kafka.server.share.SharePartition of Apache Kafka, which decides where a share group begins; the story is in
-`specs.findings`.
+Source: kafka.server.share.SharePartition of Apache Kafka, which decides where a share group begins.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 What a group does while a broker is down makes the log of this broker unloadable. The history is that of another group
 of the same partition, which has nothing to do with it: its consumer restarts, and is given no records any more.
 
-Source: ConsumerGroup.addPartitionEpochs of Apache Kafka; the story is in `specs.findings`.
+Source: ConsumerGroup.addPartitionEpochs of Apache Kafka.
 """
 
 from __future__ import annotations

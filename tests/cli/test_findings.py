@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
 from logproof.checkers.evidence.histories import FOLDER
-from logproof.cli.findings import LABELS
 from logproof.cli.recording.reproduction import exit_code
 from logproof.specs.catalogue import find_spec, properties
-from logproof.specs.finding import Finding
-from logproof.specs.findings import FINDINGS
+from logproof.specs.findings import FINDINGS, Finding
 from logproof.specs.language.instance import variants
 from logproof.systems.findings.reproduce import REPRODUCTIONS, Round, check_round
 from tests.checkers.history.test_recordings import FOLDER as RECORDINGS
@@ -23,22 +22,27 @@ def test_every_finding_has_a_page_with_all_its_parts(finding: Finding) -> None:
     code, lines = logproof("findings", finding.name)
     text = "\n".join(lines)
     assert code == 0
-    assert text.startswith(f"{finding.title}\n\n1. ")
-    assert [label for label in LABELS.values() if f"\n{label}: " not in text] == []
-    assert [variant for _, variant in finding.shown_by if variant not in text] == []
+    assert text.startswith(f"{finding.title}\n\nAffected: {finding.system} {finding.versions[0]}")
+    assert [heading for heading in finding.sections if heading not in lines] == []
+    assert finding.spec is None or finding.spec[1] in text
+    words = re.findall(r"[A-Za-z]{4,}", " ".join(finding.sections.values()))
+    assert [word for word in words if word not in text] == [], "the layout has cut something off"
 
 
 def test_what_shows_a_finding_is_expected_to_break_a_property() -> None:
-    for finding in FINDINGS:
-        for spec_name, variant_name in finding.shown_by:
-            spec = find_spec(spec_name)
-            assert variants(spec)[variant_name].expects[0].breaks in properties(spec)
+    for spec_name, variant_name in (finding.spec for finding in FINDINGS if finding.spec):
+        spec = find_spec(spec_name)
+        assert variants(spec)[variant_name].expects[0].breaks in properties(spec)
 
 
 def test_findings_are_listed_as_text_and_as_json() -> None:
     names = [finding.name for finding in FINDINGS]
-    assert len(set(names)) == len(names)
-    assert [line for line in logproof("findings")[1] if not line.startswith(" ")] == names
+    lines = logproof("findings")[1]
+    assert [line.split()[0] for line in lines if not line.startswith(" ")] == names
+    start = lines.index("forgotten-offsets (loses records)")
+    assert lines[start + 2] == "    affects: Apache Kafka 4.1.0, 4.4.0; committed offsets; any consumer"
+    assert lines[start + 3].startswith("    remedy: set auto.offset.reset=earliest")
+    assert lines[start + 4] == "    no public report found"
     assert [finding["name"] for finding in json.loads(logproof("findings", "--json")[1][0])] == names
 
 

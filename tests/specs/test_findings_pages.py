@@ -1,31 +1,56 @@
-"""Every finding has a page that a committer could file, and every page belongs to a finding."""
+"""A page is the source of its finding: what is wrong with one is named, and the index of the pages is current."""
 
 from __future__ import annotations
 
-from pathlib import Path
+import re
 
 import pytest
 
-from logproof.specs.finding import Finding
-from logproof.specs.findings import FINDINGS
+from logproof.specs.findings import FINDINGS, PAGES, read_page
 
-PAGES = Path(__file__).parents[2] / "docs" / "findings"
-PARTS = ("| Affects |", "| Needs |", "## Steps", "**Expected:**", "**Actual:**", "## Cause", "## What is not known")
+PAGE = (PAGES / "overlooked-truncation.md").read_text(encoding="utf-8")
 
 
-def test_findings_and_pages_are_the_same() -> None:
-    assert {path.stem for path in PAGES.glob("*.md")} - {"README"} == {finding.name for finding in FINDINGS}
+def test_a_page_has_a_header_and_sections():
+    finding = read_page(PAGES / "overlooked-truncation.md")
+    assert (finding.versions, finding.settings) == (("4.4.0",), {"unclean.leader.election.enable": "true"})
+    assert finding.spec == ("position_validation", "only_end_offset_compared")
+    assert finding.sections["Cause"].startswith("The consumer asks the leader")
 
 
-@pytest.mark.parametrize("finding", FINDINGS, ids=lambda finding: finding.name)
-def test_a_page_has_the_parts_of_a_bug_report(finding: Finding) -> None:
-    text = (PAGES / f"{finding.name}.md").read_text(encoding="utf-8")
-    assert text.startswith(f"# {finding.title}".replace("__consumer_offsets", "`__consumer_offsets`"))
-    assert [part for part in PARTS if part not in text] == []
-    assert f"({finding.name}.md)" in (PAGES / "README.md").read_text(encoding="utf-8")
+@pytest.mark.parametrize(
+    ("old", "new", "complaint"),
+    [
+        ("```toml", "```", "must begin with '# TITLE'"),
+        ("clients =", "client =", "unexpected keyword argument 'client'"),
+        ('system = "Apache Kafka"', "system = Apache Kafka", "Invalid value"),
+        ("## Cause", "## Reason", "lacks the section '## Cause'"),
+        ("no public report found", "new", "novelty is 'new'"),
+    ],
+)
+def test_what_is_wrong_with_a_page_is_named(tmp_path, old, new, complaint):
+    (tmp_path / "bug.md").write_text(PAGE.replace(old, new), encoding="utf-8")
+    with pytest.raises(ValueError, match=f"^bug.md: .*{complaint}"):
+        read_page(tmp_path / "bug.md")
 
 
-@pytest.mark.parametrize("finding", FINDINGS, ids=lambda finding: finding.name)
-def test_a_page_names_the_command_that_shows_the_finding(finding: Finding) -> None:
-    text = (PAGES / f"{finding.name}.md").read_text(encoding="utf-8")
-    assert f"| Show it | `logproof findings {finding.name} --reproduce` |" in text
+def test_a_page_names_its_command_and_links_only_to_pages():
+    names = {finding.name for finding in FINDINGS}
+    for finding in FINDINGS:
+        text = (PAGES / f"{finding.name}.md").read_text(encoding="utf-8")
+        assert f"# logproof findings {finding.name} --reproduce\n" in text
+        assert "**Expected:**" in finding.sections["Steps"]
+        assert set(re.findall(r"\]\(([^:]+?)\.md\)", text)) <= names
+
+
+def test_the_index_is_made_from_the_headers(request):
+    rows = [
+        f"| [{one.name}]({one.name}.md): {one.title} | {'yes' if one.loses_records else 'no'} | {one.affected} "
+        f"| {one.advice} | {one.novelty} |\n".replace("__", r"\_\_")
+        for one in FINDINGS
+    ]
+    text = (PAGES / "README.md").read_text(encoding="utf-8")
+    current = re.sub(r"(^\| \[.*\n)+", lambda _: "".join(rows), text, flags=re.MULTILINE)
+    if request.config.getoption("--rewrite-scenarios"):
+        (PAGES / "README.md").write_text(current, encoding="utf-8")
+    assert "".join(rows) in text, "run this test with --rewrite-scenarios"

@@ -10,7 +10,7 @@ from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.cli.record import interrupt_on_sigterm
 from logproof.reports.history_verdict.explanation import explanation
-from logproof.specs.finding import Finding
+from logproof.specs.findings import Finding
 from logproof.systems.brokers.kafka_cluster import SETTINGS
 from logproof.systems.findings.reproduce import REPRODUCTIONS, Request, Round, reproduce
 

@@ -1,6 +1,6 @@
 """The finding `overlooked-truncation`: after unclean elections, a consumer goes on in a log that it has never read.
 
-Source: SubscriptionState.maybeCompleteValidation of Apache Kafka; the story is in `specs.findings`.
+Source: SubscriptionState.maybeCompleteValidation of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The finding `overtaken-batches`: the idempotent producer writes records twice if answers of an old leader are lost.
 
 Source: InFlightRequests.canSendMore and TransactionManager.canRetry of Apache Kafka's producer, and ProducerStateEntry
-of its brokers; the story is in `specs.findings`.
+of its brokers.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The finding `suspended-producer`: the idempotent producer writes records twice after it was suspended.
 
 Source: ProducerStateManager.writeSnapshot, ProducerAppendInfo.checkSequence and TransactionManager.canRetry of Apache
-Kafka; the story is in `specs.findings`.
+Kafka.
 """
 
 from __future__ import annotations

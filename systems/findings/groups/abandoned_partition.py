@@ -2,8 +2,7 @@
 
 The records that come to this partition are recorded as a queue, from which any member of the group may take them.
 
-Source: GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin of Apache Kafka; the story is in
-`specs.findings`.
+Source: GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The number of consumers is recorded as a register: the operator starts two, and then looks how many there are.
 
-Source: ConsumerGroup.fromClassicGroup of Apache Kafka; the story is in `specs.findings`.
+Source: ConsumerGroup.fromClassicGroup of Apache Kafka.
 """
 
 from __future__ import annotations

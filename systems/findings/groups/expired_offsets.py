@@ -2,8 +2,7 @@
 
 The brokers keep the offsets of an empty group for a minute instead of seven days. The restart is much shorter.
 
-Source: ConsumerGroup.offsetExpirationCondition of Apache Kafka, and ClassicGroup for the rule of KIP-211; the story is
-in `specs.findings`.
+Source: ConsumerGroup.offsetExpirationCondition of Apache Kafka, and ClassicGroup for the rule of KIP-211.
 """
 
 from __future__ import annotations

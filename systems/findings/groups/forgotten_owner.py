@@ -3,8 +3,7 @@
 A member has a partition from its assignment until its callback for the revocation is done. So a partition is recorded
 as a mutex, which nobody may acquire while another one holds it.
 
-Source: GroupMetadataManager.convertToConsumerGroup and ConsumerGroup.fromClassicGroup of Apache Kafka; the story is in
-`specs.findings`.
+Source: GroupMetadataManager.convertToConsumerGroup and ConsumerGroup.fromClassicGroup of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ The high watermark must move after the coordinator has read its log, and before 
 offsets of many groups, so that the coordinator has to work through their requests in between. The fetch that moves the
 high watermark is held back until then.
 
-Source: CoordinatorRuntime.CoordinatorContext.transitionTo of Apache Kafka; the story is in `specs.findings`.
+Source: CoordinatorRuntime.CoordinatorContext.transitionTo of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 The history is that of a consumer whose offsets were committed in transactions. Producers and markers are forgotten
 after seconds, and not after a day each, so that the story need not take as long.
 
-Source: OffsetMetadataManager.fetchOffsets of Apache Kafka; the story is in `specs.findings`.
+Source: OffsetMetadataManager.fetchOffsets of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 The history is that of another group of the same partition, as in `unloadable_offsets`. A tombstone is removed after a
 second, and not after a day, so that the story need not take as long.
 
-Source: GroupMetadataManager.getOrMaybeCreatePersistedConsumerGroup of Apache Kafka; the story is in `specs.findings`.
+Source: GroupMetadataManager.getOrMaybeCreatePersistedConsumerGroup of Apache Kafka.
 """
 
 from __future__ import annotations

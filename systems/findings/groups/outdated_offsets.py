@@ -2,8 +2,7 @@
 
 A follower pauses, so that the high watermark of the new leader stays where it is.
 
-Source: CoordinatorLoaderImpl and GroupCoordinatorService.fetchOffsets of Apache Kafka; the story is in
-`specs.findings`.
+Source: CoordinatorLoaderImpl and GroupCoordinatorService.fetchOffsets of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The records that come to such a partition are recorded as a queue, as in `abandoned_partition`.
 
-Source: GroupMetadataManager.convertToConsumerGroup of Apache Kafka; the story is in `specs.findings`.
+Source: GroupMetadataManager.convertToConsumerGroup of Apache Kafka.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Two consumers of a group asked the coordinator before the pause, so they ask it again. They have default settings.
 
-Source: GroupCoordinatorService.fetchOffsets of Apache Kafka; the story is in `specs.findings`.
+Source: GroupCoordinatorService.fetchOffsets of Apache Kafka.
 """
 
 from __future__ import annotations

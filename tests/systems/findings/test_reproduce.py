@@ -26,7 +26,7 @@ VERSION = "4.4.0"
 
 
 def test_every_finding_can_be_reproduced() -> None:
-    assert [finding.name for finding in FINDINGS] == list(REPRODUCTIONS)
+    assert {finding.name for finding in FINDINGS} == set(REPRODUCTIONS)
 
 
 def test_several_rounds_have_a_history_each() -> None:
