@@ -1,4 +1,4 @@
-"""Makes Ctrl-C end a command within two seconds, whatever it is doing, and report how far it has come.
+"""Makes Ctrl-C or SIGTERM end a command within two seconds, whatever it does, and report how far it has come.
 
 Python handles a signal only in the main thread, between two bytecode instructions. A compiled search or Z3 may run for
 hours without returning to Python. So a command runs in its own thread, and the main thread only waits. Files that the
@@ -11,14 +11,13 @@ import atexit
 import io
 import multiprocessing
 import os
+import signal
 import sys
 import threading
 from collections.abc import Callable
 
 from logproof.checkers.files.atomic_write import remove_unfinished
 
-INTERRUPTED = 130
-"""The exit code that shells use for SIGINT: 128 + 2."""
 SIGNAL_CHECK_SECONDS = 0.2
 """How often the main thread wakes up, in case a signal was delivered to another thread."""
 REPORT_SECONDS_MAX = 0.7
@@ -52,23 +51,29 @@ class _Call(threading.Thread):
 
 
 def run_interruptibly(command: Callable[[], int]) -> int:
-    """Run a command and return its exit code. Ctrl-C ends the program with the last report and exit code 130."""
+    """Run a command and return its exit code. Ctrl-C ends the program with the last report and exit code 130.
+
+    SIGTERM does the same, with exit code 143.
+    """
     threading.stack_size(STACK_BYTES)
     call = _Call(command)
+    before = signal.signal(signal.SIGTERM, lambda number, _: end_program(number))
     try:
         call.start()
         threading.stack_size(0)
         while call.is_alive():
             call.join(SIGNAL_CHECK_SECONDS)
     except KeyboardInterrupt:
-        end_program()
+        end_program(signal.SIGINT)
+    finally:
+        signal.signal(signal.SIGTERM, before)
     if call.error is not None:
         raise call.error
     assert isinstance(call.result, int)
     return call.result
 
 
-def end_program() -> None:
+def end_program(signal_number: int) -> None:
     """End the program and its child processes at once, after printing the report."""
     try:
         call_briefly(print_report)
@@ -78,7 +83,7 @@ def end_program() -> None:
         remove_unfinished()
         call_briefly(atexit._run_exitfuncs)
     finally:  # also if Ctrl-C is pressed again
-        os._exit(INTERRUPTED)
+        os._exit(128 + signal_number)
 
 
 def print_report() -> None:

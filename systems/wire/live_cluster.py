@@ -2,8 +2,6 @@
 
 Messages between nodes arrive at once. So a request is replicated and answered before `ask` returns, unless a fault is
 in its way. The controller fences a broker as soon as it is killed or cut off, so that tests don't wait for its session.
-
-Left out: the specs of groups, which judge the inner state of consumers.
 """
 
 from __future__ import annotations
@@ -17,21 +15,17 @@ from itertools import count
 from typing import Any, Final
 
 from logproof.checkers.clock import epoch_ms
-from logproof.checkers.refinement.cluster_states import PartitionStates
-from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.checkers.verdict import UserError
 from logproof.model.cluster import events
-from logproof.model.cluster.cluster import Cluster
-from logproof.model.cluster.observer import Observer
-from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.settings import KAFKA
 from logproof.model.deployment import OUTSIDE, Deployment, System
 from logproof.model.events import NEVER, Event, Message
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
-from logproof.model.protocol import PartitionId, Request, RequestId
+from logproof.model.protocol import GroupRequest, PartitionId, Request, RequestId
 from logproof.model.transactions.settings import TransactionSettings
+from logproof.systems.wire.judges import Judges
 
 GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=(), group_initial_rebalance_delay_ms=0)
 """To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
@@ -49,46 +43,6 @@ SETTINGS: Final = replace(
 LOSS_SECONDS: Final = 0.2
 """After so long, a node notices that a message is lost."""
 JUDGEMENT_SECONDS: Final = 1.0
-JOURNAL_MAX: Final = 1 << 20
-"""A partition is judged until its journal has so many numbers."""
-
-
-class Judges(Observer):
-    """Lets an instance of the spec of replication judge each partition."""
-
-    def __init__(self) -> None:
-        self.cluster: Cluster | None = None
-        self.judges: list[tuple[str, SpecJudge]] = []
-        self.wrong: list[str] = []
-        """The steps that the spec has refused. Each is a bug of the reference cluster."""
-
-    def create_partition(self, partition: Partition) -> None:
-        """Begin a journal."""
-        assert self.cluster is not None
-        states = PartitionStates(partition, self.cluster.metadata, ())
-        self.judges.append((f"{partition.state.topic.name}-{partition.state.index}", SpecJudge("cluster", states)))
-
-    def judge(self, *, is_last: bool = False) -> None:
-        """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""
-        for name, judge in self.judges:
-            states = judge.states
-            assert isinstance(states, PartitionStates)
-            if (is_last or len(states.journal) > judge.judged) and (step := judge.find_wrong_step(is_last=is_last)):
-                wrong = judge.describe(step)
-                self.wrong.append(f"{name}: {wrong.step}: {wrong.problem}")
-                states.stop("the spec has refused a step")
-            elif len(states.journal) > JOURNAL_MAX and not states.stopped:
-                states.stop("its journal is full")
-
-    @property
-    def steps(self) -> int:
-        """How many steps were judged."""
-        return sum(judge.judgement.steps for _, judge in self.judges)
-
-    @property
-    def unjudged(self) -> list[str]:
-        """The partitions that were not judged to the end, and why."""
-        return [f"{name}: {judge.states.stopped}" for name, judge in self.judges if judge.states.stopped]
 
 
 class LiveCluster:
@@ -131,7 +85,11 @@ class LiveCluster:
         self._waiting[request_id] = answer
         answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))
         if broker not in self.down:
+            if isinstance(request, GroupRequest):
+                self.judges.show_group(broker, request, is_handled=False)
             self.model.handle(broker, request_id, request, self.now)
+            if isinstance(request, GroupRequest):
+                self.judges.show_group(broker, request, is_handled=True)
             self._nodes.send_answers()
             self._settle()
         return answer

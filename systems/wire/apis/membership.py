@@ -20,6 +20,8 @@ from logproof.model.group.coordinator.coordinator import HostedGroup
 from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.protocol import (
     JOINS,
+    LEAVES,
+    LEAVES_FOR_A_WHILE,
     NO_GENERATION,
     NO_MEMBER,
     ConsumerGroupHeartbeatRequest,
@@ -189,6 +191,10 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     if body["server_assignor"] not in ASSIGNORS:
         return {"error_code": ErrorCode.unsupported_assignor, "error_message": "there are uniform and range"}
     member, instance = identity(call, body)
+    if body["member_epoch"] < (LEAVES if instance is None else LEAVES_FOR_A_WHILE):
+        return {"error_code": ErrorCode.invalid_request, "error_message": "this member can't have this epoch"}
+    if body["member_epoch"] == JOINS and (body["topic_partitions"] is None or body["topic_partitions"]):
+        return {"error_code": ErrorCode.invalid_request, "error_message": "a member joins without partitions"}
     member = registry.new_member(call.client_id) if member == NO_MEMBER else member
     try:
         topics = hear(call, member)

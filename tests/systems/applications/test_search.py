@@ -62,12 +62,13 @@ def search(name, *more, scenarios=None):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_is_caught_and_its_scenario_repeats(name):
+def test_a_mistake_is_caught_and_its_scenario_repeats_10_of_10_times(name):
     found = search(name)
     print(*lines_of(found), sep="\n")
     assert (found.verdict, found.violation.breach.kind, found.repeats) == ("violated", MISTAKES[name][1], REPEATS)
-    again = search(name, scenarios=[found.violation.scenario])
-    assert (again.verdict, again.repeats) == ("violated", REPEATS)
+    for _ in range(2):  # each runs it once, and then four times more
+        again = search(name, scenarios=[found.violation.scenario])
+        assert (again.verdict, again.violation.breach.kind, again.repeats) == ("violated", MISTAKES[name][1], 4)
 
 
 @pytest.mark.deep

@@ -114,7 +114,8 @@ def test_the_spec_refuses_a_broker_that_commits_too_early():
 
 
 @pytest.mark.slow
-def test_serve_keeps_a_history_until_ctrl_c(tmp_path, capsys):
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
     out = tmp_path / "history.jsonl"
     command = [sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0", "--topic", "t:2"]
     options = {"stdout": subprocess.PIPE, "text": True, "preexec_fn": heed_ctrl_c}
@@ -125,8 +126,9 @@ def test_serve_keeps_a_history_until_ctrl_c(tmp_path, capsys):
             assert client.send([b"a"], partition=1) == [0]
             assert client.read(1)[0].value() == b"a"
         finally:
-            server.send_signal(signal.SIGINT)
+            server.send_signal(number)
         assert "4 events are in" in server.stdout.read()
+    assert server.returncode == 128 + number
     assert main(["check", str(out), "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["verdict"] == "holds"
 

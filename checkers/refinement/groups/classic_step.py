@@ -1,0 +1,147 @@
+"""Lets `specs.groups.classic` judge a step of a coordinator whose consumers are not known.
+
+The spec gets consumers that have sent just the request. What members claim and are assigned is opaque: each value gets
+a number, which the spec takes for a set of partitions.
+
+Left out: whether the leader assigns rightly; the log of the group.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.refinement.groups.classic_states import STATES
+from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Ids, Refused, SmallSpec
+from logproof.model.group.coordinator.generations import Generations
+from logproof.specs.groups.classic import protocol, state
+
+SPEC: Final = SmallSpec(
+    protocol.SPEC,
+    {"max_generation": NO_LIMIT},
+    ("state", "awaiting_", "last_generation", "responses", "group.generation", "group.leader", "group.members",
+     "group.assignment", "group.instance_ids"),
+)  # fmt: skip
+OPAQUE_BITS: Final = 8
+
+
+class Member(NamedTuple):
+    """A member as its coordinator knows it."""
+
+    number: int
+    instance: int | None
+    claims: int
+    assignment: int
+    awaits_join: bool
+    awaits_sync: bool
+
+
+class Snapshot(NamedTuple):
+    """A group at one moment. Assignments that are on their way to the log count as written."""
+
+    state: int = state.EMPTY
+    generation: int = 0
+    last_generation: int = 0
+    leader: int | None = None
+    members: tuple[Member, ...] = ()
+
+
+class Step(NamedTuple):
+    """An action with the members that are its arguments, what the request says, and whom the coordinator answers."""
+
+    action: str
+    arguments: tuple[int | None, ...]
+    answered: tuple[int, ...] = ()
+    instance: int | None = None
+    generation: int = 0
+    claims: int = 0
+    assignments: tuple[tuple[int, int], ...] = ()
+
+
+def snapshot_of(group: Generations) -> Snapshot:
+    """The group as it is now."""
+    members = tuple(
+        Member(n, m.instance, m.owned, m.assignment, m.join is not None, m.sync is not None and not group.is_written)
+        for n, m in group.members.items()
+    )
+    now = state.STABLE if group.is_written else STATES[group.state]
+    return Snapshot(now, group.generation, group.last_generation, group.leader, members)
+
+
+class Translation:
+    """The states of the spec for one step. Raises TooLarge."""
+
+    def __init__(self, before: Snapshot, step: Step, after: Snapshot) -> None:
+        members = *before.members, *after.members
+        self.ids = Ids((*(m.number for m in members), *step.arguments, before.leader, after.leader))
+        self.instances = Ids((*(m.instance for m in members), step.instance))
+        self.claims = Ids((*(m.claims for m in members), step.claims))
+        given = (assignment for number, assignment in step.assignments if number in self.ids.numbers)
+        self.assignments = Ids((0, *(m.assignment for m in members), *given))
+        self.instance = SPEC.at(max(self.ids.bound, self.instances.bound), OPAQUE_BITS)
+
+    def state_of(self, group: Snapshot) -> Any:
+        """A group, with the consumers that wait for an answer."""
+        s: Any = self.instance.struct.default()
+        s.is_cooperative, s.state, s.last_generation = True, group.state, group.last_generation
+        s.group.generation, s.group.leader = group.generation, self.ids[group.leader]
+        s.group.members = self.ids.set_of(m.number for m in group.members)
+        s.awaiting_join = self.ids.set_of(m.number for m in group.members if m.awaits_join)
+        s.awaiting_sync = self.ids.set_of(m.number for m in group.members if m.awaits_sync)
+        for member in group.members:
+            m = self.ids[member.number]
+            s.group.claims[m], s.group.assignment[m] = self.claims[member.claims], self.assignments[member.assignment]
+            s.group.instance_ids[m] = self.instances.or_zero(member.instance)
+            if member.awaits_join or member.awaits_sync:
+                s.consumers[m].state = state.JOINING if member.awaits_join else state.SYNCING
+        return s
+
+    def send(self, s: Any, step: Step) -> None:
+        """Let the consumer of a step be one that has sent its request. A member keeps its instance id."""
+        if step.action == "coordinator_complete_join":
+            return
+        m = self.ids[step.arguments[0]]
+        consumer = s.consumers[m]
+        if step.action == "coordinator_expel":
+            consumer.state = state.ABSENT
+        elif step.action == "coordinator_handle_sync":
+            consumer.state, consumer.generation = state.SYNCING, step.generation
+            if m == s.group.leader and s.state == state.COMPLETING_REBALANCE:
+                for number, assignment in step.assignments:
+                    if number in self.ids.numbers and s.group.members >> self.ids[number] & 1:
+                        s.group.assignment[self.ids[number]] = self.assignments[assignment]
+        else:
+            consumer.state, consumer.owned = state.JOINING, self.claims[step.claims]
+            is_known = s.group.members >> m & 1
+            consumer.instance_id = s.group.instance_ids[m] if is_known else self.instances.or_zero(step.instance)
+
+    def answer(self, s: Any, kind: int, members: Iterable[int]) -> None:
+        """Write down what the coordinator has told members."""
+        for m in map(self.ids.__getitem__, members):
+            s.responses[m].kind, s.responses[m].generation = kind, s.group.generation
+            s.responses[m].assignment = s.group.assignment[m] if kind == state.ASSIGNED else 0
+
+
+def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+    """Raises Refused or TooLarge."""
+    states = Translation(before, step, after)
+    right, reached = states.state_of(before), states.state_of(after)
+    states.send(right, step)
+    SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
+    if step.action != "coordinator_handle_sync":
+        states.answer(reached, state.JOINED, step.answered)
+    else:  # while the assignments are on their way to the log, the others count as answered already
+        is_first = before.state != state.STABLE
+        states.answer(reached, state.ASSIGNED, (m for m in step.answered if is_first or m in step.arguments))
+    if step.action == "coordinator_replace_member":  # the observer is not told that the old member is fenced
+        states.instance.rebind(state.drop_response)(right, states.ids[step.arguments[1]])
+    SPEC.compare(states.instance, reached, right)
+
+
+def judge_commit(group: Snapshot, member: int, generation: int) -> None:
+    """Judge that a commit was accepted. Raises Refused or TooLarge."""
+    states = Translation(group, Step("", (member,)), group)
+    s = states.state_of(group)
+    s.consumers[states.ids[member]].generation = max(generation, 0)
+    if not states.instance.rebind(state.is_in_generation)(s, states.ids[member]):
+        raise Refused(f"a commit is accepted from a consumer that is no member of generation {group.generation}")

@@ -1,0 +1,151 @@
+"""Lets `specs.groups.consumer` judge a step of a coordinator whose consumers are not known.
+
+The spec gets a consumer that has sent just the request. It has no subscriptions, so the assignor is free to leave out
+partitions.
+
+Left out: the log of the group.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Ids, Refused, SmallSpec
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
+from logproof.specs.groups.consumer import coordinator, protocol, state
+from logproof.specs.language import NONE
+
+SPEC: Final = SmallSpec(
+    protocol.SPEC, {"max_epoch": NO_LIMIT, "commits": 0}, ("epoch", "joined", "target", "away", "members", "responses")
+)
+ASSIGN: Final = "coordinator_assign"
+
+
+class Member(NamedTuple):
+    """A member as its coordinator knows it."""
+
+    number: int
+    instance: int | None
+    epoch: int
+    previous_epoch: int
+    assigned: PartitionSet
+    pending_revocation: PartitionSet
+    target: PartitionSet
+    since: tuple[tuple[int, int], ...]
+
+
+class Snapshot(NamedTuple):
+    """A group at one moment."""
+
+    epoch: int = 0
+    is_assigned: bool = True
+    members: tuple[Member, ...] = ()
+
+
+class Step(NamedTuple):
+    """An action with the members that are its arguments, what their heartbeat says, and the kind of its answer."""
+
+    action: str
+    arguments: tuple[int, ...] = ()
+    instance: int | None = None
+    epoch: int | None = None
+    """None if there is no heartbeat."""
+    owned: PartitionSet = 0
+    answer: int = state.NOTHING
+
+
+def snapshot_of(group: ConsumerGroup) -> Snapshot:
+    """The group as it is now."""
+    members = tuple(
+        Member(
+            *(number, m.instance, m.epoch, m.previous_epoch, m.assigned, m.pending_revocation),
+            *(group.target.get(number, 0), tuple(m.since.items())),
+        )
+        for number, m in group.members.items()
+    )
+    return Snapshot(group.epoch, group.target_epoch == group.epoch, members)
+
+
+class Translation:
+    """The states of the spec for one step. Raises TooLarge."""
+
+    def __init__(self, before: Snapshot, step: Step, after: Snapshot) -> None:
+        members, used = (*before.members, *after.members), step.owned
+        for member in members:
+            used |= member.assigned | member.pending_revocation | member.target
+        self.ids, self.partitions = Ids((*(m.number for m in members), *step.arguments)), Ids(partitions_of(used))
+        self.instances = Ids((*(m.instance for m in members), step.instance))
+        self.instance = SPEC.at(max(self.ids.bound, self.instances.bound), self.partitions.bound)
+
+    def set_of(self, partitions: PartitionSet) -> int:
+        """Partitions as the spec has them."""
+        return self.partitions.set_of(partitions_of(partitions))
+
+    def state_of(self, group: Snapshot) -> Any:
+        """A group without consumers."""
+        s: Any = self.instance.struct.default()
+        s.epoch, s.joined = group.epoch, self.ids.set_of(m.number for m in group.members)
+        s.away = self.ids.set_of(m.number for m in group.members if m.epoch == LEAVES_FOR_A_WHILE)
+        s.unassigned = 0 if group.is_assigned else (1 << self.partitions.bound) - 1
+        for member in group.members:
+            m = s.members[self.ids[member.number]]
+            m.epoch, m.previous_epoch = max(member.epoch, 0), max(member.previous_epoch, 0)
+            m.assigned, m.pending_revocation = self.set_of(member.assigned), self.set_of(member.pending_revocation)
+            m.instance_id = self.instances.or_zero(member.instance)
+            for partition, epoch in member.since:
+                if (member.assigned | member.pending_revocation) >> partition & 1:
+                    m.assignment_epochs[self.partitions[partition]] = epoch
+            for partition in partitions_of(member.target):
+                s.target[self.partitions[partition]] = self.ids[member.number]
+        return s
+
+    def send(self, s: Any, step: Step) -> None:
+        """Let a heartbeat be on its way."""
+        m = self.ids[step.arguments[0]]
+        heartbeat = s.heartbeats[m]
+        heartbeat.is_sent, heartbeat.epoch, heartbeat.owned = True, step.epoch, self.set_of(step.owned)
+        s.consumers[m].instance_id = self.instances.or_zero(step.instance)
+        if step.epoch == JOINS:  # a consumer that comes back keeps its member id; the spec would give it another one
+            s.away &= ~(1 << m)
+
+    def assign(self, s: Any, after: Snapshot) -> None:
+        """Let the assignor choose what it has chosen, after an epoch for each change of subscriptions or topics."""
+        while s.epoch < after.epoch:
+            SPEC.take(self.instance, s, "coordinator_begin_epoch")
+        for partition in range(self.partitions.bound):
+            s.target[partition] = NONE
+        for member in after.members:
+            for partition in partitions_of(member.target):
+                SPEC.take(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
+
+
+def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+    """Raises Refused or TooLarge."""
+    states = Translation(before, step, after)
+    right, reached = states.state_of(before), states.state_of(after)
+    if step.epoch is not None:
+        states.send(right, step)
+    if step.action == ASSIGN:
+        states.assign(right, after)
+    else:
+        SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
+    if step.answer != state.NOTHING:
+        m = states.ids[step.arguments[0]]
+        response, member = reached.responses[m], reached.members[m]
+        response.kind = step.answer
+        if step.answer == state.ASSIGNED:
+            response.epoch, response.assigned = member.epoch, member.assigned
+    for member in (right.members[states.ids[m.number]] for m in after.members):
+        for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
+            member.assignment_epochs[partition] *= (member.assigned | member.pending_revocation) >> partition & 1
+    SPEC.compare(states.instance, reached, right)
+
+
+def judge_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
+    """Judge that a commit was accepted. Raises Refused or TooLarge."""
+    states = Translation(group, Step("", (member,), owned=partitions), group)
+    s, may_commit = states.state_of(group), states.instance.rebind(coordinator.may_commit)
+    if not all(may_commit(s, states.ids[member], epoch, states.partitions[p]) for p in partitions_of(partitions)):
+        raise Refused(f"a commit is accepted from a member that has not had its partitions since epoch {epoch}")

@@ -1,0 +1,170 @@
+"""The specs of groups as judges of a coordinator alone, for consumers whose inner state nobody sees.
+
+Each step is judged by itself: the spec takes it from the group as it was before, and must come to the same group and
+the same answers. Whoever carries requests to the coordinator tells the judge of them.
+
+Left out: the first step that a timer causes after another broker has taken over the group; commits in transactions.
+"""
+
+# ruff: noqa: ARG002 - the observer is told more than the specs need
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any
+
+from logproof.checkers.refinement.groups import classic_step, consumer_step
+from logproof.checkers.refinement.groups.consumer_states import ANSWERS
+from logproof.checkers.refinement.groups.single_step import Refused, TooLarge
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.generations import Asked, Generations
+from logproof.model.group.observer import Observer
+from logproof.model.group.partitions import set_of
+from logproof.model.protocol import (
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    JoinGroupRequest,
+    OffsetCommitRequest,
+    Request,
+    RequestId,
+    SyncGroupRequest,
+)
+from logproof.specs.groups.consumer.state import FENCED
+
+Group = Generations | ConsumerGroup
+Snapshot = classic_step.Snapshot | consumer_step.Snapshot
+
+
+@lru_cache(maxsize=1024)
+def complaint_of(judge: Callable[..., None], *arguments: Any) -> str:
+    """What a judge refuses, if anything. Most steps are heartbeats that repeat. Raises TooLarge."""
+    try:
+        judge(*arguments)
+    except Refused as error:
+        return str(error)
+    return ""
+
+
+def snapshot_of(group: Group) -> Snapshot:
+    """A group as it is now."""
+    return consumer_step.snapshot_of(group) if isinstance(group, ConsumerGroup) else classic_step.snapshot_of(group)
+
+
+class CoordinatorJudge(Observer):
+    """The judge of one group."""
+
+    def __init__(self) -> None:
+        self.steps = 0
+        """How many were right."""
+        self.wrong: list[str] = []
+        self.was_too_large = False
+        """Whether steps were not judged, because the group had more members or partitions than the specs."""
+        self._request: Request | None = None
+        self._last: tuple[Group, Snapshot] | None = None
+
+    def see(self, group: Group | None, request: Request | None) -> None:
+        """A request is about to reach a coordinator, or (None) has done so. It has this group, or none yet."""
+        self._request, self._last = request, None if group is None else (group, snapshot_of(group))
+
+    def undo(self) -> None:
+        """The group is what it was at some time before."""
+        self._last = None
+
+    def _judge(self, judge: Callable[..., None], *arguments: Any) -> None:
+        try:
+            if complaint := complaint_of(judge, *arguments):
+                self.wrong.append(complaint)
+            else:
+                self.steps += 1
+        except TooLarge:
+            self.was_too_large = True
+
+    def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
+        last, self._last = self._last, (group, after := snapshot_of(group))
+        is_known = last is not None and last[0] is group
+        if is_known or self._request is not None:  # then the request has made the group
+            judge = consumer_step.judge_step if isinstance(group, ConsumerGroup) else classic_step.judge_step
+            self._judge(judge, last[1] if last and is_known else type(after)(), step, after)
+
+    def accept_commit(self, request_id: RequestId) -> None:
+        """Anybody may commit for a group without members, if no generation is named."""
+        request, group = self._request, self._last[1] if self._last else classic_step.Snapshot()
+        if not isinstance(request, OffsetCommitRequest) or (request.generation < 0 and not group.members):
+            return
+        if isinstance(group, consumer_step.Snapshot):
+            partitions = set_of(offset.partition for offset in request.offsets)
+            self._judge(consumer_step.judge_commit, group, request.member_id, request.generation, partitions)
+        else:
+            self._judge(classic_step.judge_commit, group, request.member_id, request.generation)
+
+    # -- KIP-848
+
+    def _heartbeat(self, action: str, *members: int) -> consumer_step.Step:
+        request = self._request
+        assert isinstance(request, ConsumerGroupHeartbeatRequest)
+        return consumer_step.Step(action, members, request.instance_id, request.member_epoch, request.owned)
+
+    def add_member(self, group: ConsumerGroup, member: int) -> None:
+        """A member has joined."""
+        self._step(group, self._heartbeat("coordinator_add_member", member))
+
+    def assign(self, group: ConsumerGroup) -> None:
+        """The assignor has run."""
+        self._step(group, consumer_step.Step(consumer_step.ASSIGN))
+
+    def fence(self, group: ConsumerGroup, member: int) -> None:
+        """A member is gone."""
+        self._step(group, consumer_step.Step("coordinator_fence", (member,)))
+
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
+        """A heartbeat was answered. The spec has no member that changes its instance id, and refuses it for that."""
+        step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(answer=ANSWERS.get(error, FENCED))
+        known = group.members.get(member)
+        if not (error and known is not None and step.instance not in (None, known.instance)):
+            self._step(group, step)
+
+    def release_member(self, group: ConsumerGroup, member: int) -> None:
+        """A static member has left for a while. It may say so again."""
+        if self._last != (group, snapshot_of(group)):
+            self._step(group, consumer_step.Step("coordinator_release_member", (member,)))
+
+    def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
+        """A static member is back."""
+        self._step(group, self._heartbeat("coordinator_replace_member", new, old))
+
+    # -- the classic protocol
+
+    def _join(self, action: str, *members: int, is_answered: bool) -> classic_step.Step:
+        request = self._request
+        assert isinstance(request, JoinGroupRequest)
+        answered = members[:1] if is_answered else ()
+        return classic_step.Step(action, members, answered, request.instance_id, claims=request.owned)
+
+    def handle_join(self, group: Generations, member: int) -> None:
+        """A member waits for the next generation."""
+        self._step(group, self._join("coordinator_handle_join", member, is_answered=False))
+
+    def answer_join(self, group: Generations, member: int, asked: RequestId) -> None:
+        """A member was told the present generation again."""
+        self._step(group, self._join("coordinator_handle_join", member, is_answered=True))
+
+    def replace_member(self, group: Generations, old: int, new: int, asked: RequestId | None) -> None:
+        """A static member has another member id."""
+        self._step(group, self._join("coordinator_replace_member", new, old, is_answered=asked is not None))
+
+    def complete_join(self, group: Generations, asked: Asked) -> None:
+        """The next generation has begun."""
+        self._step(group, classic_step.Step("coordinator_complete_join", (group.leader,), tuple(m for m, _ in asked)))
+
+    def handle_sync(self, group: Generations, member: int, asked: Asked) -> None:
+        """A member has asked for its assignment."""
+        request = self._request
+        assert isinstance(request, SyncGroupRequest)
+        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(m for m, _ in asked))
+        given = tuple((request.assignments or {}).items())
+        self._step(group, step._replace(generation=request.generation, assignments=given))
+
+    def expel(self, group: Generations, member: int) -> None:
+        """A member is gone."""
+        self._step(group, classic_step.Step("coordinator_expel", (member,)))

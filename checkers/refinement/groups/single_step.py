@@ -1,0 +1,76 @@
+"""One step of a group's coordinator, taken by a spec in plain Python, at bounds that just fit the group."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import cache
+from typing import Any, Final
+
+from logproof.specs.language import NONE, Spec
+from logproof.specs.language.instance import FIXED, Instance, variants
+from logproof.specs.language.schema import Path, Scalar, show_path, value_at
+
+SIZES: Final = (2, 4, 8, 16, 60)
+"""The bounds that are used for members and partitions. A spec has 60 of each at most."""
+NO_LIMIT: Final = 1 << 40
+
+
+class TooLarge(Exception):
+    """A group has more members or partitions than a spec."""
+
+
+class Refused(Exception):
+    """The spec does not allow a step, or comes to another result."""
+
+
+class Ids:
+    """Numbers from 0 on for the few values that occur in a step. Raises TooLarge."""
+
+    def __init__(self, values: Iterable[int | None]) -> None:
+        self.numbers = {value: number for number, value in enumerate(sorted({v for v in values if v is not None}))}
+        if len(self.numbers) > SIZES[-1]:
+            raise TooLarge
+        self.bound = next(size for size in SIZES if size >= len(self.numbers))
+
+    def __getitem__(self, value: int | None) -> int:
+        return NONE if value is None else self.numbers[value]
+
+    def or_zero(self, value: int | None) -> int:
+        """A number from 1 on, and 0 for None."""
+        return 0 if value is None else self.numbers[value] + 1
+
+    def set_of(self, values: Iterable[int]) -> int:
+        """A set of values as the spec has it."""
+        return sum(1 << self.numbers[value] for value in values)
+
+
+class SmallSpec:
+    """A spec whose steps are taken one at a time. `compared` names the fields that the coordinator has."""
+
+    def __init__(self, spec: Spec, bounds: dict[str, int], compared: tuple[str, ...]) -> None:
+        @cache
+        def instance_at(members: int, partitions: int) -> Instance:
+            sizes = {"members": members, "instances": members, "partitions": partitions, "max_disturbances": NO_LIMIT}
+            return Instance(spec, {b.name: b.default for b in spec.bounds} | bounds | sizes, variants(spec)[FIXED])
+
+        @cache
+        def fields_of(instance: Instance) -> list[tuple[Path, Scalar]]:
+            return [(path, shape) for path, shape in instance.struct.leaves() if show_path(path).startswith(compared)]
+
+        self.at, self._fields_of = instance_at, fields_of
+
+    @staticmethod
+    def take(instance: Instance, state: Any, action: str, *arguments: int) -> None:
+        """Change a state by a step. Raises Refused."""
+        if not next(one for one in instance.actions if one.name == action).function(state, *arguments):
+            raise Refused(f"the spec does not allow {action} here")
+
+    def compare(self, instance: Instance, state: Any, right: Any) -> None:
+        """Raise Refused unless the coordinator's state is that of the spec."""
+        differences = [
+            f"{show_path(path)} is {shape.show(there)}, where {shape.show(wanted)} would be right"
+            for path, shape in self._fields_of(instance)
+            if (there := value_at(state, path)) != (wanted := value_at(right, path))
+        ]
+        if differences:
+            raise Refused("; ".join(differences))

@@ -1,0 +1,111 @@
+"""The specs allow what the coordinator does with any requests, and refuse what it does with a known bug."""
+
+import asyncio
+import random  # noqa: TID251 - seeded
+from contextlib import suppress
+from dataclasses import replace
+
+import pytest
+
+from logproof.model import protocol
+from logproof.model.events import NEVER
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.generations import Generations
+from logproof.model.group.partitions import set_of
+from logproof.systems.wire import live_cluster
+from logproof.systems.wire.control import Control
+
+CONSUMERS = 4
+
+
+def heartbeat(chance, group, number, instance, partitions):
+    """Mostly what a consumer of KIP-848 would send, and sometimes anything."""
+    member = group.members.get(number) if group else None
+    epochs = (member.epoch,) * 8 + (member.previous_epoch, member.epoch + 1, 0, -1, -2) if member else (0, 0, 0, 3)
+    epoch = max(chance.choice(epochs), -1 if instance is None else -2)
+    owned = member.assigned | member.pending_revocation * chance.randrange(2) if member else 0
+    if chance.random() < 0.2:
+        offsets = (protocol.PartitionOffset(chance.choice(partitions), 1, 0),)
+        return protocol.OffsetCommitRequest(number, instance, epoch, offsets, group_id="g")
+    owned = owned if chance.random() < 0.9 else set_of(chance.sample(partitions, 2))
+    topics = ("a",) if chance.random() < 0.9 else ("a", "b")
+    return protocol.ConsumerGroupHeartbeatRequest(number, instance, epoch, owned if epoch else 0, topics, group_id="g")
+
+
+def classic_request(chance, group, number, instance, partitions):
+    """The same for the classic protocol."""
+    generation = (group.generation if group else 0) - (chance.random() < 0.1)
+    is_known = group is not None and (number in group.members or number in group.expected)
+    named = number if is_known or chance.random() < 0.1 else protocol.NO_MEMBER
+    join = protocol.JoinGroupRequest(named, number, instance, -1, chance.choice((1, 1, 1, 2)), group_id="g")
+    given = {member: chance.randrange(4) for member in range(chance.randrange(200))}
+    sync = protocol.SyncGroupRequest(number, instance, generation, given, group_id="g")
+    offsets = (protocol.PartitionOffset(partitions[0], 1, 0),)
+    commit = protocol.OffsetCommitRequest(number, instance, generation, offsets, group_id="g")
+    leave = protocol.LeaveGroupRequest(number, group_id="g")
+    return chance.choices((join, sync, commit, leave), (10, 10, 3, 1))[0] if is_known else join
+
+
+async def judges_after(make_request, seed, requests=250):
+    """Random consumers, some of them static, restart and send requests, while the coordinator moves."""
+    chance, control = random.Random(seed), Control()  # noqa: S311
+    await control.start()
+    await control.create_topic("a", 4)
+    await control.create_topic("b", 2)
+    cluster, partitions = control.cluster, [*control.partitions("a"), *control.partitions("b")]
+    numbers, log = list(range(CONSUMERS)), cluster.model.offsets_partition("g").state
+    for step in range(requests):
+        place, hosted = chance.randrange(CONSUMERS), control.group("g")
+        if chance.random() < 0.06:
+            if place > 1 or chance.random() < 0.3:
+                control.expel("g", numbers[place])
+            numbers[place] = max(numbers) + 1
+        if make_request is classic_request and hosted and hosted.group.initial_end != NEVER:
+            await asyncio.sleep(0.003)  # the first rebalance ends by a timer
+        if step % 100 == 99:
+            cluster.move_leader(control.partition(log.topic.name, log.index))
+            await asyncio.sleep(0.02)
+        instance = (place if place < 2 else None) if chance.random() < 0.97 else chance.choice((None, 0, 1))
+        group = hosted.group if hosted and not (hosted.group.is_empty and make_request is heartbeat) else None
+        request = make_request(chance, group, numbers[place], instance, partitions)
+        cluster.ask(control.leader(log.topic.name, log.index), request).cancel()
+    with suppress(AssertionError):
+        cluster.close()
+    return cluster.judges
+
+
+@pytest.mark.parametrize("make_request", [heartbeat, classic_request])
+@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 200), marks=pytest.mark.deep)])
+def test_the_specs_allow_all_that_the_coordinator_does(make_request, seeds):
+    for seed in seeds:
+        judges = asyncio.run(judges_after(make_request, seed))
+        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
+        assert judges.steps[1] > 50
+
+
+def is_caught(make_request):
+    return any(asyncio.run(judges_after(make_request, seed)).wrong for seed in range(10))
+
+
+@pytest.mark.one_by_default
+@pytest.mark.parametrize(
+    ("make_request", "switch"),
+    [
+        (heartbeat, "revocation_forgotten"),
+        (heartbeat, "previous_epoch_refused"),
+        (heartbeat, "unfenced_commit"),
+        (classic_request, "unfenced_commit"),
+        (classic_request, "instance_joins_twice"),
+        (classic_request, "replaced_without_rebalance"),
+    ],
+)
+def test_a_known_bug_is_refused(monkeypatch, make_request, switch):
+    groups = replace(live_cluster.GROUPS, switches=replace(live_cluster.GROUPS.switches, **{switch: True}))
+    monkeypatch.setattr(live_cluster, "SETTINGS", replace(live_cluster.SETTINGS, group_defaults=groups))
+    assert is_caught(make_request)
+
+
+def test_a_generation_that_begins_too_early_is_refused(monkeypatch):
+    monkeypatch.setattr(Generations, "complete_if_all_joined", ClassicGroup.complete_join)
+    monkeypatch.setattr("logproof.checkers.refinement.groups.coordinator_judge.CoordinatorJudge.expel", lambda *_: None)
+    assert is_caught(classic_request)
