@@ -17,12 +17,14 @@ from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.processor import Processor, Reader, Supervisor
 from logproof.model.client.settings import ProducerSettings
+from logproof.model.client.share_consumer import TOPIC, ShareConsumer, Shared
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
 from logproof.model.events import CLIENT, Event, Message
 from logproof.model.protocol import (
+    SHARE_STATE_TOPIC,
     Answer,
     ConsumerGroupHeartbeatRequest,
     GroupRequest,
@@ -34,6 +36,7 @@ from logproof.model.protocol import (
     SyncGroupRequest,
     TxnOffsetCommitRequest,
 )
+from logproof.model.share.settings import ShareSettings
 from logproof.model.transactions.assumptions import may_answer, may_arrive_late
 from logproof.model.transactions.settings import TransactionSettings
 
@@ -54,6 +57,8 @@ class System:
     """Whether requests about membership may arrive after their senders have given them up. All others always may."""
     processors: tuple[str, ...] = ()
     """The transactional ids of applications that consume, transform and produce. They and their reader come last."""
+    share_members: tuple[str, ...] = ()
+    """The groups of the members of share groups, who come last in a system without processors."""
 
 
 class Deployment:
@@ -86,6 +91,29 @@ class Deployment:
             if system.cluster.transactions is None:
                 raise ValueError("processors need a cluster with transactions")
             self.add_processors(system.cluster.transactions)
+        self.share_members: list[ShareConsumer] = []
+        self.shared: list[Shared] = []
+        """What those members have done and seen, in order."""
+        if system.cluster.share is not None:
+            self.add_share_members(system.cluster.share)
+        elif system.share_members:
+            raise ValueError("members of share groups need a cluster with share groups")
+
+    def add_share_members(self, settings: ShareSettings) -> None:
+        """Add the members of share groups, and the brokers as clients of the share coordinators."""
+        cluster, names = self.system.cluster, self.system.share_members
+        if cluster.transactions is not None or [topic.name for topic in cluster.topics] != [TOPIC, SHARE_STATE_TOPIC]:
+            raise ValueError(
+                f"a cluster with share groups has the topics {TOPIC} and {SHARE_STATE_TOPIC}, and no transactions"
+            )
+        if cluster.topics[1] != settings.topic or any(topic.removes_records for topic in cluster.topics):
+            raise ValueError("a cluster with share groups has their topic, and neither retention nor compaction")
+        self.share_members = [
+            ShareConsumer(number, name, settings, self.applications, self.shared)
+            for number, name in enumerate(names, self.operator + 1)
+        ]
+        services = filter(None, (broker.shares for broker in self.cluster.brokers))
+        self.clients |= {it.number: it for it in (*services, *self.share_members)}
 
     def add_processors(self, settings: TransactionSettings) -> None:
         """Add the applications with transactions and their reader."""

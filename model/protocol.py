@@ -7,7 +7,7 @@ Names are Kafka's, and batches are bytes. What Kafka names by a UUID or a string
 - Member ids and instance ids are numbers, and assignments are sets of partitions.
 
 Source: the newest of Apache Kafka's requests, which name topics by id; org.apache.kafka.common.protocol.Errors;
-KIP-320, KIP-345, KIP-392, KIP-394, KIP-429, KIP-516, KIP-848, KIP-951.
+KIP-320, KIP-345, KIP-392, KIP-394, KIP-429, KIP-516, KIP-848, KIP-932, KIP-951.
 Left out: API versions, throttling, fetch sessions, metadata of offsets, protocols to vote for.
 """
 
@@ -41,6 +41,7 @@ LEAVES_FOR_A_WHILE: Final = -2
 NO_PRODUCER_ID: Final = -1
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"
+SHARE_STATE_TOPIC: Final = "__share_group_state"
 OUTPUT_TOPIC: Final = "out"
 """Where the applications with transactions write."""
 
@@ -96,6 +97,7 @@ class Error(IntEnum):
     UNRELEASED_INSTANCE_ID = 111
     STALE_MEMBER_EPOCH = 113
     TRANSACTION_ABORTABLE = 120
+    INVALID_RECORD_STATE = 121
 
 
 class RequestId(NamedTuple):
@@ -571,6 +573,59 @@ class WriteTxnMarkerRequest(Request, frozen=True):
     producer: ProducerIdAndEpoch
     committed: bool
     coordinator_epoch: int
+
+
+# --------------------------------------------------------------------------------------------------------- share groups
+
+
+class ShareRequest(Request, frozen=True):
+    """A request of a member of a share group for the leader of a partition."""
+
+    group_id: str
+    member_id: int
+    partition: PartitionId
+
+
+class ShareFetchRequest(ShareRequest, frozen=True):
+    """Asks for records that no other member has."""
+
+    max_records: int
+
+
+class ShareAcknowledgeRequest(ShareRequest, frozen=True):
+    """Says which records are processed, and which ones another member should get."""
+
+    accepted: tuple[int, ...]
+    released: tuple[int, ...]
+
+
+class ShareResponse(Response, frozen=True):
+    """To a fetch: the offsets that the member has acquired, and their batches, which may have other records, too.
+
+    `start_offset` is that of the group, which Apache Kafka tells in the response to DescribeShareGroupOffsets.
+    """
+
+    current_leader: Leader
+    start_offset: int = NO_OFFSET
+    acquired: tuple[int, ...] = ()
+    batches: tuple[bytes, ...] = ()
+
+
+class ShareGroupStateRequest(Request, frozen=True):
+    """ReadShareGroupState and WriteShareGroupState in one. `start_offset` counts only if the group has none yet."""
+
+    group_id: str
+    partition: PartitionId
+    leader_epoch: int
+    start_offset: int
+    acknowledged: tuple[int, ...] = ()
+
+
+class ShareGroupStateResponse(Response, frozen=True):
+    """The state after the request: the first offset that is not acknowledged, and the later ones that are."""
+
+    start_offset: int = NO_OFFSET
+    acknowledged: tuple[int, ...] = ()
 
 
 GROUP_RESPONSES: Final[dict[type[Request], type[Response]]] = {

@@ -19,6 +19,7 @@ from logproof.checkers.evidence import (
     partitioning,
     proofs,
     schedules,
+    share_groups,
     stated_rules,
     storage,
     transactions,
@@ -84,6 +85,7 @@ def engine_checks() -> Iterator[Check]:
     yield from controllers.checks()
     yield from groups.checks()
     yield from transactions.checks()
+    yield from share_groups.checks()
     yield from watched_runs.checks()
     yield from mathematics.checks()
     yield from larger_bounds.checks()

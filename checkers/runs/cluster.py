@@ -16,7 +16,7 @@ from logproof.checkers.refinement.quorum_oracle import oracle_for
 from logproof.checkers.refinement.spec_judge import SpecJudge, Wrong
 from logproof.checkers.runs.disks import storage_of
 from logproof.checkers.runs.judged_run import JudgedRun, live
-from logproof.checkers.runs.judges import complaints, convergence
+from logproof.checkers.runs.judges import complaints, convergence, share_groups
 from logproof.checkers.runs.judges.group_history import CLOCK_ERROR_MS, HistoryWriter, complaints_of
 from logproof.checkers.runs.judges.groups import GroupJudges, states_of
 from logproof.checkers.runs.judges.rules import Rules, WatchedQuorum
@@ -37,11 +37,13 @@ from logproof.model.deployment import Deployment, System
 from logproof.model.events import CONTROLLER
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.observer import Observer as GroupObserver
-from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC
+from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logproof.model.quorum.observer import Observer as QuorumObserver
 from logproof.model.transactions.observer import Observer as TransactionObserver
 
 HEALING_EVENTS, HEALING_EVENTS_PER_PARTITION = 15_000, 3_000
+JUDGED_APART: Final = TRANSACTIONS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC
+"""The topics that the judges of transactions and of share groups look after."""
 MEMBERS_LEFT_MIN: Final = 2
 """In a group of more, one consumer never comes back, so that others must get its partitions."""
 
@@ -108,7 +110,7 @@ class Watchers(Rules):
 
     def create_partition(self, partition: Partition) -> None:
         """Let another instance of the spec judge a new partition."""
-        if partition.state.topic.name not in (TRANSACTIONS_TOPIC, OUTPUT_TOPIC):  # they have a judge of their own
+        if partition.state.topic.name not in JUDGED_APART:
             super().create_partition(partition)
         if self.is_running and self.has_specs:
             states = PartitionStates(partition, self.run.cluster.metadata, self.run.events)
@@ -173,6 +175,8 @@ class ClusterRun(JudgedRun):
         """What a healthy system would still have to do. Clients count only if no node is missing."""
         problem, judge = convergence.pending(self.cluster, missing), self.watchers.transactions
         if problem or missing:
+            return problem
+        if self.system.share_members and (problem := share_groups.pending(self.system, self.watchers)):
             return problem
         return convergence.clients_pending(self.system) or (
             judge.pending(self.system, self.watchers) if judge else None
@@ -245,6 +249,8 @@ class ClusterRun(JudgedRun):
         yield complaints.find_misplaced(system, ledger) if system.senders else ""
         if ledger.transactions is not None:
             yield anomalies_of_transactions(system, ledger.keys, is_drained=is_drained)
+        if system.share_members:
+            yield from share_groups.complaints_of(system.shared, ledger, is_drained=is_drained)
         for reader in readers if is_drained else ():
             yield complaints.find_missed(
                 system, ledger, reader.settings.topics, complaints.polled_by(system, reader.number), reader

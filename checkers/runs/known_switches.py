@@ -15,6 +15,7 @@ from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.switches import Switches
 from logproof.model.group.switches import Switches as GroupSwitches
 from logproof.model.quorum.switches import Switches as QuorumSwitches
+from logproof.model.share.settings import ShareSwitches
 from logproof.model.transactions.settings import TransactionSwitches
 
 
@@ -28,17 +29,20 @@ class Bugs(NamedTuple):
     quorum: QuorumSwitches = QuorumSwitches()
     group: GroupSwitches = GroupSwitches()
     transactions: TransactionSwitches = TransactionSwitches()
+    share: ShareSwitches = ShareSwitches()
 
 
 NO_BUGS: Final = Bugs()
 PARTS: Final[Mapping[str, str]] = {it.name: part for part in Bugs._fields for it in fields(getattr(NO_BUGS, part))}
 """The part that can have each bug."""
-PRESETS: Final[Mapping[str, str]] = {
-    name: {"cluster": "replication", "quorum": "controllers", "group": "groups", "transactions": "transactions"}.get(
-        part, "cluster"
-    )
-    for name, part in PARTS.items()
-} | {
+PRESETS_OF_PARTS: Final = {
+    "cluster": "replication",
+    "quorum": "controllers",
+    "group": "groups",
+    "transactions": "transactions",
+    "share": "share_groups",
+}
+PRESETS: Final[Mapping[str, str]] = {name: PRESETS_OF_PARTS.get(part, "cluster") for name, part in PARTS.items()} | {
     "aborted_list_missing": "transactions",
     "stable_before_replication": "transactions",
     "unload_needs_later_epoch": "groups",

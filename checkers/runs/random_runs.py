@@ -260,9 +260,9 @@ def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members
     return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=6))
 
 
-def names_of(count: int) -> list[str]:
-    """The names of topics."""
-    return ["t", *(f"t{number}" for number in range(2, count + 1))]
+def names_of(count: int, first: str = "t") -> list[str]:
+    """The names of topics or groups."""
+    return [first, *(f"{first}{number}" for number in range(2, count + 1))]
 
 
 # --------------------------------------------------------------------------------------------------------------- a run

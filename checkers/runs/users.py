@@ -17,7 +17,7 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.storage import WIPED
 from logproof.model.deployment import Deployment
 from logproof.model.events import CLIENT, CONTROLLER, Event
-from logproof.model.protocol import OFFSETS_TOPIC, JoinGroupRequest, OffsetCommitRequest
+from logproof.model.protocol import OFFSETS_TOPIC, SHARE_STATE_TOPIC, JoinGroupRequest, OffsetCommitRequest
 from logproof.model.quorum import events as quorum_events
 
 LOST_RECORDS_MAX: Final = 4
@@ -52,6 +52,7 @@ class ClusterUsers:
         """Draw how busy the users are. Only the first `brokers` have faults and are operated."""
         self.system, self.cluster, self.choices = system, system.cluster, choices
         settings = self.settings = system.system.cluster
+        self.topics = [topic for topic in settings.topics if topic.name != SHARE_STATE_TOPIC]
         self.brokers: Sequence[int] = range(brokers or settings.brokers)
         controllers = range(CONTROLLER, CONTROLLER + (1 if settings.quorum is None else settings.quorum.nodes))
         self.members = GroupUsers(system, choices) if settings.groups else None
@@ -105,7 +106,7 @@ class ClusterUsers:
 
     def produce(self) -> Event | None:
         """Let an idle application send its next records. Without producers, write to whoever believes to lead."""
-        choices, topic = self.choices, self.choices.pick(self.settings.topics, "topic")
+        choices, topic = self.choices, self.choices.pick(self.topics, "topic")
         if self.system.senders:
             idle = [sender.number for sender in self.system.senders if not sender.pending]
             if not idle:

@@ -22,6 +22,8 @@ from logproof.model.protocol import Leader, MetadataRequest, MetadataResponse, P
 
 IDS_PER_MS: Final = 16
 METADATA_BACKOFF_MS, METADATA_BACKOFF_MAX_MS = 10, 160
+AT_ONCE: Final = 1 - NEVER
+"""The end of a timer that is due whatever the clock says."""
 
 Done = Callable[[int, Response | None, int], None]
 """Takes a correlation id, the response or None if the request was given up, and the time."""
@@ -133,6 +135,12 @@ class NetworkClient:
             return False
         self.wake_ms = NEVER
         return self.run(now)
+
+    def wake_soon(self) -> None:
+        """Do what is due at once, but in an event of its own."""
+        if self.wake_ms != AT_ONCE:
+            self.wake_ms = AT_ONCE
+            self.effects.append(Timer(self.number, 0, events.Wake(self.number)))
 
     def run(self, now: int) -> bool:
         """Send what is due, ask for metadata if that is needed, and set the timer."""

@@ -49,6 +49,7 @@ from logproof.model.protocol import (
     TopicsRequest,
     TopicsResponse,
 )
+from logproof.model.share.service import ShareService
 from logproof.model.transactions.service import TransactionService
 
 FORWARDING_SESSIONS: Final = 2
@@ -81,6 +82,7 @@ class Broker:
         self.described: MetadataResponse | None = None
         transactions = self.settings.transactions
         self.transactions = None if transactions is None else TransactionService(self, transactions)
+        self.shares = None if self.settings.share is None else ShareService(self, self.settings.share)
         self.stop()
 
     # -- the door
@@ -163,6 +165,8 @@ class Broker:
             self.groups.follow(replica, now, is_deleted=is_deleted)
         elif replica.state.topic.name == TRANSACTIONS_TOPIC and self.transactions is not None:
             self.transactions.follow(replica, now)
+        elif self.shares is not None:
+            self.shares.follow(replica)
 
     def add_replica(self, partition: Partition) -> Replica:
         """The replica of a partition. Its log is created if the broker does not have it yet."""
@@ -233,9 +237,9 @@ class Broker:
             **dict.fromkeys(GROUP_RESPONSES, self.groups.handle),
             **dict.fromkeys((CreateTopicsRequest, CreatePartitionsRequest, DeleteTopicsRequest), self.forward),
         }
-        if self.transactions is not None:
-            self.transactions.forget()
-            self.handlers |= self.transactions.handlers
+        if service := self.transactions or self.shares:
+            service.forget()
+            self.handlers |= service.handlers
         for replica in self.replicas.values():
             replica.stop()
             replica.watchers.clear()

@@ -11,6 +11,7 @@ from logproof.model.events import NEVER
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import OFFSETS_TOPIC, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.share.settings import ShareSettings
 from logproof.model.transactions.settings import TransactionSettings
 
 
@@ -37,6 +38,8 @@ class Settings:
     """It is there from the start if groups are configured, and is created whenever somebody needs it."""
     transactions: TransactionSettings | None = None
     """None if the cluster has none. Otherwise `topics` must have `TransactionSettings.topics_beside`."""
+    share: ShareSettings | None = None
+    """None if the cluster has no share groups. Otherwise `topics` must have their topic, and it has no transactions."""
     disk: DiskSettings | None = None
     """None if the logs are in memory."""
     quorum: QuorumSettings | None = None

@@ -15,13 +15,12 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logproof.model.client.events import Wake
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.cluster.group_service import index_of, partition_of_group
 from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.record_service import read_batch
 from logproof.model.cluster.replica import Replica
-from logproof.model.events import NEVER, Timer
+from logproof.model.events import NEVER
 from logproof.model.log.records import batch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.record import Record
@@ -58,8 +57,6 @@ from logproof.model.transactions.settings import TransactionSettings
 if TYPE_CHECKING:
     from logproof.model.cluster.broker import Broker
 
-AT_ONCE: Final = 1 - NEVER
-"""The end of a timer that is due whatever the clock says."""
 FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.TRANSACTION_ABORTABLE})
 """What a coordinator may answer to a leader that is no reason to ask again."""
 Proceed = Callable[[Error, int], None]
@@ -122,12 +119,6 @@ class TransactionService(NetworkClient):
             self.coordinators[index] = TransactionCoordinator(partition, replica, self.rules, observer, now)
             replica.watchers[self] = self.wake_soon
             self.wake_soon()
-
-    def wake_soon(self) -> None:
-        """Let the coordinators hear of their high watermarks, in an event of its own."""
-        if self.wake_ms != AT_ONCE:
-            self.wake_ms = AT_ONCE
-            self.effects.append(Timer(self.number, 0, Wake(self.number)))
 
     def coordinate(self, request_id: RequestId, request: TransactionRequest, now: int) -> None:
         """Hand a request to the coordinator of its id."""

@@ -32,9 +32,8 @@ def test_every_guarantee_has_evidence_in_the_default_run():
     assert {name for c in CHECKS if is_default(c) and not is_control(c) for name in guarantees_of(c)} == set(GUARANTEES)
 
 
-def test_every_guarantee_has_all_the_kinds_of_evidence_that_it_needs_but_that_of_share_groups():
-    missing = {one.guarantee.id: one.missing for one in coverage(all_evidence(CHECKS)) if one.missing}
-    assert missing == {"GRP-6": ("S",)}  # the reference cluster has no share groups
+def test_every_guarantee_has_all_the_kinds_of_evidence_that_it_needs():
+    assert {one.guarantee.id: one.missing for one in coverage(all_evidence(CHECKS)) if one.missing} == {}
 
 
 def report(case, outcome, *, supports=True):

@@ -17,7 +17,7 @@ from logproof.checkers.verdict import UserError
 
 GROUP_MUTANTS = mutants_of("groups")
 CONTROLLER_MUTANTS = mutants_of("controllers")
-MUTANTS = mutants_of("replication", "cluster", "controllers", "transactions")
+MUTANTS = mutants_of("replication", "cluster", "controllers", "transactions", "share_groups")
 ALL = "all"
 """In place of a bug: compare what the judges find of each bug of the replication."""
 

@@ -19,7 +19,7 @@ from typing import Final
 from logproof.checkers.clock import now
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs import transactions
+from logproof.checkers.runs import share_groups, transactions
 from logproof.checkers.runs.coverage import total_coverage
 from logproof.checkers.runs.judged_run import Result
 from logproof.checkers.runs.known_switches import PARTS, PRESETS, bugs_of, mutants_of
@@ -47,8 +47,13 @@ SIZES: Final[Mapping[str, tuple[int, int]]] = {
     "groups": (0, 10),
     "brokers": (1, 7),
     "transactions": (1, 2),
+    "share_groups": (1, 10),
 }
 """What --set can name, with the smallest and the largest value."""
+SIMULATORS: Final = {share_groups.PRESET: share_groups.simulate} | dict.fromkeys(
+    transactions.PRESETS, transactions.simulate
+)
+"""What runs the presets that `random_runs` does not have."""
 SYSTEMS: Final[Mapping[str, tuple[str, str, str]]] = {
     "cluster": ("the reference cluster", "its specs", "the spec allows every step, and the clients saw nothing wrong"),
     "controllers": (
@@ -134,6 +139,13 @@ def order_of(arguments: Namespace) -> Order:
         sizes[name] = int(value)
     is_bare = arguments.subject == "cluster" and PRESETS.get(arguments.mutant) in ("replication", "controllers")
     faults = None if arguments.recipe is None else RECIPES[arguments.recipe]
+    if "share_groups" in sizes or PRESETS.get(arguments.mutant) == share_groups.PRESET:
+        if arguments.subject != "cluster" or sizes.keys() & {"topics", "groups", "transactions"}:
+            raise UserError(
+                "share groups are for `simulate cluster`, with one topic, no other group and no transactions"
+            )
+        shape = Shape(None, sizes.get("partitions"), sizes.get("share_groups"), sizes.get("brokers"))
+        return Order(share_groups.PRESET, bugs_of(arguments.mutant), arguments.events, faults, shape)
     version = sizes.pop("transactions", None)
     has_transactions = version is not None or PRESETS.get(arguments.mutant) == "transactions"
     if has_transactions and (
@@ -186,7 +198,7 @@ def switches_of(mutant: str | None) -> Switches:
 
 def run_seed(seed: int, order: Order) -> Result:
     """The run of a seed."""
-    result = (transactions.simulate if order.preset in transactions.PRESETS else simulate)(seed, order)
+    result = SIMULATORS.get(order.preset, simulate)(seed, order)
     spare_what_stays()
     return result
 
@@ -207,6 +219,7 @@ def describe_system(system: System) -> Iterator[str]:
     yield from (f"group {group.group_id} ({group.protocol.value})" for group in cluster.all_groups)
     if cluster.transactions is not None:
         yield f"transactions of version {cluster.transactions.version}"
+    yield from (f"share group {name}" for name in dict.fromkeys(system.share_members))
 
 
 def lines(arguments: Namespace, results: list[Result], seconds: float, small: Result | None) -> Iterator[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.files.json_input import parse_json
-from logproof.checkers.runs import transactions
+from logproof.checkers.runs import share_groups, transactions
 from logproof.checkers.runs.judged_run import Plan
 from logproof.checkers.runs.known_runs import FOLDER, known_run
 from logproof.checkers.runs.known_switches import PRESETS, bugs_of
@@ -25,6 +25,7 @@ WITHOUT_A_RUN = {
     "any_first_sequence",
     "observer_refuses_pre_votes",
     "truncation_below_high_watermark",
+    "leader_epoch_not_persisted",
 }
 """The bugs of which no run is kept, since random runs hardly ever show them."""
 SHOWN_BY = {
@@ -70,5 +71,6 @@ def test_the_same_events_are_right_without_the_bug(mutant: str) -> None:
 @pytest.mark.deep
 @pytest.mark.parametrize("mutant", [name for name in PRESETS if name not in WITHOUT_A_RUN])
 def test_random_runs_find_every_known_bug(mutant: str) -> None:
-    run, seeds = (transactions.simulate, 200) if PRESETS[mutant] == "transactions" else (simulate, 1000)
+    own = {"transactions": (transactions.simulate, 200), "share_groups": (share_groups.simulate, 200)}
+    run, seeds = own.get(PRESETS[mutant], (simulate, 1000))
     assert any(run(seed, Order(PRESETS[mutant], bugs_of(mutant))).wrong for seed in range(seeds))

@@ -1,0 +1,125 @@
+"""An application with a member of a share group: it acquires records, processes them, and acknowledges them.
+
+Source: KafkaShareConsumer and ShareConsumeRequestManager of Apache Kafka, with explicit acknowledgement; KIP-932.
+Left out: heartbeats and assignments, since each member reads all partitions, one after the other.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final, Literal, NamedTuple
+
+from logproof.model.client.applications import Applications
+from logproof.model.client.fetcher import ConsumedRecord
+from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.events import NEVER
+from logproof.model.log.records.batch import records
+from logproof.model.protocol import (
+    NO_LEADER,
+    PartitionId,
+    Response,
+    ShareAcknowledgeRequest,
+    ShareFetchRequest,
+    ShareRequest,
+    ShareResponse,
+)
+from logproof.model.share.settings import ShareSettings
+
+TOPIC: Final = "t"
+
+
+class Shared(NamedTuple):
+    """What a member has done with records, or was told. It had asked when the list of these had `since` items."""
+
+    what: Literal["acquired", "accepted", "confirmed"]
+    request: ShareRequest
+    response: ShareResponse
+    records: tuple[ConsumedRecord, ...]
+    since: int
+
+
+class ShareConsumer(NetworkClient):
+    """One member. It has at most one request about records under way."""
+
+    def __init__(
+        self, number: int, group_id: str, settings: ShareSettings, shared: Applications, told: list[Shared]
+    ) -> None:
+        """It has no records yet. All members of a system note what they see in `told`."""
+        self.group_id, self.settings, self.told, self.polls = group_id, settings, told, number
+        timeout_ms = 2 * settings.request_timeout_ms  # a leader may have to wait for a coordinator
+        super().__init__(number, shared.brokers, shared.effects, timeout_ms, settings.metadata_max_age_ms)
+
+    def forget(self) -> None:
+        """Begin as a new process, whose records stay locked for a while."""
+        super().forget()
+        self.acquired: Shared | None = None
+        self.is_waiting = self.gives_up = False
+        self.busy_end = -NEVER
+
+    def work(self, now: int) -> int:
+        """Acknowledge the records that are processed, or fetch those of the next partition."""
+        partitions = self.metadata.topics.get(TOPIC)
+        if self.is_waiting or not partitions:
+            return NEVER
+        if now < self.busy_end:
+            return self.busy_end
+        if self.acquired is not None:
+            self.acknowledge(self.acquired, now)
+            return NEVER
+        self.polls += 1
+        partition: PartitionId = partitions[self.polls % len(partitions)]
+        leader = self.metadata.leaders.get(partition)
+        if leader is None or leader.broker == NO_LEADER:
+            self.metadata.is_needed, self.busy_end = True, now + self.settings.processing_ms
+            return self.busy_end
+        request = ShareFetchRequest(self.group_id, self.number, partition, self.settings.max_poll_records)
+        self.send(leader.broker, request, (), now)
+        return NEVER
+
+    def acknowledge(self, acquired: Shared, now: int) -> None:
+        """Accept all records, or only every second one if the application has given up."""
+        accepted = acquired.records[1::2] if self.gives_up else acquired.records
+        offsets = tuple(record.offset for record in accepted)
+        released = tuple(offset for offset in acquired.response.acquired if offset not in offsets)
+        request = ShareAcknowledgeRequest(self.group_id, self.number, acquired.request.partition, offsets, released)
+        self.acquired, self.gives_up = None, False
+        self.told.append(acquired._replace(what="accepted", records=accepted))
+        self.send(acquired.response.current_leader.broker, request, accepted, now)
+
+    def send(self, broker: int, request: ShareRequest, accepted: tuple[ConsumedRecord, ...], now: int) -> None:
+        """Send a request, and wait for it."""
+        self.is_waiting = True
+        self.ask(Exchange(broker, request, partial(self.take_response, request, accepted, len(self.told))), now)
+
+    def take_response(
+        self,
+        request: ShareRequest,
+        accepted: tuple[ConsumedRecord, ...],
+        since: int,
+        _id: int,
+        response: Response | None,
+        now: int,
+    ) -> None:
+        """Hand records to the application, or tell it that an acknowledgement counts. Nothing is asked twice."""
+        self.is_waiting, self.busy_end = False, max(self.busy_end, now + self.settings.processing_ms)
+        if not isinstance(response, ShareResponse) or response.error:
+            self.metadata.is_needed = True
+        elif isinstance(request, ShareAcknowledgeRequest):
+            self.told.append(Shared("confirmed", request, response, accepted, since))
+        else:
+            found = (record for data in response.batches for record in records(data))
+            got = tuple(ConsumedRecord(it.offset, it.value, it.key) for it in found if it.offset in response.acquired)
+            self.told.append(Shared("acquired", request, response, got, since))
+            self.acquired = self.told[-1] if got else None
+
+    # -- events
+
+    def keep_busy(self, duration_ms: int, now: int) -> bool:
+        """Let the application hang. Afterwards it releases some of the records that it has."""
+        self.busy_end, self.gives_up = now + duration_ms, self.acquired is not None
+        return self.run(now)
+
+    def restart_client(self, now: int) -> bool:
+        """Start as another process after a crash."""
+        self.forget()
+        return self.run(now)

@@ -1,0 +1,110 @@
+"""The share coordinator of one partition of `__share_group_state`, while its broker leads that.
+
+For each group and partition, it keeps where the group starts, which records from there on are acknowledged, and the
+newest leader epoch that has asked. Leaders of older epochs are refused. It reads its log first, and refuses all
+requests meanwhile. Every request that it accepts is a record, and is answered once that is committed. This holds for
+reads, too, so a coordinator that was replaced tells nobody an outdated state.
+
+Source: ShareCoordinatorShard and CoordinatorRuntime of Apache Kafka; KIP-932.
+Left out: delivery counts; state epochs, and the deletion of groups; updates that are smaller than a snapshot, and the
+removal of old ones; Apache Kafka's format of keys and values, which are JSON here.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import Final
+
+from msgspec import Struct, json
+from msgspec.structs import replace
+
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records import batch
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import (
+    ACKS_ALL,
+    NO_EPOCH,
+    NO_OFFSET,
+    Error,
+    RequestId,
+    ShareGroupStateRequest,
+    ShareGroupStateResponse,
+)
+from logproof.model.share.settings import ShareSwitches
+
+
+class Snapshot(Struct, frozen=True):
+    """The state of a group in a partition. All records before the start offset are done with."""
+
+    leader_epoch: int = NO_EPOCH
+    start_offset: int = NO_OFFSET
+    acknowledged: tuple[int, ...] = ()
+
+    def after(self, request: ShareGroupStateRequest) -> Snapshot:
+        """The state after a request. The first start offset counts, and only acknowledgements move it."""
+        start = request.start_offset if self.start_offset == NO_OFFSET else self.start_offset
+        done = {*self.acknowledged, *request.acknowledged}
+        while start in done:
+            start += 1
+        return Snapshot(request.leader_epoch, start, tuple(sorted(offset for offset in done if offset > start)))
+
+
+SNAPSHOTS: Final = json.Decoder(Snapshot)
+
+
+def key_of(request: ShareGroupStateRequest) -> str:
+    """The key of the records of a group and a partition, which also decides on their coordinator."""
+    return f"{request.group_id}:{request.partition}"
+
+
+class ShareCoordinator:
+    """The states in one partition, for one leader epoch of it."""
+
+    def __init__(self, partition: Partition, replica: Replica, switches: ShareSwitches) -> None:
+        """It has read nothing yet."""
+        self.partition, self.replica, self.switches = partition, replica, switches
+        self.epoch, self.position, self.load_end = replica.state.leader_epoch, 0, replica.log.end_offset
+        self.states: dict[str, Snapshot] = {}
+        """With all that is appended, whether that is committed or not."""
+        self.waiting = deque[tuple[int, RequestId, ShareGroupStateResponse]]()
+        """Answers, each with the end offset of its record."""
+
+    @property
+    def is_loaded(self) -> bool:
+        """Whether it has read all that earlier coordinators have written."""
+        return self.position >= self.load_end
+
+    def load(self, count: int) -> None:
+        """Read so many more batches of the log."""
+        for stored in self.replica.log.serve(self.position, count, self.load_end):
+            self.position = stored.header.next_offset
+            for record in batch.records(stored.data):
+                self.states[(record.key or b"").decode()] = SNAPSHOTS.decode(record.value or b"")
+
+    def handle(self, request_id: RequestId, request: ShareGroupStateRequest, now: int) -> Error:
+        """Write the record that the answer to a request waits for. Returns why it is refused, if it is."""
+        key = key_of(request)
+        old = self.states.get(key, Snapshot())
+        if not self.is_loaded and not self.switches.coordinator_answers_while_loading:
+            return Error.COORDINATOR_LOAD_IN_PROGRESS
+        if request.leader_epoch < old.leader_epoch:
+            return Error.FENCED_LEADER_EPOCH
+        if not self.replica.accepts_acks_all():
+            return Error.COORDINATOR_NOT_AVAILABLE
+        self.states[key] = written = new = old.after(request)
+        if self.switches.leader_epoch_not_persisted and not request.acknowledged:
+            written = replace(new, leader_epoch=NO_EPOCH)
+        data = batch.encode(batch.Batch(0, [Record(0, max(now, 0), key.encode(), json.encode(written))]))
+        self.partition.append(self.replica, EncodedBatch.of(data), ACKS_ALL)
+        response = ShareGroupStateResponse(Error.NONE, new.start_offset, new.acknowledged)
+        self.waiting.append((self.replica.log.end_offset, request_id, response))
+        return Error.NONE
+
+    def take_answers(self) -> list[tuple[RequestId, ShareGroupStateResponse]]:
+        """The answers whose records are committed. The caller sends them."""
+        ready = []
+        while self.waiting and self.waiting[0][0] <= self.replica.high_watermark:
+            ready.append(self.waiting.popleft()[1:])
+        return ready

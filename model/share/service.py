@@ -1,0 +1,183 @@
+"""How a broker serves share groups: as the leader of partitions that they read, and as a share coordinator.
+
+A leader loads a group's state when a member first asks, and forgets it with each new leader epoch, since others may
+have led in between. A new group starts at the high watermark, and gets no record before that offset is in its state.
+An acknowledgement is confirmed once the coordinator has committed it. For these requests, the broker is a client.
+
+Source: kafka.server.share.SharePartitionManager and ShareCoordinatorService of Apache Kafka; KIP-932.
+Left out: share sessions; fetches that wait; one request for several partitions; any share.auto.offset.reset but latest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.cluster.group_service import index_of
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER
+from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_OFFSET,
+    SHARE_STATE_TOPIC,
+    Error,
+    PartitionId,
+    Request,
+    RequestId,
+    Response,
+    ShareAcknowledgeRequest,
+    ShareFetchRequest,
+    ShareGroupStateRequest,
+    ShareGroupStateResponse,
+    ShareRequest,
+    ShareResponse,
+)
+from logproof.model.share.coordinator import ShareCoordinator, key_of
+from logproof.model.share.settings import ShareSettings
+from logproof.model.share.share_partition import Lock, SharePartition
+
+if TYPE_CHECKING:
+    from logproof.model.cluster.broker import Broker
+
+Proceed = Callable[[Error, int], None]
+"""Takes the result of a request for a share coordinator, and the time."""
+
+
+class ShareService(NetworkClient):
+    """What a broker does for share groups."""
+
+    def __init__(self, broker: Broker, settings: ShareSettings) -> None:
+        self.broker, self.settings = broker, settings
+        super().__init__(broker.number, broker.settings.brokers, broker.effects, settings.request_timeout_ms, NEVER)
+        self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
+            ShareFetchRequest: self.fetch,
+            ShareAcknowledgeRequest: self.acknowledge,
+            ShareGroupStateRequest: self.coordinate,
+        }
+
+    def forget(self) -> None:
+        """Begin without groups and coordinators. The broker's own metadata is all that it needs."""
+        super().forget()
+        self.is_asking = True
+        self.shares: dict[tuple[str, PartitionId], SharePartition] = {}
+        self.coordinators: dict[int, ShareCoordinator] = {}
+        """By the indexes of their partitions."""
+
+    def follow(self, replica: Replica) -> None:
+        """Forget what is of another leader epoch of a replica, and begin a coordinator if it needs one."""
+        index, epoch = replica.state.index, replica.state.leader_epoch
+        if not (replica.leads and self.settings.switches.memory_kept_on_reelection):
+            self.shares = {
+                key: it for key, it in self.shares.items() if key[1] != replica.partition or it.leader_epoch == epoch
+            }
+        if replica.state.topic.name != SHARE_STATE_TOPIC:
+            return
+        if index in self.coordinators and self.coordinators[index].epoch != epoch:
+            for _, request_id, _ in self.coordinators.pop(index).waiting:
+                self.broker.answer(request_id, ShareGroupStateResponse(Error.NOT_COORDINATOR))
+            replica.watchers.pop(self, None)
+        if replica.leads and index not in self.coordinators:
+            partition = self.broker.around.partitions[replica.partition]
+            self.coordinators[index] = ShareCoordinator(partition, replica, self.settings.switches)
+            replica.watchers[self] = self.wake_soon
+            self.wake_soon()
+
+    # -- as a coordinator
+
+    def coordinate(self, request_id: RequestId, request: ShareGroupStateRequest, now: int) -> None:
+        """Hand a request to its coordinator."""
+        coordinator = self.coordinators.get(index_of(key_of(request), self.settings.topic.partitions))
+        if error := Error.NOT_COORDINATOR if coordinator is None else coordinator.handle(request_id, request, now):
+            self.broker.answer(request_id, ShareGroupStateResponse(error))
+
+    def work(self, now: int) -> int:
+        """Let the coordinators read on in their logs, and send what they have ready."""
+        for coordinator in self.coordinators.values():
+            coordinator.load(self.broker.settings.load_batches)
+            for request_id, response in coordinator.take_answers():
+                self.broker.answer(request_id, response)
+        return NEVER if all(it.is_loaded for it in self.coordinators.values()) else now + 1
+
+    # -- as the leader of a partition
+
+    def answer(self, request_id: RequestId, request: ShareRequest, error: Error) -> None:
+        """Answer a member without records."""
+        leader = self.broker.records.leader_of(request.partition)
+        self.broker.answer(request_id, ShareResponse(error, leader))
+
+    def fetch(self, request_id: RequestId, request: ShareFetchRequest, now: int) -> None:
+        """Give a member records below the high watermark that nobody else has, once the group's state is loaded."""
+        if error := self.broker.records.check(request.partition, NO_EPOCH):
+            return self.answer(request_id, request, error)
+        key, replica = (request.group_id, request.partition), self.broker.replicas[request.partition]
+        share = self.shares.get(key)
+        if share is None or now - share.used_ms > self.settings.session_timeout_ms:
+            self.shares[key] = share = SharePartition(replica.state.leader_epoch, now)
+            self.load(request, replica, now)
+        share.used_ms = now
+        if share.start_offset == NO_OFFSET:
+            return self.answer(request_id, request, Error.COORDINATOR_LOAD_IN_PROGRESS)
+        lock = Lock(request.member_id, now + self.settings.record_lock_duration_ms)
+        acquired = share.acquire(lock, request.max_records, replica.high_watermark, now)
+        batches = dict.fromkeys(batch.data for offset in acquired for batch in replica.log.serve(offset, 1))
+        leader = replica.state.current_leader
+        return self.broker.answer(
+            request_id, ShareResponse(Error.NONE, leader, share.start_offset, acquired, (*batches,))
+        )
+
+    def load(self, request: ShareRequest, replica: Replica, now: int) -> None:
+        """Ask for a group's state, and name where it starts if it is new. After an error, the next fetch asks again."""
+        key, is_named = (request.group_id, request.partition), not self.settings.switches.start_offset_in_memory
+        share = self.shares[key]
+
+        def proceed(error: Error, _now: int) -> None:
+            if error and self.shares.get(key) is share:
+                del self.shares[key]
+            elif not error and share.start_offset == NO_OFFSET:
+                share.start_offset = replica.high_watermark
+
+        start_offset = replica.high_watermark if is_named else NO_OFFSET
+        self.persist(ShareGroupStateRequest(*key, share.leader_epoch, start_offset), proceed, now)
+
+    def acknowledge(self, request_id: RequestId, request: ShareAcknowledgeRequest, now: int) -> None:
+        """Release some records of a member, and confirm the others once the group's state has them."""
+        key, accepted = (request.group_id, request.partition), request.accepted
+        share = self.shares.get(key)
+        if error := self.broker.records.check(request.partition, NO_EPOCH):
+            return self.answer(request_id, request, error)
+        if share is None or not share.is_held_by(request.member_id, (*accepted, *request.released)):
+            return self.answer(request_id, request, Error.INVALID_RECORD_STATE)
+
+        def proceed(error: Error, _now: int) -> None:
+            share.release(accepted)
+            self.answer(request_id, request, error)
+
+        share.release(request.released)
+        share.hold(accepted)
+        if not accepted:
+            return proceed(Error.NONE, now)
+        return self.persist(
+            ShareGroupStateRequest(*key, share.leader_epoch, share.start_offset, accepted), proceed, now
+        )
+
+    def persist(self, request: ShareGroupStateRequest, proceed: Proceed, now: int) -> None:
+        """Ask a coordinator. Its answer counts only if the leader has not forgotten the group meanwhile."""
+        key, metadata = (request.group_id, request.partition), self.broker.metadata
+        share, logs = self.shares[key], metadata.topics[SHARE_STATE_TOPIC]
+        coordinator = metadata.partitions[logs[index_of(key_of(request), len(logs))]].leader
+
+        def take(_number: int, response: Response | None, later: int) -> None:
+            if self.shares.get(key) is not share:
+                return proceed(Error.NOT_LEADER_OR_FOLLOWER, later)
+            if not isinstance(response, ShareGroupStateResponse):
+                return proceed(Error.COORDINATOR_NOT_AVAILABLE, later)
+            if response.error is Error.FENCED_LEADER_EPOCH:
+                del self.shares[key]
+            share.learn(response.start_offset, response.acknowledged)
+            return proceed(response.error, later)
+
+        if coordinator is None:
+            take(0, None, now)
+        else:
+            self.ask(Exchange(coordinator, request, take), now)

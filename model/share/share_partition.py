@@ -1,0 +1,61 @@
+"""What the leader of a partition knows of one share group: which records are available, acquired or acknowledged.
+
+Source: kafka.server.share.SharePartition of Apache Kafka; KIP-932.
+Left out: the limits of deliveries and of locks; rejected records; offsets without a record, and transactions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from itertools import islice
+from typing import NamedTuple
+
+from logproof.model.events import NEVER
+from logproof.model.protocol import NO_OFFSET
+
+
+class Lock(NamedTuple):
+    """The member that has acquired a record, and until when."""
+
+    member: int
+    end_ms: int
+
+
+@dataclass(slots=True)
+class SharePartition:
+    """The records of a partition, from the group's start offset on. Locks are only in memory."""
+
+    leader_epoch: int
+    """The epoch in which the leader has asked for the group's state."""
+    used_ms: int
+    start_offset: int = NO_OFFSET
+    """`NO_OFFSET` until the state is loaded."""
+    acknowledged: set[int] = field(default_factory=set)
+    locks: dict[int, Lock] = field(default_factory=dict)
+
+    def acquire(self, lock: Lock, count: int, end_offset: int, now: int) -> tuple[int, ...]:
+        """Lock the first records that are neither acknowledged nor locked. Returns their offsets."""
+        self.locks = {offset: held for offset, held in self.locks.items() if now < held.end_ms}
+        offsets = range(self.start_offset, end_offset)
+        acquired = tuple(islice((n for n in offsets if n not in self.acknowledged and n not in self.locks), count))
+        self.locks.update(dict.fromkeys(acquired, lock))
+        return acquired
+
+    def is_held_by(self, member: int, offsets: Iterable[int]) -> bool:
+        """Whether some records are a member's to accept or release."""
+        return all(n in self.locks and self.locks[n].member == member and self.locks[n].end_ms < NEVER for n in offsets)
+
+    def hold(self, offsets: Iterable[int]) -> None:
+        """Give records to nobody while their acknowledgement is written."""
+        self.locks.update((offset, self.locks[offset]._replace(end_ms=NEVER)) for offset in offsets)
+
+    def release(self, offsets: Iterable[int]) -> None:
+        """Unlock records. Unless they are acknowledged, any member may get them."""
+        for offset in offsets:
+            self.locks.pop(offset, None)
+
+    def learn(self, start_offset: int, acknowledged: Iterable[int]) -> None:
+        """Take over what the coordinator has committed. Its answers may overtake each other."""
+        self.start_offset = max(self.start_offset, start_offset)
+        self.acknowledged = {offset for offset in (*self.acknowledged, *acknowledged) if offset >= self.start_offset}
