@@ -11,7 +11,7 @@ Left out: polls that return nothing.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 
 from logproof.checkers.history.anomalies.settings import Settings as HistorySettings
@@ -20,6 +20,7 @@ from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.history.history import Json
 from logproof.model.client.applications import Delivered, Polled, Sent
+from logproof.model.client.fetcher import Records
 from logproof.model.client.producer_batch import Outcome
 
 Seen = Sent | Delivered | Polled
@@ -78,12 +79,16 @@ def events_of(
 
 
 def place_events(
-    seen: Sequence[Seen], keys: Mapping[int, str] = ONE_PARTITION, *, is_durable: bool
+    seen: Sequence[Seen], keys: Mapping[int, str] = ONE_PARTITION, *, is_durable: bool, others: Iterable[Records] = ()
 ) -> Iterator[tuple[float, int, Event]]:
-    """Each event with its place in the history and its time. A poll began before what happened after its request."""
+    """Each event with its place in the history and its time. A poll began before what happened after its request.
+
+    A record is left out if nobody knows its partition. `others` are records that other applications have got.
+    """
     processes: dict[int, int] = {}
     operations: dict[int, Operation] = {}
-    homes = {int(r.value or b""): it.partition for it in seen if isinstance(it, Polled) for r in it.records}
+    polls = (*others, *(Records(it.partition, it.records) for it in seen if isinstance(it, Polled)))
+    homes = {int(record.value or b""): partition for partition, got in polls for record in got}
     homes |= {t: it.delivery.partition for it in seen if isinstance(it, Delivered) for t in it.delivery.tickets}
     for place, item in enumerate(seen):
         process = processes.setdefault(item.client, item.client)

@@ -79,9 +79,9 @@ def events_of_transactions(
     assert system.supervisor is not None
     outputs = {p: f"{OUTPUT_TOPIC}-{index}" for index, p in enumerate(system.cluster.metadata.topics[OUTPUT_TOPIC])}
     last = max((told.now for told in system.supervisor.told), default=0)
-    sends = place_events(
-        [*system.seen, *(it for it in read_all(system, last) if it.partition in keys)], keys, is_durable=True
-    )
+    seen = [*system.seen, *(it for it in read_all(system, last) if it.partition in keys)]
+    inputs = (records for attempt in system.supervisor.attempts for records in attempt.inputs)
+    sends = place_events(seen, keys, is_durable=True, others=inputs)
     placed = chain(sends, place_told(system.supervisor, {**keys, **outputs}, list(keys.values())), notes)
     return [(now, event) for _, now, event in sorted(placed, key=itemgetter(0))]
 
