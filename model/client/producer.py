@@ -243,7 +243,8 @@ class Producer:
         if error in OUTDATED_METADATA:
             self.needs_metadata = True
             self.update_leader(batch.partition, response.current_leader)
-        if error in FATAL or now >= batch.created_ms + self.settings.delivery_timeout_ms:
+        is_late = now >= batch.created_ms + self.settings.delivery_timeout_ms
+        if error in FATAL or is_late or batch.failures >= self.settings.retries:
             self.fail(batch, error)
             return
         if error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and self.sequences[batch.partition].reveals_gap(batch):

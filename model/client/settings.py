@@ -51,6 +51,7 @@ class ProducerSettings:
     max_in_flight_requests: int = 5
     request_timeout_ms: int = 30_000
     delivery_timeout_ms: int = 120_000
+    retries: int = (1 << 31) - 1
     retry_backoff_ms: int = 100
     retry_backoff_max_ms: int = 1_000
     metadata_max_age_ms: int = 300_000

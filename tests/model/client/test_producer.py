@@ -58,6 +58,17 @@ def test_a_batch_is_sent_when_linger_ms_have_passed_or_when_it_is_full() -> None
     assert [record.value for record in records(request.batch.data)] == [b"1", b"2"]
 
 
+@pytest.mark.parametrize("retries", [0, 2])
+def test_a_batch_fails_when_its_retries_are_used_up(retries: int) -> None:
+    producer = connected(replace(ONE_BY_ONE, retries=retries, enable_idempotence=False))
+    requests, attempts = send(producer, 0), 0
+    while requests:
+        attempts += 1
+        producer.handle_response(requests[0].number, Produced(Error.NOT_ENOUGH_REPLICAS), 500 * (attempts - 1), 0)
+        requests = producer.poll(500 * attempts, 0)
+    assert (attempts, outcomes(producer)) == (retries + 1, [(0, Outcome.FAILED)])
+
+
 def test_a_full_buffer_blocks_the_application_until_memory_is_free_or_max_block_ms_have_passed() -> None:
     producer = connected(replace(ONE_BY_ONE, buffer_memory=2 * 83, max_block_ms=300))
     (first,) = send(producer, 0)
