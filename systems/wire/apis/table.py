@@ -42,9 +42,15 @@ async def api_versions(call: Call) -> Fields:
         {"api_key": key, "min_version": api.lowest if key else 0, "max_version": api.highest}
         for key, api in APIS.items()
     ]
-    level = call.site.cluster.transaction_version
-    feature = {"name": "transaction.version", "max_version": 2, "min_version_level": level, "max_version_level": level}
-    features = {"supported_features": [feature], "finalized_features": [feature], "finalized_features_epoch": 1}
+    levels = (
+        ("transaction.version", 2, call.site.cluster.transaction_version),
+        ("eligible.leader.replicas.version", 1, 1),
+    )
+    listed = [
+        {"name": name, "max_version": highest, "min_version_level": level, "max_version_level": level}
+        for name, highest, level in levels
+    ]
+    features = {"supported_features": listed, "finalized_features": listed, "finalized_features_epoch": 1}
     return {"api_keys": keys} | (features if call.version >= 4 else {})
 
 
