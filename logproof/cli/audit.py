@@ -1,4 +1,4 @@
-"""`logproof audit`: are the disks of a cluster intact? It only reads."""
+"""`logproof audit`: can the settings of a cluster lose messages, and are its disks intact? It only reads."""
 
 from __future__ import annotations
 
@@ -6,8 +6,12 @@ import json
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
+from logproof.checkers.audit.settings.risks import HARMS
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.verdict import EXIT_CODES, UserError
+from logproof.cli.connection import add_command_config, connection_settings
+
+TIMEOUT_MS = 900_000
 
 
 def add(parser: ArgumentParser) -> None:
@@ -17,23 +21,66 @@ def add(parser: ArgumentParser) -> None:
     )
     parser.add_argument("--html", type=Path, metavar="FILE", help="also write a page")
     parser.add_argument("--json", action="store_true", help="print one JSON object")
+    settings = parser.add_argument_group("settings")
+    settings.add_argument("--bootstrap", metavar="HOST:PORT", help="audit the settings of this running cluster")
+    settings.add_argument(
+        "--client", action="extend", nargs="+", default=[], metavar="[LIBRARY:]FILE",
+        help="properties of producers or consumers, or just a library for its defaults (java)",
+    )  # fmt: skip
+    add_command_config(settings)
+    settings.add_argument("--topic", action="append", default=[], metavar="NAME", help="only this topic; repeatable")
+    settings.add_argument("--fail-on", metavar="HARMS", help=f"what makes the exit code 1 ({','.join(HARMS)})")
     disks = parser.add_argument_group("disks")
     disks.add_argument(
         "--compacted", action="append", default=[], metavar="TOPIC", help="gaps in this topic are no fault; repeatable"
     )
     disks.add_argument(
-        "--transaction-max-timeout-ms", type=int, default=900_000, metavar="N", help="the brokers' setting (900000)"
+        "--transaction-max-timeout-ms", type=int, default=TIMEOUT_MS, metavar="N", help="the brokers' setting (900000)"
     )
 
 
 def run(arguments: Namespace) -> int:
-    """Returns 0 if all is well, 1 if something is damaged, and 2 if something could not be read or decided."""
+    """Returns 0 if all is well, 1 if something is wrong, and 2 if something could not be read or decided."""
     refuse_unwritable(arguments.html)
-    if not arguments.directories:
-        raise UserError(
-            "name the log directories of the brokers, as in: logproof audit /copies/broker-1 /copies/broker-2"
-        )
-    return audit_directories(arguments)
+    of_disks = arguments.directories or arguments.compacted or arguments.transaction_max_timeout_ms != TIMEOUT_MS
+    of_settings = arguments.client or arguments.command_config or arguments.topic or arguments.fail_on
+    if arguments.bootstrap and not of_disks:
+        return audit_cluster(arguments)
+    if arguments.directories and not (of_settings or arguments.bootstrap):
+        return audit_directories(arguments)
+    raise UserError(
+        "name the log directories of the brokers, as in: logproof audit /copies/broker-1 /copies/broker-2; or else a "
+        "cluster, with the options for settings, as in: logproof audit --bootstrap localhost:9092 --client FILE"
+    )
+
+
+def audit_cluster(arguments: Namespace) -> int:
+    """Audit settings."""
+    from logproof.checkers.audit.settings.audit import audit_settings  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.audit.settings.clients import client_of, read_client  # noqa: PLC0415
+    from logproof.reports import settings_audit  # noqa: PLC0415
+    from logproof.reports.paragraphs import text_width  # noqa: PLC0415
+    from logproof.systems.brokers.cluster_facts import read_cluster  # noqa: PLC0415
+    from logproof.systems.kafka_client.library import Endpoint  # noqa: PLC0415
+
+    asked = HARMS if arguments.fail_on is None else arguments.fail_on.split(",")
+    if not set(asked) <= set(HARMS):
+        raise UserError(f"--fail-on {arguments.fail_on}: choose from {', '.join(HARMS)}, with commas between them")
+    clients = [read_client(argument) for argument in arguments.client]
+    settings = connection_settings(arguments.command_config, (client.properties for client in clients))
+    if not any(client.producer for client in clients):
+        clients.append(client_of("the defaults of java", None, {}))
+    cluster = read_cluster(Endpoint(arguments.bootstrap, settings), arguments.topic)
+    result = audit_settings(cluster, clients, [harm for harm in HARMS if harm in asked])
+    lines = (
+        [json.dumps(settings_audit.as_json(result))]
+        if arguments.json
+        else settings_audit.lines_of(result, text_width())
+    )
+    print("\n".join(lines))
+    if arguments.html is not None:
+        write_atomically(arguments.html, settings_audit.as_page(result).encode())
+    return EXIT_CODES[result.verdict]
 
 
 def audit_directories(arguments: Namespace) -> int:

@@ -95,7 +95,11 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
     "recipes": ("recipes", "recipes acks-1"),
     "systems": ("systems list", "systems install kafka"),
     "groups": ("groups --seeds 300", "groups /var/kafka/__consumer_offsets-13"),
-    "audit": ("audit /copies/broker-1 /copies/broker-2 /copies/broker-3", "audit /var/kafka/orders-0 --html page.html"),
+    "audit": (
+        "audit --bootstrap localhost:9092 --client producer.properties",
+        "audit /copies/broker-1 /copies/broker-2 /copies/broker-3",
+        "audit /var/kafka/orders-0 --html page.html",
+    ),
     "init": ("init", "init --app tests/logproof"),
 }
 """What the help of each command shows after `logproof`."""

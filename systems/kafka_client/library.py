@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -20,6 +21,8 @@ DEFAULT = -1
 """In place of a replication factor: that of the cluster."""
 Foreign = Any
 """An object of confluent-kafka, which has no types."""
+SECRET = re.compile(r"password|passphrase|secret|key\.pem|\.config$")
+"""The names of settings whose values are never shown."""
 _LOGGER = logging.getLogger("logproof.librdkafka")
 _LOGGER.addHandler(logging.NullHandler())
 _LOGGER.propagate = False
@@ -35,12 +38,20 @@ class Endpoint:
     """
 
     bootstrap: str
-    settings: Mapping[str, str] = field(default_factory=dict)
+    settings: Mapping[str, str] = field(default_factory=dict, repr=False)
     prefix: str = ""
 
     def config(self) -> dict[str, Foreign]:
         """The settings that all clients share."""
         return {**self.settings, "bootstrap.servers": self.bootstrap, **QUIET}
+
+    def error(self, text: object) -> UserError:
+        """An error about the cluster. The library and brokers may quote settings, so secrets are blanked out."""
+        secrets = (value for name, value in self.settings.items() if value and SECRET.search(name))
+        message = str(text)
+        for secret in sorted(secrets, key=len, reverse=True):
+            message = message.replace(secret, "***")
+        return UserError(f"{self.bootstrap}: {message}")
 
 
 def library() -> Foreign:
@@ -53,15 +64,34 @@ def library() -> Foreign:
         ) from error
 
 
-def admin_client(at: Endpoint) -> Foreign:
+def admin_client(at: Endpoint, **more: object) -> Foreign:
     """A client for administration. Raises UserError for settings that the library refuses."""
     try:
-        return _admin().AdminClient(at.config())
+        return admin_library().AdminClient(at.config() | more)
     except library().KafkaException as error:
-        raise UserError(f"{at.bootstrap}: {error.args[0].str()}") from error
+        raise at.error(error.args[0].str()) from None
 
 
-def _admin() -> Foreign:
+def connect_admin(at: Endpoint, seconds: float) -> tuple[Foreign, Foreign]:
+    """A client that creates no topic by asking for it, and the metadata of all topics.
+
+    Raises UserError, with the reason, as soon as all addresses refuse the client, or after `seconds`.
+    """
+    errors, codes = list[Foreign](), library().KafkaError
+    admin = admin_client(at, error_cb=errors.append, **{"allow.auto.create.topics": False})
+    end, timeout = now() + seconds, 1.0
+    while now() < end and not any(it.code() == codes._ALL_BROKERS_DOWN for it in errors):
+        with suppress(library().KafkaException):
+            return admin, admin.list_topics(timeout=timeout)
+        admin.poll(0)
+        timeout = min(2 * timeout, max(end - now(), PAUSE_SECONDS))
+    reasons = [it.str() for it in errors if it.code() != codes._ALL_BROKERS_DOWN]
+    guess = "is it a broker, and does it need SASL or TLS? --command-config FILE sets security.protocol"
+    raise at.error(f"no broker has answered: {reasons[-1] if reasons else guess}")
+
+
+def admin_library() -> Foreign:
+    """The package confluent_kafka.admin."""
     library()
     return import_module("confluent_kafka.admin")
 
@@ -70,7 +100,7 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
     """Create topics, and wait until every partition has a leader. Raises UserError if the cluster refuses."""
     admin = admin_client(at)
     requested = [
-        _admin().NewTopic(at.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings))
+        admin_library().NewTopic(at.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings))
         for name in topics.names
     ]
     try:
@@ -152,7 +182,7 @@ def defaults_of(at: Endpoint) -> tuple[int, dict[str, str]]:
         end = now() + 30
         while True:
             try:
-                (config,) = admin.describe_configs([_admin().ConfigResource("topic", at.prefix + name)]).values()
+                (config,) = admin.describe_configs([admin_library().ConfigResource("topic", at.prefix + name)]).values()
                 values = {key: entry.value for key, entry in config.result(30).items()}
                 return len(admin.list_topics(timeout=10).topics[at.prefix + name].partitions[0].replicas), values
             except (library().KafkaException, KeyError) as error:  # the broker may not have heard of the topic yet

@@ -20,6 +20,7 @@ from logproof.systems.system import Refused
 ANSWER_SECONDS = 60.0
 ANSWER_MILLISECONDS = 50_000
 """How long a broker waits for the controller. It must answer before this program gives up."""
+CORRELATION_ID_BYTES = 4
 ELECTION_NOT_NEEDED = 84
 METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 3, 8, 9, 10
 CREATE_TOPICS, DELETE_TOPICS, ELECT_LEADERS, ALTER_PARTITION_REASSIGNMENTS = 19, 20, 43, 45
@@ -44,9 +45,6 @@ class Answer:
         self._data = data
         self._at = 0
         self._flexible = flexible
-        self.number("i")
-        if flexible:
-            self.skip_tags()
 
     def number(self, form: str) -> int:
         """Read an integer: b, h, i or q for 1, 2, 4 or 8 bytes."""
@@ -68,9 +66,14 @@ class Answer:
         """Read an array of ids."""
         return tuple(self.number("i") for _ in range(self.length()))
 
-    def skip_tags(self) -> None:
-        """Skip the tagged fields. There must be none."""
-        assert self._varint() == 0
+    def tags(self) -> dict[int, Answer]:
+        """Read the tagged fields."""
+        found = {}
+        for _ in range(self._varint()):
+            tag, size = self._varint(), self._varint()
+            found[tag] = Answer(self._data[self._at : self._at + size], flexible=True)
+            self._at += size
+        return found
 
     def _varint(self) -> int:
         value = shift = 0
@@ -90,7 +93,10 @@ def ask(port: int, key: int, version: int, body: bytes, *, flexible: bool = Fals
             data = stream.read(*struct.unpack(">i", size)) if len(size) == 4 else b""
     if not data:
         raise ConnectionError(f"the broker on port {port} has closed the connection")
-    return Answer(data, flexible=flexible)
+    answer = Answer(data[CORRELATION_ID_BYTES:], flexible=flexible)
+    if flexible:
+        answer.tags()
+    return answer
 
 
 def create_topic(
@@ -150,8 +156,8 @@ def reassign(port: int, topic: str, partition: int, replicas: Sequence[int]) -> 
             answer.number("i")
             require_success(answer.number("h"), f"reassignment of {topic}-{partition}")
             answer.text()
-            answer.skip_tags()
-        answer.skip_tags()
+            answer.tags()
+        answer.tags()
 
 
 def describe_topic(port: int, topic: str | None) -> tuple[tuple[int, ...], dict[int, PartitionState]]:

@@ -69,7 +69,7 @@ def _send(port: int, key: int, of: tuple[str, str], entries: Sequence[bytes]) ->
         answer.number("i")
         require_success(answer.number("h"), f"state of {of[0]}")
         answer.text()
-        answer.skip_tags()
+        answer.tags()
 
 
 def _ask(port: int, key: int, of: tuple[str, str], entries: Sequence[bytes]) -> Answer:

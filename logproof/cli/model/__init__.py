@@ -18,6 +18,6 @@ def add(parser: ArgumentParser) -> None:
 
 
 def run(arguments: Namespace) -> int:
-    """Run the module of a topic, which is imported only now. Returns 0."""
-    import_module(f"{__name__}.{arguments.topic}").run(arguments)
-    return 0
+    """Run the module of a topic, which is imported only now. Returns its exit code, or 0 if it has none."""
+    code: int | None = import_module(f"{__name__}.{arguments.topic}").run(arguments)
+    return code or 0

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from logproof.checkers.audit.settings.risks import FAILURES
 from logproof.cli.model.units import count, positive_seconds, rate, seconds, size
 
 
@@ -84,6 +85,23 @@ def add_compression(parser: ArgumentParser) -> None:
     parser.add_argument("--speed", action="store_true", help="also measure how fast this machine encodes batches")
 
 
+def add_failure(parser: ArgumentParser) -> None:
+    """The failure, and the settings of the topic and of its producer."""
+    parser.add_argument("name", choices=FAILURES, metavar="FAILURE", help=", ".join(FAILURES))
+    parser.add_argument("--replicas", type=count, default=3, metavar="N", help="replication factor (3)")
+    parser.add_argument("--min-isr", type=count, default=2, metavar="N", help="min.insync.replicas (2)")
+    parser.add_argument("--acks", choices=("0", "1", "all"), default="all", help="idempotence needs all (all)")
+    for name, text in (
+        ("--unclean", "unclean.leader.election.enable=true"),
+        ("--no-elr", "a cluster without eligible leader replicas (KIP-966), such as Kafka 3"),
+        ("--no-idempotence", "enable.idempotence=false"),
+        ("--no-retries", "retries=0, which rules idempotence out"),
+        ("--one-in-flight", "the producer sends a batch only when the one before has an outcome"),
+    ):
+        parser.add_argument(name, action="store_true", help=text)
+    parser.add_argument("--out", type=Path, metavar="FILE", help="write the history, for `logproof check`")
+
+
 TOPICS: Mapping[str, Topic] = {
     "cap": Topic("what clients get from Kafka while the network is partitioned, for each setting", add_nothing),
     "causality": Topic("which messages of a recorded history were read before their causes", add_causality),
@@ -91,6 +109,7 @@ TOPICS: Mapping[str, Topic] = {
     "durability": Topic(
         "how likely acknowledged records are lost, and for how long writes are refused", add_durability
     ),
+    "failure": Topic("what one failure does to acknowledged messages, with given settings", add_failure),
     "throughput": Topic(
         "how many bytes per second a topic can take, what the limit is, and what would raise it", add_throughput
     ),

@@ -1,0 +1,178 @@
+"""What a client does with the settings of its file, and with the defaults of its library.
+
+Source: ProducerConfig of Apache Kafka 4.4.0 and 2.8.2; the table of properties of librdkafka 2.16; KafkaProducer of
+kafka-python 3.0 and 2.3; AIOKafkaProducer and Sender of aiokafka 0.15.
+Left out: frameworks with names and defaults of their own, such as Spring, Kafka Connect and Kafka Streams.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final, Literal
+
+from logproof.checkers.audit.settings.properties import Properties, Property, parse_properties, read_text
+from logproof.checkers.audit.settings.risks import Acks, Producer
+from logproof.checkers.verdict import UserError
+
+ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT, TRANSACTIONAL_ID = JUDGED = (
+    "acks", "enable.idempotence", "retries", "max.in.flight.requests.per.connection", "transactional.id",
+)  # fmt: skip
+"""The settings that decide the answers, by Java's names."""
+IN_FLIGHT_MAX: Final = 5
+"""The most that idempotence allows."""
+
+
+@dataclass(frozen=True, slots=True)
+class Library:
+    """The defaults of a client library. All of them retry by default, and allow five or more requests in flight."""
+
+    acks: Acks
+    is_idempotent: bool
+    names: Mapping[str, str]
+    """Java's name for each of its settings that is judged."""
+    pipelines: Literal["always", "never", "unless limited"] = "unless limited"
+    """librdkafka prepares the next request before it has the answer, so this overtakes a retry even with a limit."""
+
+
+JAVA_NAMES: Final = {name: name for name in JUDGED}
+PYTHON_NAMES: Final = {name.replace(".", "_"): name for name in JUDGED}
+ALIASES: Final = {"request.required.acks": ACKS, "message.send.max.retries": RETRIES, "max.in.flight": IN_FLIGHT}
+AIOKAFKA_NAMES: Final = {name: java for name, java in PYTHON_NAMES.items() if java not in (RETRIES, IN_FLIGHT)}
+LIBRARIES: Final[Mapping[str, Library]] = {
+    "java": Library("all", is_idempotent=True, names=JAVA_NAMES),
+    "java-2": Library("1", is_idempotent=False, names=JAVA_NAMES),
+    "librdkafka": Library("all", is_idempotent=False, names=JAVA_NAMES | ALIASES, pipelines="always"),
+    "kafka-python": Library("all", is_idempotent=True, names=PYTHON_NAMES),
+    "kafka-python-2": Library("1", is_idempotent=False, names=PYTHON_NAMES),
+    "aiokafka": Library("1", is_idempotent=False, names=AIOKAFKA_NAMES, pipelines="never"),
+}
+OTHER_NAMES: Final = {"confluent-kafka": "librdkafka", "kcat": "librdkafka"}
+
+OF_JAVA: Final = re.compile(
+    r"(key|value)\.(de)?serializer|sasl\.jaas\.config|ssl\.truststore\..*|ssl\.keystore\.(type|key|certificate\.chain)"
+    r"|buffer\.memory|max\.block\.ms|max\.poll\.records|max\.request\.size"
+)
+OF_LIBRDKAFKA: Final = re.compile(
+    r"request\.required\.acks|message\.(send\.max\.retries|timeout\.ms|max\.bytes)|max\.in\.flight|queue\.buffering\..*"
+    r"|sasl\.(username|password|mechanisms|oauthbearer\.method)|ssl\.(ca|certificate|key)\.(location|pem)"
+    r"|metadata\.broker\.list|batch\.num\.messages|compression\.codec"
+)
+OF_PYTHON: Final = re.compile(r"(bootstrap|enable|security|sasl|ssl|max|transactional|linger|client|group)_[a-z_]+")
+OF_CONSUMERS: Final = re.compile(r"group\.(id|protocol|instance\.id)|(key|value)\.deserializer|auto\.offset\.reset")
+OF_ANY_CLIENT: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
+LOOKS_JUDGED: Final = re.compile(
+    r"(^|\.)(acks|idempoten(ce|t)|max\.in\.flight|transaction(al)?\.id)(\.|$)|(^|producer\.|kafka\.|send\.max\.)retries$"
+)
+VALUES: Final[Mapping[str, Mapping[str, Acks | bool]]] = {
+    ACKS: {"0": "0", "1": "1", "-1": "all", "all": "all"},
+    IDEMPOTENCE: {"true": True, "false": False, "1": True, "0": False},
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Client:
+    """An application's client, as far as its settings tell."""
+
+    name: str
+    library: str
+    is_library_assumed: bool
+    producer: Producer | None
+    """None for a consumer."""
+    is_transactional: bool = False
+    in_flight: int = IN_FLIGHT_MAX
+    properties: Properties = field(default_factory=dict, repr=False)
+
+    def value(self, name: str) -> str:
+        """A setting by Java's name, in lower case. Empty if the file lacks it."""
+        found = self.properties.get(name) or self.properties.get(name.replace(".", "_"))
+        return "" if found is None else found.value.lower()
+
+    def own_name(self, name: str) -> str:
+        """What its library calls a setting of producers."""
+        return next((own for own, java in LIBRARIES[self.library].names.items() if java == name), name)
+
+
+def read_client(argument: str) -> Client:
+    """The client of an argument FILE, LIBRARY:FILE or LIBRARY. Raises UserError."""
+    prefix, colon, rest = argument.partition(":")
+    library = OTHER_NAMES.get(prefix, prefix)
+    if library in LIBRARIES and not colon:
+        return client_of(f"the defaults of {argument}", library, {})
+    if library not in LIBRARIES and not Path(argument).exists() and re.fullmatch(r"[\w-]{2,}", prefix):
+        raise UserError(f"--client {prefix}: is neither a file nor one of the libraries {', '.join(LIBRARIES)}")
+    path = Path(rest if library in LIBRARIES else argument)
+    named = library if library in LIBRARIES else None
+    properties, told = read_properties(path, named)
+    if named is None and told == "kafka-python":
+        raise UserError(f"{path}: has Python's names; say whose: kafka-python:{path} or aiokafka:{path}")
+    return client_of(str(path), told, properties)
+
+
+def read_properties(path: Path, library: str | None = None) -> tuple[Properties, str | None]:
+    """The settings in a file, and the library: that which is given, or else the one whose names it has, if any."""
+    text = read_text(path)
+    properties = parse_properties(text, str(path))
+    if not any(OF_ANY_CLIENT.fullmatch(name) for name in properties):
+        raise UserError(f"{path}: has no setting of a Kafka client; it must have lines such as acks=all")
+    marks = {"java": OF_JAVA, "librdkafka": OF_LIBRDKAFKA, "kafka-python": OF_PYTHON}
+    told = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
+    if library is None and len(told) > 1:
+        raise UserError(f"{path}: has names of {' and of '.join(told)}; say who reads it, as in {told[0]}:{path}")
+    library = library or next(iter(told), None)
+    is_java = library is None or library.startswith("java")
+    return properties if is_java else parse_properties(text, str(path), has_escapes=False), library
+
+
+def client_of(name: str, library: str | None, properties: Properties) -> Client:
+    """A client with these settings. Java's is assumed if the library is not known. Raises UserError."""
+    is_assumed, library = library is None, library or "java"
+    given = judged_settings(properties, library)
+    is_consumer = any(OF_CONSUMERS.fullmatch(key.replace("_", ".")) for key in properties)
+    if is_consumer and not given and not any(key.endswith((".serializer", "_serializer")) for key in properties):
+        return Client(name, library, is_assumed, None, properties=properties)
+    in_flight = count_of(given.get(IN_FLIGHT), least=1, default=IN_FLIGHT_MAX)
+    producer = producer_of(given, LIBRARIES[library], in_flight)
+    return Client(name, library, is_assumed, producer, TRANSACTIONAL_ID in given, in_flight, properties)
+
+
+def judged_settings(properties: Properties, library: str) -> Properties:
+    """The settings that decide the answers, by Java's names. One that only looks like them is refused, not ignored."""
+    names = LIBRARIES[library].names
+    for key, found in properties.items():
+        words = re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", key)
+        if key not in names and LOOKS_JUDGED.search(".".join(words).lower()):
+            shown = key if re.fullmatch(r"[\w.\"'{-]{1,100}", key) else "this"
+            raise UserError(f"{found.place}: {shown} is no setting of {library}; its names are {', '.join(names)}")
+    return {names[key]: it for key, it in properties.items() if key in names and (it.value or "transaction" not in key)}
+
+
+def producer_of(given: Properties, library: Library, in_flight: int) -> Producer:
+    """What a library makes of settings. A conflict switches idempotence off, unless that was asked for."""
+    acks, asked = choice_of(given.get(ACKS), ACKS), choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
+    does_retry = count_of(given.get(RETRIES), least=0, default=1) > 0
+    conflicts = {ACKS: acks in ("0", "1"), RETRIES: not does_retry, IN_FLIGHT: in_flight > IN_FLIGHT_MAX}
+    is_needed = asked is True or TRANSACTIONAL_ID in given
+    for name, is_conflict in (conflicts | {IDEMPOTENCE: asked is False}).items():
+        if is_needed and is_conflict:
+            given[name].refuse("a producer with idempotence or transactions does not start with this")
+    is_idempotent = is_needed or (library.is_idempotent and asked is None and not any(conflicts.values()))
+    is_pipelined = library.pipelines == "always" or (library.pipelines != "never" and in_flight > 1)
+    default: Acks = "all" if is_idempotent else library.acks
+    return Producer(acks if isinstance(acks, str) else default, is_idempotent, does_retry, is_pipelined)
+
+
+def choice_of(found: Property | None, name: str) -> Acks | bool | None:
+    """The value of a setting that has few."""
+    if found is not None and found.value.lower() not in VALUES[name]:
+        found.refuse("must be all, -1, 0 or 1" if name == ACKS else "must be true or false")
+    return None if found is None else VALUES[name][found.value.lower()]
+
+
+def count_of(found: Property | None, *, least: int, default: int) -> int:
+    """The value of a setting that is a number."""
+    if found is not None and not (re.fullmatch(r"\d{1,19}", found.value) and int(found.value) >= least):
+        found.refuse(f"must be a whole number, {least} or more")
+    return default if found is None else int(found.value)

@@ -1,0 +1,96 @@
+"""Which of the bugs that logproof has found in Apache Kafka a cluster and its clients have the features for.
+
+Left out: the version of the cluster, which brokers don't tell; what only the code of an application decides.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from logproof.checkers.audit.settings.clients import Client
+from logproof.checkers.audit.settings.cluster import ClusterFacts
+from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+
+
+class Usage(NamedTuple):
+    """A cluster, and clients of it."""
+
+    cluster: ClusterFacts
+    clients: Sequence[Client]
+
+    def has_topic(self, name: str) -> bool:
+        """Whether a topic exists."""
+        return any(topic.name == name for topic in self.cluster.topics)
+
+    def has_setting(self, name: str) -> bool:
+        """Whether a setting is true for some topic."""
+        return any(topic.config.get(name, "").lower() == "true" for topic in self.cluster.topics)
+
+    def is_replicated(self) -> bool:
+        """Whether some partition has followers."""
+        return any(len(it.replicas) > 1 for topic in self.cluster.topics for it in topic.partitions)
+
+    def has_java_producer(self, in_flight: int) -> bool:
+        """Whether an idempotent producer of Apache Kafka allows at least so many requests in flight."""
+        java = (it for it in self.clients if it.library.startswith("java") and it.in_flight >= in_flight)
+        return any(it.producer is not None and it.producer.is_idempotent for it in java)
+
+    def has_old_transactions(self) -> bool:
+        """Whether transactions have version 1, because of the cluster or of a library."""
+        features, users = self.cluster.features, [it for it in self.clients if it.is_transactional]
+        is_old = features is not None and features.get("transaction.version", 0) < 2
+        return any(it.library != "java" for it in users) or (is_old and self.has_transactions())
+
+    def has_transactions(self) -> bool:
+        """Whether somebody uses them."""
+        return self.has_topic(TRANSACTIONS_TOPIC) or any(it.is_transactional for it in self.clients)
+
+    def has_groups(self) -> bool:
+        """Whether somebody commits offsets."""
+        return self.has_topic(OFFSETS_TOPIC) or any(it.value("group.id") for it in self.clients)
+
+    def has_modern_groups(self) -> bool:
+        """Whether somebody has the protocol of KIP-848."""
+        return self.cluster.has_modern_groups or any(it.value("group.protocol") == "consumer" for it in self.clients)
+
+    def has_static_cooperative_members(self) -> bool:
+        """Whether a consumer has a group.instance.id and the cooperative assignor."""
+        static = (it for it in self.clients if it.value("group.instance.id"))
+        return any("cooperative" in it.value("partition.assignment.strategy") for it in static)
+
+
+CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]] = {
+    "replicated topics": (Usage.is_replicated, ("returning-leader", "deaf-broker")),
+    "unclean elections": (lambda it: it.has_setting("unclean.leader.election.enable"), ("overlooked-truncation",)),
+    "Java's idempotent producer with several requests in flight": (
+        lambda it: it.has_java_producer(2), ("suspended-producer",),
+    ),
+    "Java's idempotent producer with more than two requests in flight": (
+        lambda it: it.has_java_producer(3), ("overtaken-batches",),
+    ),
+    "transactions": (Usage.has_transactions, ("missed-marker",)),
+    "transactions of version 1": (Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker")),
+    "committed offsets": (
+        Usage.has_groups,
+        ("forgotten-offsets", "outdated-offsets", "paused-coordinator", "missed-high-watermark", "reused-topic-name"),
+    ),
+    "group.protocol=consumer": (
+        Usage.has_modern_groups,
+        ("unloadable-offsets", "rewound-offsets", "expired-offsets", "forgotten-owner", "missed-upgrade",
+         "early-upgrade", "overlooked-rebalance"),
+    ),
+    "static members with the cooperative assignor": (Usage.has_static_cooperative_members, ("abandoned-partition",)),
+    "share groups": (
+        lambda it: it.has_topic("__share_group_state"),
+        ("forgotten-share-state", "returning-share-leader", "share-group-start"),
+    ),
+    "tiered storage": (lambda it: it.has_setting("remote.storage.enable"), ("orphaned-remote-data",)),
+}  # fmt: skip
+"""For each feature, whether it is in use, and the findings that need it."""
+
+
+def findings_for(cluster: ClusterFacts, clients: Sequence[Client]) -> dict[str, tuple[str, ...]]:
+    """The names of the findings that apply, by the feature that they need."""
+    usage = Usage(cluster, clients)
+    return {feature: names for feature, (is_used, names) in CONDITIONS.items() if is_used(usage)}

@@ -1,0 +1,83 @@
+"""Reads the settings of a client from a properties file. No error quotes a line, since it may have a secret.
+
+Source: java.util.Properties.load; for librdkafka, which has no format of its own, that of kcat -F.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final, NoReturn
+
+from logproof.checkers.files.decompress import peek, read_chunks
+from logproof.checkers.verdict import UserError
+
+BYTES_MAX: Final = 1 << 20
+BLANKS: Final = " \t\f\xa0"
+ENTRY: Final = re.compile(rf"((?:\\.|[^\\=:{BLANKS}])*)[{BLANKS}]*[=:]?[{BLANKS}]*(.*)", re.DOTALL)
+ESCAPE: Final = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
+CONTROLS: Final[Mapping[str, str]] = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
+WORD: Final = re.compile(r"[\w.${}'\"-]{0,40}")
+
+
+@dataclass(frozen=True, slots=True)
+class Property:
+    """A setting, and where it stands."""
+
+    name: str = field(repr=False)
+    value: str = field(repr=False)
+    place: str
+
+    def refuse(self, right: str) -> NoReturn:
+        """Raise UserError for the value of a setting that is no secret. What follows its first word may be one."""
+        word = self.value[: len(WORD.findall(self.value)[0])]
+        raise UserError(f"{self.place}: {self.name}={word}{'...' * (word != self.value)}: {right}")
+
+
+Properties = Mapping[str, Property]
+
+
+def read_text(path: Path) -> str:
+    """The text of a small file. Raises UserError."""
+    data, _ = peek(read_chunks(path), BYTES_MAX + 1)
+    if len(data) > BYTES_MAX or b"\0" in data:
+        raise UserError(f"{path}: is no properties file, which is a text of at most {BYTES_MAX >> 20} MiB")
+    try:
+        return data.decode()
+    except UnicodeDecodeError:
+        return data.decode("latin-1")
+
+
+def parse_properties(text: str, name: str, *, has_escapes: bool = True) -> Properties:
+    """The settings in a text, in order; of equal names, the last one. Backslashes are escapes only for Java."""
+    found = dict[str, Property]()
+    for number, line in logical_lines(text, has_escapes=has_escapes):
+        key, value = ENTRY.findall(line)[0]
+        if has_escapes:
+            key, value = unescape(key), unescape(value)
+        found.pop(key, None)
+        found[key] = Property(key, value.strip(), f"{name}, line {number}")
+    return found
+
+
+def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:
+    """The lines that are no comments, with those that continue them."""
+    first, joined = 0, ""
+    for number, line in enumerate((*re.split(r"\r\n|[\r\n]", text), ""), 1):
+        part = line.lstrip(BLANKS + "\ufeff")
+        if not joined and (not part or part[0] in "#!"):
+            continue
+        first = first if joined else number
+        if has_escapes and (len(part) - len(part.rstrip("\\"))) % 2:
+            joined += part[:-1]
+        else:
+            yield first, joined + part
+            joined = ""
+
+
+def unescape(text: str) -> str:
+    """What a text with Java's escapes stands for."""
+    plain = ESCAPE.sub(lambda it: chr(int(it[1][1:], 16)) if it[1][1:] else CONTROLS.get(it[1], it[1]), text)
+    return plain.encode("utf-16", "surrogatepass").decode("utf-16", "replace")

@@ -1,0 +1,131 @@
+"""What the settings of a topic and of its producer allow to happen, and what to set against it.
+
+These failures are considered: the network may delay, lose and cut anything; brokers may hang and restart cleanly; and
+one broker may crash and lose its data, be it a disk or what it had not flushed.
+
+Source: Apache Kafka's documentation of the settings; Partition.effectiveMinIsr; KIP-98, KIP-966.
+Left out: applications that send a message again; retention and compaction, which remove messages on purpose.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import accumulate
+from typing import Final, Literal, NamedTuple
+
+Acks = Literal["0", "1", "all"]
+Harm = Literal["lost", "repeated", "reordered"]
+HARMS: Final[tuple[Harm, ...]] = ("lost", "repeated", "reordered")
+
+
+@dataclass(frozen=True, slots=True)
+class Producer:
+    """What a producer does, whatever its library calls it."""
+
+    acks: Acks = "all"
+    is_idempotent: bool = True
+    does_retry: bool = True
+    is_pipelined: bool = True
+    """Whether it sends a batch to a partition while the one before has no answer."""
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """The settings of a partition, of its cluster and of a producer."""
+
+    replicas: int = 3
+    min_insync_replicas: int = 2
+    is_unclean: bool = False
+    """unclean.leader.election.enable"""
+    has_elr: bool = True
+    """Whether the cluster has eligible leader replicas (KIP-966)."""
+    producer: Producer = Producer()
+
+    @property
+    def min_isr(self) -> int:
+        """The min.insync.replicas that takes effect."""
+        return min(self.min_insync_replicas, self.replicas)
+
+    @property
+    def needed_for_write(self) -> int:
+        """How many replicas must be in sync for a write to be acknowledged."""
+        return self.min_isr if self.producer.acks == "all" else 1
+
+
+class Failure(NamedTuple):
+    """What a failure can do, and how."""
+
+    harm: Harm
+    story: str
+
+
+FAILURES: Final[Mapping[str, Failure]] = {
+    "leader-restarts": Failure("lost", "the leader restarts, and with acks=0 nobody notices what it did not take"),
+    "leader-cut-off": Failure("lost", "a leader that is cut off acknowledges what its successor never gets"),
+    "unclean-election": Failure("lost", "the replicas in sync fail, and one that lacks messages is elected"),
+    "last-replica": Failure("lost", "the last replica in sync loses its disk or its power"),
+    "lost-answer": Failure("repeated", "an answer is lost, and the producer sends the batch again"),
+    "refused-request": Failure("reordered", "a batch is refused during an election, and later ones overtake its retry"),
+    "slow-request": Failure("reordered", "a batch is slow, while the leader changes and changes back"),
+}
+
+
+def failures_of(setup: Setup) -> list[str]:
+    """The failures that do harm with these settings. For each harm, the likeliest one comes first."""
+    producer, is_replicated = setup.producer, setup.replicas > 1
+    resends = producer.does_retry and producer.acks != "0" and not producer.is_idempotent
+    overlaps = (producer.is_pipelined or producer.acks == "0") and not producer.is_idempotent
+    harmful = {
+        "leader-restarts": producer.acks == "0",
+        "leader-cut-off": producer.acks != "all" and is_replicated,
+        "unclean-election": setup.is_unclean and is_replicated,
+        "last-replica": setup.min_isr == 1 or not setup.has_elr or producer.acks != "all",
+        "lost-answer": resends,
+        "refused-request": resends and overlaps,
+        "slow-request": overlaps and is_replicated,
+    }
+    return [name for name in FAILURES if harmful[name]]
+
+
+class Remedy(NamedTuple):
+    """A setting by Kafka's name, its right value, and the setup that has it."""
+
+    owner: Literal["producer", "topic", "cluster"]
+    name: str
+    value: str
+    setup: Setup
+
+
+def remedies_for(setup: Setup) -> Iterator[Remedy]:
+    """The changes after which no failure does harm, and writes survive the failure of a broker."""
+    if setup.producer.acks != "all":
+        setup = replace(setup, producer=replace(setup.producer, acks="all"))
+        yield Remedy("producer", "acks", "all", setup)
+    if not setup.producer.does_retry:
+        setup = replace(setup, producer=replace(setup.producer, does_retry=True))
+        yield Remedy("producer", "retries", "2147483647", setup)
+    if not setup.producer.is_idempotent:
+        setup = replace(setup, producer=replace(setup.producer, is_idempotent=True))
+        yield Remedy("producer", "enable.idempotence", "true", setup)
+    if setup.replicas < 3:
+        setup = replace(setup, replicas=3)
+        yield Remedy("topic", "replication.factor", "3", setup)
+    if not 1 < setup.min_insync_replicas < setup.replicas:
+        setup = replace(setup, min_insync_replicas=2 if setup.min_insync_replicas < 2 else setup.replicas - 1)
+        yield Remedy("topic", "min.insync.replicas", str(setup.min_insync_replicas), setup)
+    if setup.is_unclean:
+        setup = replace(setup, is_unclean=False)
+        yield Remedy("topic", "unclean.leader.election.enable", "false", setup)
+    if not setup.has_elr:
+        yield Remedy("cluster", "eligible.leader.replicas.version", "1", replace(setup, has_elr=True))
+
+
+def failures_survived(places: Iterable[object], needed: int) -> int:
+    """How many places may fail, whichever they are, so that `needed` replicas are left; -1 if they are too few already.
+
+    `places` has the broker or the rack of each replica.
+    """
+    sizes = sorted(Counter(places).values(), reverse=True)
+    return sum(sum(sizes) - gone >= needed for gone in accumulate(sizes, initial=0)) - 1

@@ -1,0 +1,66 @@
+"""`logproof model failure`: what one failure does to acknowledged messages on the reference cluster."""
+
+from __future__ import annotations
+
+import json
+from argparse import Namespace
+
+from logproof.checkers.audit.settings.failures import SCRIPTS, Outcome, Run
+from logproof.checkers.audit.settings.risks import Producer, Setup
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.history.formats.json_lines_writer import line_of
+from logproof.checkers.runs.judges.client_history import events_of
+from logproof.checkers.verdict import EXIT_CODES, UserError, VerdictName
+from logproof.reports.settings_audit import describe_producer
+
+REPLICAS_MAX, SHOWN, NANOSECONDS_PER_MS = 100, 8, 1_000_000
+
+
+def run(arguments: Namespace) -> int:
+    """Returns 1 if acknowledged messages were lost, repeated or reordered."""
+    refuse_unwritable(arguments.out)
+    setup = setup_of(arguments)
+    cluster = Run(setup)
+    SCRIPTS[arguments.name](cluster)
+    outcome = cluster.finish()
+    verdict: VerdictName = "violated" if any(outcome.harmed.values()) else "holds"
+    if arguments.out is not None:
+        events = enumerate(events_of(cluster.system.seen))
+        write_atomically(arguments.out, b"".join(line_of(it, n, ms * NANOSECONDS_PER_MS) for n, (ms, it) in events))
+    if arguments.json:
+        story = [{"ms": ms, "text": text} for ms, text in cluster.story]
+        print(json.dumps({"verdict": verdict, "acknowledged": outcome.acknowledged, **outcome.harmed, "story": story}))
+    else:
+        print(describe_setup(setup), *(f"{ms:>7,} ms  {text}" for ms, text in cluster.story), sep="\n")
+        print(f"{verdict}: {describe_outcome(outcome)}")
+    return EXIT_CODES[verdict]
+
+
+def setup_of(arguments: Namespace) -> Setup:
+    """The settings that were asked for. As in Java's producer, acks=1 or no retries switch idempotence off."""
+    if not 1 <= arguments.replicas <= REPLICAS_MAX:
+        raise UserError(f"--replicas {arguments.replicas}: must be from 1 to {REPLICAS_MAX}")
+    if arguments.min_isr < 1:
+        raise UserError(f"--min-isr {arguments.min_isr}: must be 1 or more")
+    is_idempotent = arguments.acks == "all" and not (arguments.no_idempotence or arguments.no_retries)
+    producer = Producer(arguments.acks, is_idempotent, not arguments.no_retries, not arguments.one_in_flight)
+    return Setup(arguments.replicas, arguments.min_isr, arguments.unclean, not arguments.no_elr, producer)
+
+
+def describe_setup(setup: Setup) -> str:
+    """The settings on a line."""
+    more = ", unclean elections" * setup.is_unclean + ", no eligible leader replicas" * (not setup.has_elr)
+    sizes = f"replicas: {setup.replicas}, min ISR: {setup.min_insync_replicas}"
+    return f"the reference cluster; {sizes}{more}; {describe_producer(setup.producer)}"
+
+
+def describe_outcome(outcome: Outcome) -> str:
+    """How many messages were harmed, and which."""
+    harms = [
+        f"{len(numbers)} {harm} ({', '.join(map(str, numbers[:SHOWN]))}{', ...' * (len(numbers) > SHOWN)})"
+        for harm, numbers in outcome.harmed.items()
+        if numbers
+    ]
+    return (
+        f"of {outcome.acknowledged} acknowledged messages, {', '.join(harms) or 'none is lost, repeated or reordered'}"
+    )

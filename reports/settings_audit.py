@@ -1,0 +1,228 @@
+"""The result of an audit of settings, as text, as JSON and as a page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.audit.settings.audit import Answer, Section, SettingsAudit
+from logproof.checkers.audit.settings.clients import IN_FLIGHT, IN_FLIGHT_MAX, LIBRARIES, Client
+from logproof.checkers.audit.settings.cluster import ELR_FEATURE
+from logproof.checkers.audit.settings.risks import FAILURES, HARMS, Harm, Producer, Setup, remedies_for
+from logproof.checkers.printable import printable
+from logproof.checkers.quantity import quantity
+from logproof.reports import text_table
+from logproof.reports.paragraphs import indented
+from logproof.specs.findings import FINDINGS
+
+VERBS: Final = dict(zip(HARMS, ("lose", "repeat", "reorder"), strict=True))
+HEADINGS: Final = ("topics", "replicas", "min ISR", *HARMS, "writes survive the failure of")
+NAMES_IN_TABLE: Final = 3
+BY_NAME: Final = {finding.name: finding for finding in FINDINGS}
+
+
+class Risk(NamedTuple):
+    """A harm, how it comes about, and the command that shows it."""
+
+    harm: Harm
+    failure: str
+    story: str
+    command: str
+
+
+def command_for(failure: str, setup: Setup) -> str:
+    """The command that lets a failure happen to the reference cluster with these settings."""
+    producer = setup.producer
+    flags = {
+        "--unclean": setup.is_unclean,
+        "--no-elr": not setup.has_elr,
+        "--no-idempotence": not producer.is_idempotent and producer.acks == "all",
+        "--no-retries": not producer.does_retry,
+        "--one-in-flight": not producer.is_pipelined,
+    }
+    sizes = f"--replicas {setup.replicas} --min-isr {setup.min_insync_replicas} --acks {producer.acks}"
+    return " ".join(("logproof model failure", failure, sizes, *(flag for flag, is_set in flags.items() if is_set)))
+
+
+def risks_of(answer: Answer) -> list[Risk]:
+    """Every way to lose messages, since each may need a setting of its own, and one for each other harm."""
+    names = [name for harm in HARMS for name in answer.failures(harm)[: None if harm == "lost" else 1]]
+    return [Risk(FAILURES[it].harm, it, FAILURES[it].story, command_for(it, answer.setup)) for it in names]
+
+
+def advice_for(answer: Answer, client: Client | None) -> dict[str, list[str]]:
+    """What to set, by where it is set."""
+    advice = dict[str, list[str]]()
+    for remedy in remedies_for(answer.setup):
+        name = client.own_name(remedy.name) if client and remedy.owner == "producer" else remedy.name
+        advice.setdefault(remedy.owner, []).append(f"{name}={remedy.value}")
+    if client is not None and client.in_flight > IN_FLIGHT_MAX:
+        advice.setdefault("producer", []).append(f"{client.own_name(IN_FLIGHT)}={IN_FLIGHT_MAX}")
+    return advice
+
+
+def notes_on(answer: Answer, client: Client | None) -> Iterator[str]:
+    """What to set, and what else the table does not say."""
+    setup = answer.setup
+    for owner, settings in advice_for(answer, client).items():
+        how = " (kafka-features.sh upgrade, since Kafka 4.0)" * settings[0].startswith(ELR_FEATURE)
+        yield f"set for the {owner}: {', '.join(settings)}{how}"
+    if answer.racks == 0 < answer.brokers:
+        yield "writes stop when one rack fails: spread the replicas over more racks"
+    if setup.min_insync_replicas > setup.replicas:
+        yield f"min.insync.replicas counts as {setup.replicas}; old versions of Kafka refuse every write with acks=all"
+    if answer.brokers_now < 0:
+        yield "too few replicas of some partition are in sync, so writes are refused now"
+
+
+def survival_of(answer: Answer) -> str:
+    """How many brokers and racks may fail."""
+    now = f" ({max(answer.brokers_now, 0)} now)" * (answer.brokers_now < answer.brokers)
+    racks = "" if answer.racks is None else f", {quantity(answer.racks, 'rack')}"
+    return f"{quantity(answer.brokers, 'broker')}{now}{racks}"
+
+
+def row_of(answer: Answer, topics: Sequence[str]) -> tuple[str, ...]:
+    """A line of the table."""
+    more = f" and {len(topics) - NAMES_IN_TABLE:,} more" * (len(topics) > NAMES_IN_TABLE)
+    sizes = map(str, (answer.setup.replicas, answer.setup.min_insync_replicas))
+    return printable(", ".join(topics[:NAMES_IN_TABLE]) + more), *sizes, *map(answer.says, HARMS), survival_of(answer)
+
+
+def describe_producer(producer: Producer) -> str:
+    """What matters of it."""
+    retries = "" if producer.does_retry else ", no retries"
+    return f"acks={producer.acks}, {'' if producer.is_idempotent else 'not '}idempotent{retries}"
+
+
+def title_of(section: Section) -> str:
+    """Who writes the topics."""
+    client = section.client
+    if client is None or client.producer is None:
+        return "What the brokers write themselves, such as committed offsets"
+    library = f" ({client.library}{', assumed' * client.is_library_assumed})" * bool(client.properties)
+    return f"With {client.name}{library}: {describe_producer(client.producer)}"
+
+
+def summary(result: SettingsAudit) -> tuple[str, str]:
+    """The verdict in a sentence, and what the cluster is like."""
+    cluster, total = result.cluster, quantity(len(result.cluster.topics), "topic")
+    counts = [f"{len(names):,} can {VERBS[it]}" for it in HARMS if (names := result.topics_where(it))]
+    harms = " or ".join(filter(None, ", ".join(VERBS[it] for it in HARMS if it in result.fail_on).rsplit(", ", 1)))
+    said = {
+        "violated": f"of {total}, {', '.join(counts)} acknowledged messages",
+        "holds": f"none of {total} can {harms} acknowledged messages",
+        "unknown": "no risk was found, but not everything could be read" if cluster.topics else "no topic was found",
+    }
+    racks = set(filter(None, cluster.racks.values()))
+    elr = {True: "with", False: "without", None: "perhaps without"}[cluster.has_elr]
+    where = f" in {quantity(len(racks), 'rack')}" * bool(racks)
+    return said[result.verdict], f"{quantity(len(cluster.racks), 'broker')}{where}, {elr} eligible leader replicas"
+
+
+def unknowns_of(result: SettingsAudit) -> list[str]:
+    """What could not be read."""
+    return [*(f"{', '.join(names)}: {why}" for why, names in result.unknown.items()), *result.cluster.unread]
+
+
+def assumption_of(result: SettingsAudit) -> str:
+    """What to do if the producers are not Java's; or nothing, if the user has said what they are."""
+    if not any(client.is_library_assumed and client.producer for client in result.clients):
+        return ""
+    others = ", ".join(name for name in LIBRARIES if name != "java")
+    return f"Java's producer was assumed. Others have other defaults: use --client LIBRARY[:FILE] for {others}."
+
+
+def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
+    """The verdict, a table for each producer with the details of its lines, what is unknown, and the findings."""
+    verdict, cluster = summary(result)
+    yield from (f"{result.verdict}: {verdict}", cluster)
+    yield from indented(assumption_of(result), 0, width)
+    for section in result.sections:
+        rows = [text_table.Row(cells) for cells in (HEADINGS, *(row_of(*line) for line in section.topics.items()))]
+        yield from ("", printable(title_of(section)))
+        yield from text_table.lines_of(rows, text_table.widths_of(rows, width), [str] * len(HEADINGS))
+        for answer, topics in section.topics.items():
+            yield from details_of(answer, topics, section.client, width)
+    if unknowns := unknowns_of(result):
+        yield from ("", "Unknown")
+        yield from (line for text in unknowns for line in indented(printable(text), 2, width))
+    if result.findings:
+        yield from ("", "Bugs of Apache Kafka that can break these answers or affect consumers: logproof findings NAME")
+        for feature, names in result.findings.items():
+            yield from indented(f"{feature}: {', '.join(names)}", 2, width)
+
+
+def details_of(answer: Answer, topics: Sequence[str], client: Client | None, width: int) -> Iterator[str]:
+    """The risks of a line and what to set, if there is anything to say."""
+    risks, notes = risks_of(answer), list(notes_on(answer, client))
+    if risks or notes:
+        yield from ("", *indented(printable(", ".join(topics)), 2, width))
+    for risk in risks:
+        yield from (*indented(f"{risk.harm} if {risk.story}", 4, width), f"      {risk.command}")
+    yield from (line for note in notes for line in indented(note, 4, width))
+
+
+def as_json(result: SettingsAudit) -> dict[str, Any]:
+    """What --json prints."""
+    cluster = result.cluster
+    return {
+        "verdict": result.verdict,
+        "brokers": [{"id": broker, "rack": rack} for broker, rack in sorted(cluster.racks.items())],
+        "eligible_leader_replicas": cluster.has_elr,
+        "answers": [
+            answer_as_json(answer, topics, section.client)
+            for section in result.sections
+            for answer, topics in section.topics.items()
+        ],
+        "unknown": [
+            *({"topics": list(names), "reason": why} for why, names in result.unknown.items()),
+            *({"topics": [], "reason": why} for why in cluster.unread),
+        ],
+        "findings": [
+            {"name": name, "title": BY_NAME[name].title, "feature": feature, "seen_in": list(BY_NAME[name].versions)}
+            for feature, names in result.findings.items()
+            for name in names
+        ],
+    }
+
+
+def answer_as_json(answer: Answer, topics: Sequence[str], client: Client | None) -> dict[str, Any]:
+    """A line of a table, with its details."""
+    setup = answer.setup
+    return {
+        "topics": list(topics),
+        "client": client and {"name": client.name, "library": client.library, "assumed": client.is_library_assumed},
+        "acks": setup.producer.acks,
+        "idempotent": setup.producer.is_idempotent,
+        "replicas": setup.replicas,
+        "min_insync_replicas": setup.min_insync_replicas,
+        "unclean_elections": setup.is_unclean,
+        **{harm: answer.says(harm) for harm in HARMS},
+        "writes_survive": {"brokers": answer.brokers, "brokers_now": answer.brokers_now, "racks": answer.racks},
+        "risks": [risk._asdict() for risk in risks_of(answer)],
+        "set": advice_for(answer, client),
+    }
+
+
+def as_page(result: SettingsAudit) -> str:
+    """A page with the same parts as the text, the names of all topics, and what to do about each finding."""
+    from logproof.reports.pages.page import render_page  # noqa: PLC0415 - few need pages
+
+    sections = [
+        (
+            title_of(section),
+            [row_of(*line) for line in section.topics.items()],
+            [(names, risks_of(it), list(notes_on(it, section.client))) for it, names in section.topics.items()],
+        )
+        for section in result.sections
+    ]
+    findings = [
+        (name, feature, BY_NAME[name].title, ", ".join(BY_NAME[name].versions), BY_NAME[name].advice)
+        for feature, names in result.findings.items()
+        for name in names
+    ]
+    title, cluster = summary(result)
+    texts = {"verdict": result.verdict, "cluster": cluster, "assumption": assumption_of(result)}
+    parts = {"headings": HEADINGS, "sections": sections, "unknowns": unknowns_of(result), "findings": findings}
+    return render_page("settings_audit.html", title, audit=texts | parts)

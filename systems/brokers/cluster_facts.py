@@ -1,0 +1,103 @@
+"""Reads what an audit of settings needs from a running cluster. It asks, and changes nothing.
+
+Source: KafkaApis.handleTopicMetadataRequest of Apache Kafka: a list of all topics leaves out those that the client may
+not describe, but a request for a name is refused, whether the topic exists or not.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Final
+
+from logproof.checkers.audit.settings.cluster import ClusterFacts, Placement, TopicFacts
+from logproof.systems.kafka_client.features import read_features
+from logproof.systems.kafka_client.library import Endpoint, Foreign, admin_library, connect_admin, library
+
+SECONDS: Final = 20.0
+TOPICS_AT_ONCE: Final = 500
+WANTED: Final = frozenset({"min.insync.replicas", "unclean.leader.election.enable", "remote.storage.enable"})
+UNUSED_NAME: Final = "logproof-audit-of-settings"
+"""The name of a topic that no cluster has, and for which no ACL was made."""
+DENIED: Final = "TOPIC_AUTHORIZATION_FAILED"
+
+
+def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECONDS) -> ClusterFacts:
+    """Read all topics, or the named ones. Raises UserError if no broker answers."""
+    admin, metadata = connect_admin(at, seconds)
+    racks: dict[int, str | None] = dict.fromkeys(metadata.brokers)
+    may_read_acls = False
+    with suppress(library().KafkaException):
+        cluster = admin.describe_cluster(request_timeout=seconds, include_authorized_operations=True).result()
+        racks = {node.id: node.rack for node in cluster.nodes}
+        may_read_acls = admin_library().AclOperation.DESCRIBE in (cluster.authorized_operations or ())
+    topics = list(read_topics(admin, metadata, list(dict.fromkeys(names or metadata.topics)), seconds))
+    unread = [] if names else list(hidden_topics(admin, seconds, may_read_acls=may_read_acls))
+    features, problem = None, ""
+    for broker in metadata.brokers.values():
+        try:
+            features = read_features(broker.host, broker.port, at.settings, seconds)
+            break
+        except (OSError, ValueError) as error:
+            problem = str(at.error(error))
+    if features is None:
+        unread.append(f"whether it has eligible leader replicas: {problem}")
+    return ClusterFacts(racks, topics, features, has_modern_groups(admin, seconds), unread)
+
+
+def error_of(future: Foreign) -> str:
+    """The name of the error with which a request has ended; or nothing."""
+    error = future.exception()
+    return "" if error is None else str(error.args[0].name())
+
+
+def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds: float) -> Iterator[TopicFacts]:
+    """Each topic with its replicas and its settings."""
+    for start in range(0, len(names), TOPICS_AT_ONCE):
+        some = names[start : start + TOPICS_AT_ONCE]
+        listed = [admin_library().ConfigResource("topic", name) for name in some if name in metadata.topics]
+        for resource, future in admin.describe_configs(listed, request_timeout=seconds).items() if listed else ():
+            partitions = [
+                Placement(tuple(it.replicas), tuple(n for n in it.isrs if n in metadata.brokers and it.leader >= 0))
+                for it in metadata.topics[resource.name].partitions.values()
+            ]
+            if error := error_of(future):
+                why = "this needs the permission DescribeConfigs" if error == DENIED else error
+                yield TopicFacts(resource.name, partitions, problem=f"the settings can't be read: {why}")
+            else:
+                config = {name: it.value for name, it in future.result().items() if name in WANTED and it.value}
+                yield TopicFacts(resource.name, partitions, config)
+        missing = (name for name in some if name not in metadata.topics)
+        yield from (TopicFacts(name, problem="there is no such topic, or it may not be described") for name in missing)
+
+
+def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Iterator[str]:
+    """Why the list of topics may not be complete.
+
+    It is if the client may describe a topic that no ACL names, and one for each name or prefix that an ACL has.
+    librdkafka gives an empty list of ACLs, and no error, if the broker refuses to tell them.
+    """
+    module, right = admin_library(), "name the topics with --topic, or"
+    any_ = module.ResourcePatternType.ANY, None, None, module.AclOperation.ANY, module.AclPermissionType.ANY
+    acls = admin.describe_acls(module.AclBindingFilter(module.ResourceType.TOPIC, None, *any_), request_timeout=seconds)
+    error = error_of(acls) or ("" if may_read_acls else "CLUSTER_AUTHORIZATION_FAILED")
+    names = {UNUSED_NAME}
+    for acl in () if error else acls.result():
+        is_prefix = acl.resource_pattern_type == module.ResourcePatternType.PREFIXED
+        names.add(UNUSED_NAME if acl.name == "*" else acl.name + UNUSED_NAME * is_prefix)
+    answers: Mapping[str, Foreign] = admin.describe_topics(
+        library().TopicCollection(sorted(names)), request_timeout=seconds
+    )
+    errors = {error_of(future) for future in answers.values()} - {"", "UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION"}
+    if DENIED in errors:
+        yield f"the topics that ACLs may hide from this user: {right} allow it to describe all topics"
+    elif errors or error not in ("", "_UNSUPPORTED_FEATURE", "SECURITY_DISABLED"):
+        why = min(errors, default=error)
+        yield f"whether ACLs hide topics from this user ({why}): {right} allow it to describe the cluster"
+
+
+def has_modern_groups(admin: Foreign, seconds: float) -> bool:
+    """Whether a group that the client may see has the protocol of KIP-848."""
+    listing = admin.list_consumer_groups(request_timeout=seconds)
+    modern = library().ConsumerGroupType.CONSUMER
+    return not error_of(listing) and any(group.type == modern for group in listing.result().valid)

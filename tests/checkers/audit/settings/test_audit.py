@@ -1,0 +1,116 @@
+"""Topics with the same answer share a line, and what could not be read is never fine."""
+
+from dataclasses import replace
+
+import pytest
+
+from logproof.checkers.audit.settings.audit import audit_settings
+from logproof.checkers.audit.settings.clients import client_of
+from logproof.checkers.audit.settings.cluster import ELR_FEATURE, ClusterFacts, Placement, TopicFacts
+from logproof.checkers.audit.settings.exposure import CONDITIONS
+from logproof.checkers.audit.settings.properties import parse_properties
+from logproof.reports.settings_audit import as_json, as_page, lines_of
+from logproof.specs.findings import FINDINGS
+
+JAVA = client_of("java", "java", {})
+FEATURES = {ELR_FEATURE: 1, "transaction.version": 2}
+
+
+def topic(name, *replicas, min_isr="2", unclean="false", isr=None):
+    partitions = [Placement(brokers, brokers if isr is None else isr) for brokers in replicas or [(0, 1, 2)]]
+    return TopicFacts(name, partitions, {"min.insync.replicas": min_isr, "unclean.leader.election.enable": unclean})
+
+
+def cluster(*topics, **more):
+    return replace(ClusterFacts({0: "a", 1: "b", 2: "c", 3: "a", 4: None}, topics, FEATURES), **more)
+
+
+def answers(facts, client=JAVA):
+    return as_json(audit_settings(facts, [client]))["answers"]
+
+
+def test_the_worst_line_comes_first_and_equal_topics_share_one():
+    found = answers(cluster(topic("b"), topic("a"), topic("z", min_isr="1"), topic("y", unclean="true")))
+    assert [(it["topics"], it["lost"], it["set"]) for it in found] == [
+        (["y"], "yes", {"topic": ["unclean.leader.election.enable=false"]}),
+        (["z"], "yes", {"topic": ["min.insync.replicas=2"]}),
+        (["a", "b"], "no", {}),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("facts", "brokers", "now", "racks"),
+    [
+        (topic("t"), 1, 1, 1),
+        (topic("t", (0, 1, 2), (0, 1, 3)), 1, 1, 0),
+        (topic("t", (0, 1, 4)), 1, 1, None),
+        (topic("t", (0, 1, 9), isr=(0, 1)), 1, 0, None),
+        (topic("t", isr=()), 1, -1, 1),
+        (topic("t", (0, 1), min_isr="3"), 0, 0, 0),
+    ],
+)
+def test_what_writes_survive(facts, brokers, now, racks):
+    assert answers(cluster(facts))[0]["writes_survive"] == {"brokers": brokers, "brokers_now": now, "racks": racks}
+
+
+def test_a_single_weak_partition_is_found():
+    assert [it["lost"] for it in answers(cluster(topic("t", (0, 1, 2), (0,))))] == ["yes", "no"]
+
+
+def test_the_settings_of_producers_do_not_apply_to_what_brokers_write():
+    found = answers(cluster(topic("t"), topic("__consumer_offsets")), client_of("f", "aiokafka", {}))
+    assert [(it["topics"], it["lost"]) for it in found] == [(["t"], "yes"), (["__consumer_offsets"], "no")]
+
+
+def test_without_eligible_leader_replicas_the_usual_settings_can_lose():
+    (found,) = answers(cluster(topic("t"), features={}))
+    assert (found["risks"][0]["command"].endswith(" --no-elr"), found["set"]) == (
+        True,
+        {"cluster": [f"{ELR_FEATURE}=1"]},
+    )
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        cluster(),
+        cluster(topic("t"), TopicFacts("u", problem="refused")),
+        cluster(topic("t"), topic("u", min_isr="")),
+        cluster(topic("t"), topic("u", unclean="")),
+        cluster(topic("t"), topic("u", ())),
+        cluster(topic("t"), unread=["hidden topics"]),
+        cluster(topic("t"), features=None),
+    ],
+)
+def test_what_was_not_read_is_unknown(facts):
+    assert audit_settings(facts, [JAVA]).verdict == "unknown"
+    assert audit_settings(replace(facts, topics=[*facts.topics, topic("v", (0,))]), [JAVA]).verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    ("facts", "text", "name"),
+    [
+        (cluster(topic("t", unclean="true")), "acks=all", "overlooked-truncation"),
+        (cluster(), "max.in.flight.requests.per.connection=2", "suspended-producer"),
+        (cluster(features={}), "transactional.id=t", "delayed-marker"),
+        (cluster(), "group.id=g\ngroup.protocol=CONSUMER", "expired-offsets"),
+        (cluster(topic("__share_group_state")), "acks=all", "share-group-start"),
+    ],
+)
+def test_a_finding_applies_only_with_its_feature(facts, text, name):
+    def names(facts, text):
+        client = client_of("f", "java", parse_properties(text, "f"))
+        return [it["name"] for it in as_json(audit_settings(facts, [client]))["findings"]]
+
+    assert name in names(facts, text)
+    assert names(cluster(topic("t", (0,))), "transactional.id=\nmax.in.flight.requests.per.connection=1") == []
+
+
+def test_the_findings_that_it_names_exist():
+    assert {name for _, names in CONDITIONS.values() for name in names} <= {finding.name for finding in FINDINGS}
+
+
+def test_names_from_a_cluster_stay_text():
+    result = audit_settings(cluster(topic("<b>\x1b[2J", (0,)), TopicFacts("<b>\x1b", problem="<b>")), [JAVA])
+    assert "\x1b" not in "".join(lines_of(result, 120))
+    assert "<b>" not in as_page(result)
