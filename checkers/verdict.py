@@ -62,7 +62,7 @@ class Trace:
 
     def _repr_html_(self) -> str:
         """The steps and what each has changed, as a table for a notebook."""
-        from logproof.checkers.counterexample.state_changes import describe_changes  # noqa: PLC0415 - few need it
+        from logproof.checkers.state_changes import describe_changes  # noqa: PLC0415 - few need it
 
         actions = ["initially", *(str(entry.step) for entry in self.steps)]
         rows = zip(range(self.depth + 1), actions, describe_changes(self.states), strict=True)

@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TypedDict
 
-from logproof.checkers.history.anomalies.settings import Isolation, Settings
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import Request
+from logproof.checkers.history.settings import Isolation, Settings
 from logproof.checkers.verdict import UserError
 
 

@@ -37,7 +37,7 @@ PACKAGES: Final = ("checkers", "model", "reports", "specs", "systems")
 MODULES: Final[Mapping[str, str]] = {
     "checkers.counterexample": "counterexample.file_format",
     "checkers.explore.outcome": "explore.options",
-    "checkers.history.format": "history.formats.detect",
+    "checkers.history.format": "history.detect",
     "checkers.history.history": "history.history history.builder",
     "checkers.history.json_lines": "history.formats.json_lines",
     "checkers.history.recording": "history.formats.json_lines_writer",
@@ -138,12 +138,19 @@ MODULES: Final[Mapping[str, str]] = {
 }
 """Where the contents of a module are now, within the same package. All other modules have kept their place."""
 MOVED: Final[Mapping[str, str]] = {
+    "checkers.counterexample.state_changes": "checkers.state_changes",
+    "checkers.explore.symmetry.renaming": "checkers.explore.compiler.renaming",
+    "checkers.history.anomalies.settings": "checkers.history.settings",
+    "checkers.history.columns": "checkers.history.builder",
+    "checkers.history.findings.severity": "checkers.history.severity",
+    "checkers.history.formats.detect": "checkers.history.detect",
+    "checkers.refinement.steps": "checkers.counterexample.refinement",
     "reports.api": "api",
     "reports.cli.history_verdict": "reports.history_verdict",
     "reports.cli": "cli",
     "reports.testing": "testing",
 }
-"""Modules and packages that have moved as a whole within `logproof`. The first entry that fits counts."""
+"""Modules and packages that have moved within `logproof`. The first entry that fits counts."""
 PROPERTIES: Final[Mapping[str, str]] = {
     "acknowledged_is_final": "acknowledged_records_are_final",
     "assigned_is_free": "assigned_partitions_are_free",
@@ -481,7 +488,7 @@ BAG_OPERATORS: Final[Mapping[str, Callable[..., object]]] = {"is_full": is_full,
 @cache
 def declare_bag_operators() -> None:
     """Let the check of symmetry treat the old operators like today's, which it knows by their meaning."""
-    from logproof.checkers.explore.symmetry.typed_calls import PRIMITIVES  # noqa: PLC0415 - see the module's docstring
+    from logproof.checkers.explore.symmetry.typed_walk import PRIMITIVES  # noqa: PLC0415 - see the module's docstring
 
     def follow(name: str, checker: Any, call: ast.Call) -> Any:
         named = {keyword.arg: keyword.value for keyword in call.keywords}

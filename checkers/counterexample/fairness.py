@@ -8,11 +8,14 @@ Source: Lamport, Specifying Systems, chapter 8 (WF and SF of <A>_v).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 
 from logproof.checkers.verdict import UserError
-from logproof.specs.language import Fairness, Record
+from logproof.specs.language import Eventually, Fairness, Record, SpecError
+from logproof.specs.language.arguments import show
 from logproof.specs.language.instance import BoundAction, Instance, Step
+from logproof.specs.language.predicates import BoundPredicate, Member, bindings
 
 Group = tuple[str, list[tuple[BoundAction, tuple[int, ...]]]]
 """Steps that count as one for a fairness condition, with their name for messages."""
@@ -68,3 +71,37 @@ def _is_fair(
             return True
         enabled.append(bool(reached))
     return not any(enabled) if strong else not all(enabled)
+
+
+# ------------------------------------------------------------------------------------------------------------- promises
+# The liveness properties of an instance, one for each value of their parameters.
+#
+# A property that is declared for each of some ids or numbers is one promise for each of them.
+
+
+@dataclass(frozen=True, slots=True)
+class Promise:
+    """A liveness property for some values of its parameters."""
+
+    property: Eventually
+    goal: Member
+    trigger: Member | None
+
+
+def promises_of(instance: Instance, promise: Eventually) -> Iterator[Promise]:
+    """A promise for each combination of values. A parameter of the goal and the trigger has the same value in both."""
+    goal = instance.predicate(promise.goal)
+    trigger = None if promise.trigger is None else instance.predicate(promise.trigger)
+    ranges = dict(goal.parameters)
+    for name, scalar in () if trigger is None else trigger.parameters:
+        if ranges.setdefault(name, scalar) != scalar:
+            text = f"{name} has different values in {show(promise.goal)} and in {show(promise.trigger)}"
+            raise SpecError(f"{promise.name}: {text}; declare the same values, or use two names")
+    for binding in bindings(tuple(ranges.items())):
+        values = dict(zip(ranges, binding, strict=True))
+        yield Promise(promise, member_of(goal, values), None if trigger is None else member_of(trigger, values))
+
+
+def member_of(predicate: BoundPredicate, values: Mapping[str, int]) -> Member:
+    """The predicate with its parameters taken from `values`."""
+    return predicate.member(tuple(values[name] for name, _ in predicate.parameters))

@@ -11,12 +11,11 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import cast
 
-from logproof.checkers.counterexample.fairness import unmet_fairness
+from logproof.checkers.counterexample.fairness import Promise, promises_of, unmet_fairness
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, fault_of, message_of
 from logproof.checkers.counterexample.file_format import Counterexample, changes, fields_of
+from logproof.checkers.counterexample.refinement import RefinementCheck
 from logproof.checkers.counterexample.validation import instance_of, violation_of
-from logproof.checkers.explore.liveness.promises import Promise, promises_of
-from logproof.checkers.refinement.steps import RefinementCheck
 from logproof.checkers.verdict import Trace, UserError, Violated
 from logproof.specs.catalogue import DEADLOCK, FAULTS, Property, name_of, properties
 from logproof.specs.language import Eventually, Predicate, Record, Refinement, SpecError

@@ -17,9 +17,9 @@ from typing import Any
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
-from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.settings import settings_of
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import VerdictName
 

@@ -12,7 +12,7 @@ from typing import Final
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history import stated_rules as rules
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.history import History
 from logproof.checkers.quantity import quantity
 from logproof.specs.catalogue import doc_of

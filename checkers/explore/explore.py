@@ -14,6 +14,7 @@ import numpy as np
 
 from logproof.checkers.clock import now
 from logproof.checkers.explore.compiler.compile import compile_spec
+from logproof.checkers.explore.compiler.renaming import rename_scalar
 from logproof.checkers.explore.compiler.successors import Options
 from logproof.checkers.explore.compiler.transitions import compile_graph
 from logproof.checkers.explore.options import Exploration, SearchOptions
@@ -27,7 +28,6 @@ from logproof.checkers.explore.search.properties import Properties, choose_prope
 from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
 from logproof.checkers.explore.sharded.search import Found, ShardedSearch
 from logproof.checkers.explore.symmetry.choice import decide_symmetry
-from logproof.checkers.explore.symmetry.renaming import rename_scalar
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Holds, Unknown, UserError, Verdict
 from logproof.specs.language.instance import Instance

@@ -21,11 +21,12 @@ from typing import cast
 import numpy as np
 import zstandard
 
-from logproof.checkers.history.formats.limits import EVENT_BYTES_MAX
 from logproof.checkers.verdict import UserError
 
 BLOCK_BYTES = 1 << 18
 """About how much data is processed at a time."""
+EVENT_BYTES_MAX = 16 << 20
+"""The largest size of a line, or of an event in EDN."""
 GZIP, ZSTD = b"\x1f\x8b", b"\x28\xb5\x2f\xfd"
 UNPACKED_BYTES_MAX = 8 << 30
 """The default limit for a file. Ten million operations of `logproof record` with transactions have about 4.9 GB."""

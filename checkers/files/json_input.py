@@ -19,6 +19,8 @@ from logproof.checkers.verdict import UserError
 MAX_BYTES = 64 << 20
 MAX_VALUE_LENGTH = 60
 MAX_INTEGER = (1 << 63) - 1
+NESTING_MAX = 64
+"""The largest depth of nested lists and objects in an event."""
 
 
 @dataclass(frozen=True, slots=True)

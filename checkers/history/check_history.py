@@ -23,7 +23,6 @@ from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.catalogue import anomalies_in
 from logproof.checkers.history.anomalies.identity import foreign_keys
 from logproof.checkers.history.anomalies.ordering import gravest_polls
-from logproof.checkers.history.anomalies.settings import Isolation, Settings
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.consistency.violations import Violation
 from logproof.checkers.history.coverage import (
@@ -43,8 +42,8 @@ from logproof.checkers.history.linearizability.models.catalogue import MODELS, r
 from logproof.checkers.history.linearizability.set_order import is_set
 from logproof.checkers.history.message_ids import identify_by_field
 from logproof.checkers.history.restarts import separate_restarts
+from logproof.checkers.history.settings import Isolation, Settings
 from logproof.checkers.history.topics import TOPIC_FUNCTIONS
-from logproof.checkers.history.weaker_models import weaker_model
 from logproof.checkers.history.window import without_the_past
 from logproof.checkers.verdict import UserError, VerdictName, worst
 from logproof.specs.language.instance import Instance
@@ -377,3 +376,22 @@ def require_operations(history: History, model: str | Instance) -> None:
     there = ", ".join(f"{name} ({of.get(name, 'of no model')})" for name in names) or "no operations"
     name = model if isinstance(model, str) else model.spec.name
     raise UserError(f"{history.source}: the model {name} covers none of the operations of this history: {there}")
+
+
+# -------------------------------------------------------------------------------------------------------- weaker models
+# Weaker models: a history that violates a model may hold with the next weaker one.
+
+WEAKER: Mapping[str, tuple[str, ...]] = {
+    "queue": ("unordered-queue", "at-least-once-queue"),
+    "unordered-queue": ("at-least-once-queue",),
+    "mutex": ("unowned-mutex",),
+}
+"""The weaker models of each model, the strongest first."""
+
+
+def weaker_model(history: History, result: Linearizability, steps_max: int) -> str | None:
+    """The strongest weaker model with which a violated history holds; None if there is none."""
+    weaker = WEAKER.get(result.model, ()) if result.verdict == "violated" else ()
+    return next(
+        (name for name in weaker if check_linearizability(history, name, steps_max=steps_max).verdict == "holds"), None
+    )

@@ -18,7 +18,6 @@ from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, digest
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
-from logproof.checkers.history.anomalies.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.check_history import (
     LOG,
     OFFSETS,
@@ -35,6 +34,7 @@ from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.message_ids import OFFSET, identify_by_field
 from logproof.checkers.history.recordings import Recordings
 from logproof.checkers.history.restarts import restarts
+from logproof.checkers.history.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
 from logproof.checkers.history.topics import topic_of
 from logproof.checkers.verdict import UserError

@@ -14,8 +14,8 @@ from typing import Any
 import msgspec
 import numpy as np
 
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.history import INTERNED, NIL, History, Json, Kind, encode_value
+from logproof.checkers.history.settings import Settings
 from logproof.checkers.verdict import UserError
 
 KEY, OFFSET = "key", "offset"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
-from logproof.checkers.history.formats.detect import AUTO, READERS, OpenFile, Progress, open_file
+from logproof.checkers.history.detect import AUTO, READERS, OpenFile, Progress, open_file
 from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.history import History
 from logproof.checkers.history.tool_output.console_consumer import read_console_consumer

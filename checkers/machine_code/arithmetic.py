@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.machine_code.intrinsics import Fits, copy, is_same, minus, plus, scalar, times, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 SMALLEST, LARGEST = -(1 << 63), (1 << 63) - 1
 

@@ -15,9 +15,9 @@ from llvmlite import ir
 
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.entry import has_feature
-from logproof.checkers.machine_code.expressions import Expressions
+from logproof.checkers.machine_code.instructions import Instructions
+from logproof.checkers.machine_code.kernel import machine_code
 from logproof.checkers.machine_code.kinds import I32, I64, SIGNED, Value
-from logproof.checkers.machine_code.source import machine_code
 
 POLYNOMIAL = 0x82F63B78
 ALL_BITS = 0xFFFFFFFF
@@ -34,14 +34,14 @@ def remainders() -> np.ndarray[Any, np.dtype[np.int64]]:
 REMAINDERS = remainders()
 
 
-def load_big_endian(code: Expressions, data: Value, at: Value, size: Value) -> Value:
+def load_big_endian(code: Instructions, data: Value, at: Value, size: Value) -> Value:
     """See `big_endian`."""
     kind, builder = ir.IntType(8 * size.only.constant), code.builder
     number = builder.bswap(builder.load(memory.address(builder, data, [at]), typ=kind, align=1))
     return Value(SIGNED, (number if kind == I64 else builder.sext(number, I64),))
 
 
-def add_eight_bytes(code: Expressions, crc: Value, data: Value, at: Value) -> Value:
+def add_eight_bytes(code: Instructions, crc: Value, data: Value, at: Value) -> Value:
     """See `add_word`."""
     builder = code.builder
     word = builder.load(memory.address(builder, data, [at]), typ=I64, align=1)

@@ -19,6 +19,7 @@ from llvmlite import ir
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.cache_folder import cached_answer, path_of
 from logproof.checkers.machine_code.faults import ERRORS
+from logproof.checkers.machine_code.function import write_function
 from logproof.checkers.machine_code.kinds import (
     I32,
     I64,
@@ -101,7 +102,7 @@ class Entry:
         """The address of the machine code, which is compiled only if it is not on the disk."""
 
         def compile_now() -> bytes:
-            unit = Unit(is_thorough=self.is_thorough)
+            unit = Unit(write_function, is_thorough=self.is_thorough)
             returns = write(unit)
             return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module), self.is_thorough)
 

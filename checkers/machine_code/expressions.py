@@ -14,6 +14,7 @@ import numpy as np
 
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.instructions import Instructions
+from logproof.checkers.machine_code.intrinsics import INTRINSICS
 from logproof.checkers.machine_code.kinds import (
     I64,
     SIGNED,
@@ -28,7 +29,7 @@ from logproof.checkers.machine_code.kinds import (
     part_types,
     tuple_of,
 )
-from logproof.checkers.machine_code.source import Marked, Source
+from logproof.checkers.machine_code.source import Source
 
 Intrinsic = Callable[..., Value]
 """Writes instructions, given the function that is being written and the arguments as values."""
@@ -57,10 +58,11 @@ WRITERS: dict[type[ast.expr], str] = {
 """The method for each kind of expression."""
 
 
-class Expressions(Instructions):
+class Expressions:
     """Writes the expressions of one function."""
 
-    # -- what code is made of
+    def __init__(self, code: Instructions) -> None:
+        self.code = code
 
     def value(self, node: ast.expr) -> Value:
         """The value of an expression."""
@@ -83,7 +85,7 @@ class Expressions(Instructions):
     def binary(self, node: ast.BinOp) -> Value:
         """An arithmetic operation. The left operand is computed first."""
         left = self.value(node.left)
-        return self.operation(node.op, left, self.value(node.right))
+        return self.code.operation(node.op, left, self.value(node.right))
 
     def unary(self, node: ast.UnaryOp) -> Value:
         """`not x`; `-x` as 0 - x; `~x` as -1 - x."""
@@ -91,7 +93,7 @@ class Expressions(Instructions):
             return self.truth(node)
         if isinstance(node.op, ast.USub) and isinstance(node.operand, ast.Constant):
             return literal(-self.constant(node.operand).only.constant)
-        return self.operation(ast.Sub(), literal(-isinstance(node.op, ast.Invert)), self.value(node.operand))
+        return self.code.operation(ast.Sub(), literal(-isinstance(node.op, ast.Invert)), self.value(node.operand))
 
     def several(self, node: ast.Tuple) -> Value:
         """A tuple."""
@@ -99,23 +101,27 @@ class Expressions(Instructions):
 
     def conditional(self, node: ast.IfExp) -> Value:
         """`a if test else b`."""
-        return self.choice(self.condition(node.test), partial(self.value, node.body), partial(self.value, node.orelse))
+        return self.code.choice(
+            self.condition(node.test), partial(self.value, node.body), partial(self.value, node.orelse)
+        )
 
     def truth(self, node: ast.expr) -> Value:
         """A condition as the number 0 or 1."""
-        return self.number(self.condition(node))
+        return self.code.number(self.condition(node))
 
     def name(self, name: str) -> Value:
         """The value of a local or a constant."""
-        if name in self.variables:
-            places = self.variables[name]
-            loaded = (self.builder.load(p, typ=t) for p, t in zip(places.parts, part_types(places.kind), strict=True))
+        if name in self.code.variables:
+            places = self.code.variables[name]
+            loaded = (
+                self.code.builder.load(p, typ=t) for p, t in zip(places.parts, part_types(places.kind), strict=True)
+            )
             return Value(places.kind, tuple(loaded))
-        found = self.source.resolve(name)
+        found = self.code.source.resolve(name)
         if isinstance(found, int):
             return literal(int(found))
         if isinstance(found, np.ndarray):
-            return Value(ArrayOf(found.dtype, found.shape), (self.unit.table(found),))
+            return Value(ArrayOf(found.dtype, found.shape), (self.code.unit.table(found),))
         raise CompileError(f"{name} is no value")
 
     def attribute(self, node: ast.Attribute) -> Value:
@@ -123,7 +129,7 @@ class Expressions(Instructions):
         holder = self.value(node.value)
         if isinstance(holder.kind, ArrayOf) and node.attr == "shape":
             return tuple_of(tuple(Value(SIGNED, (length,)) for length in memory.dimensions(holder)))
-        return memory.load(self.builder, *memory.field(self.builder, holder, node.attr))
+        return memory.load(self.code.builder, *memory.field(self.code.builder, holder, node.attr))
 
     def subscript(self, node: ast.Subscript) -> Value:
         """An element of an array, a sequence or a tuple, or a slice of an array."""
@@ -136,11 +142,11 @@ class Expressions(Instructions):
         if isinstance(node.slice, ast.Slice):
             first = literal(0) if node.slice.lower is None else self.value(node.slice.lower)
             last = None if node.slice.upper is None else self.value(node.slice.upper)
-            return memory.part(self.builder, holder, first, last)
+            return memory.part(self.code.builder, holder, first, last)
         indexes = self.indexes(node.slice)
         if isinstance(holder.kind, ArrayOf) and None in holder.kind.dimensions[len(indexes) :]:
-            return memory.row(self.builder, holder, indexes)
-        return memory.load(self.builder, *self.element(holder, indexes))
+            return memory.row(self.code.builder, holder, indexes)
+        return memory.load(self.code.builder, *self.element(holder, indexes))
 
     def indexes(self, node: ast.expr) -> list[Value]:
         """The indexes in brackets."""
@@ -149,12 +155,12 @@ class Expressions(Instructions):
     def element(self, holder: Value, indexes: Sequence[Value]) -> tuple[Any, Any]:
         """The address and type of an element. In a sequence, the index must be below the count."""
         if memory.is_sequence(holder.kind):
-            count = memory.load(self.builder, *memory.field(self.builder, holder, "count"))
-            self.fail_if(self.builder.icmp_unsigned(">=", indexes[0].only, count.only), IndexError)
-            holder = memory.load(self.builder, *memory.field(self.builder, holder, "items"))
-        if self.source.is_checked:
+            count = memory.load(self.code.builder, *memory.field(self.code.builder, holder, "count"))
+            self.code.fail_if(self.code.builder.icmp_unsigned(">=", indexes[0].only, count.only), IndexError)
+            holder = memory.load(self.code.builder, *memory.field(self.code.builder, holder, "items"))
+        if self.code.source.is_checked:
             self.check_indexes(holder, indexes)
-        return memory.element(self.builder, holder, indexes)
+        return memory.element(self.code.builder, holder, indexes)
 
     def check_indexes(self, holder: Value, indexes: Sequence[Value]) -> None:
         """Return a fault if an index is outside the array."""
@@ -163,7 +169,7 @@ class Expressions(Instructions):
         for index, length in zip(indexes, memory.dimensions(holder), strict=False):
             known, end = constant_in(index), getattr(length, "constant", None)
             if known is None or end is None or not 0 <= known < end:
-                self.fail_if(self.builder.icmp_unsigned(">=", index.only, length), IndexError)
+                self.code.fail_if(self.code.builder.icmp_unsigned(">=", index.only, length), IndexError)
 
     # -- calls
 
@@ -173,12 +179,12 @@ class Expressions(Instructions):
             raise CompileError("arguments are given by position")
         callee = self.callee(node.func)
         arguments = [self.value(argument) for argument in node.args]
-        if isinstance(callee, Marked | Source):
-            return self.call_function(callee.source if isinstance(callee, Marked) else callee, arguments)
-        intrinsic = self.unit.intrinsics.get(callee, callee)
+        if isinstance(source := getattr(callee, "source", callee), Source):  # a marked function has one
+            return self.code.call_function(source, arguments)
+        intrinsic = INTRINSICS.get(callee, callee)
         if not callable(intrinsic):
             raise CompileError(f"{ast.unparse(node.func)} can't be called")
-        found: Value = intrinsic(self, *arguments)
+        found: Value = intrinsic(self.code, *arguments)
         return found
 
     def callee(self, node: ast.expr) -> Any:
@@ -187,12 +193,12 @@ class Expressions(Instructions):
             return getattr(self.callee(node.value), node.attr)
         if not isinstance(node, ast.Name):
             raise CompileError("a function is called by its name")
-        return self.source.resolve(node.id)
+        return self.code.source.resolve(node.id)
 
     def condition(self, node: ast.expr) -> Any:
         """The truth value of an expression as one bit."""
         if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
-            return self.builder.not_(self.condition(node.operand))
+            return self.code.builder.not_(self.condition(node.operand))
         if isinstance(node, ast.BoolOp):
             return self.all_or_any(node)
         if isinstance(node, ast.Compare):
@@ -200,19 +206,19 @@ class Expressions(Instructions):
         found = self.value(node)
         if not isinstance(found.kind, Number):
             raise CompileError(f"{ast.unparse(node)} is no number: it can't be a condition")
-        return self.builder.icmp_unsigned("!=", found.only, I64(0))
+        return self.code.builder.icmp_unsigned("!=", found.only, I64(0))
 
     def all_or_any(self, node: ast.BoolOp) -> Any:
         """`and` and `or` of conditions."""
-        return self.decide([partial(self.condition, part) for part in node.values], isinstance(node.op, ast.And))
+        return self.code.decide([partial(self.condition, part) for part in node.values], isinstance(node.op, ast.And))
 
     def first_that_decides(self, node: ast.BoolOp) -> Value:
         """`and` and `or` with Python's result, which is the operand that decides."""
         found = self.value(node.values[0])
         for part in node.values[1:]:
-            bit = self.builder.icmp_unsigned("!=", found.only, I64(0))
+            bit = self.code.builder.icmp_unsigned("!=", found.only, I64(0))
             rest, before = partial(self.value, part), itself(found)
-            found = self.choice(bit, *((rest, before) if isinstance(node.op, ast.And) else (before, rest)))
+            found = self.code.choice(bit, *((rest, before) if isinstance(node.op, ast.And) else (before, rest)))
         return found
 
     def comparison(self, node: ast.Compare) -> Any:
@@ -222,11 +228,11 @@ class Expressions(Instructions):
         def compare(position: int) -> Any:
             operands.append(self.value(node.comparators[position]))
             operator = COMPARISONS.get(type(node.ops[position]), "")
-            return self.compare(operator, operands[position], operands[position + 1])
+            return self.code.compare(operator, operands[position], operands[position + 1])
 
         if len(node.ops) == 1:
             return compare(0)
-        return self.decide([partial(compare, position) for position in range(len(node.ops))], is_all=True)
+        return self.code.decide([partial(compare, position) for position in range(len(node.ops))], is_all=True)
 
 
 def itself(value: Value) -> Callable[[], Value]:

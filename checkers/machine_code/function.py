@@ -5,10 +5,11 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.expressions import Expressions
+from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.kinds import (
     I32,
     I64,
@@ -26,9 +27,7 @@ from logproof.checkers.machine_code.kinds import (
     part_types,
 )
 from logproof.checkers.machine_code.source import Source
-
-if TYPE_CHECKING:
-    from logproof.checkers.machine_code.unit import Unit
+from logproof.checkers.machine_code.unit import Compiled, Unit
 
 Write = Callable[[], Any]
 """Writes some instructions, and may return a value."""
@@ -50,11 +49,19 @@ WRITERS: dict[type[ast.stmt], str] = {
 """The method for each kind of statement."""
 
 
-class FunctionCompiler(Expressions):
+def write_function(unit: Unit, source: Source, function: Any, kinds: Sequence[Kind]) -> Compiled:
+    """Write the body of an LLVM function, for arguments of given kinds."""
+    compiler = FunctionCompiler(unit, source, function, kinds)
+    compiler.write()
+    return Compiled(function, compiler.returns, compiler.code.faults.can_happen)
+
+
+class FunctionCompiler:
     """Compiles one function. Its first argument is the address for its result."""
 
     def __init__(self, unit: Unit, source: Source, function: Any, kinds: Sequence[Kind]) -> None:
-        super().__init__(unit, source, function)
+        self.code = Instructions(unit, source, function)
+        self.expressions = Expressions(self.code)
         self.loops: list[tuple[Any, Any]] = []
         """For each enclosing loop, the blocks to which `continue` and `break` jump."""
         self.returns: Kind | None = None
@@ -65,22 +72,24 @@ class FunctionCompiler(Expressions):
 
     def write(self) -> None:
         """Compile the whole function."""
-        self.block(self.source.body)
-        if not self.builder.block.is_terminated:
-            self.builder.ret(I32(0))
-        self.entry.branch(self.builder.function.blocks[1])
+        self.block(self.code.source.body)
+        if not self.code.builder.block.is_terminated:
+            self.code.builder.ret(I32(0))
+        self.code.entry.branch(self.code.builder.function.blocks[1])
 
     def block(self, statements: Sequence[ast.stmt]) -> None:
         """Compile statements, up to the first one that leaves the block."""
         for statement in statements:
-            if self.builder.block.is_terminated:
+            if self.code.builder.block.is_terminated:
                 return
             try:
                 self.statement(statement)
             except CompileError as error:
                 if error.args[1:]:
                     raise
-                raise CompileError(f"{error}, in {self.source.name}: {ast.unparse(statement)}", statement) from error
+                raise CompileError(
+                    f"{error}, in {self.code.source.name}: {ast.unparse(statement)}", statement
+                ) from error
 
     def statement(self, node: ast.stmt) -> None:
         """Compile one statement."""
@@ -95,48 +104,48 @@ class FunctionCompiler(Expressions):
     def compute(self, node: ast.Expr) -> None:
         """An expression without a use for its value, such as a call. Docstrings are skipped."""
         if not isinstance(node.value, ast.Constant):
-            self.value(node.value)
+            self.expressions.value(node.value)
 
     def leave_loop(self, node: ast.Break | ast.Continue) -> None:
         """`break` and `continue`."""
-        self.builder.branch(self.loops[-1][isinstance(node, ast.Break)])
+        self.code.builder.branch(self.loops[-1][isinstance(node, ast.Break)])
 
     def fail(self, node: ast.Raise) -> None:
         """`raise` with one of the errors that are faults."""
         assert isinstance(node.exc, ast.Name)
-        self.faults.leave(self.builder, cast("type[Exception]", self.source.resolve(node.exc.id)))
+        self.code.faults.leave(self.code.builder, cast("type[Exception]", self.code.source.resolve(node.exc.id)))
 
     def demand(self, node: ast.Assert) -> None:
         """`assert`."""
-        self.fail_if(self.builder.not_(self.condition(node.test)), AssertionError)
+        self.code.fail_if(self.code.builder.not_(self.expressions.condition(node.test)), AssertionError)
 
     def repeat(self, node: ast.While) -> None:
         """`while`."""
-        self.loop(partial(self.condition, node.test), nothing, node.body, nothing)
+        self.loop(partial(self.expressions.condition, node.test), nothing, node.body, nothing)
 
     # -- assignments
 
     def give(self, node: ast.Assign) -> None:
         """An assignment to one or several targets."""
-        value = self.value(node.value)
+        value = self.expressions.value(node.value)
         for target in node.targets:
             self.store(target, value)
 
     def declare(self, node: ast.AnnAssign) -> None:
         """An assignment with a type annotation, which is ignored."""
         if node.value is not None:
-            self.store(node.target, self.value(node.value))
+            self.store(node.target, self.expressions.value(node.value))
 
     def assign(self, name: str, value: Value) -> None:
         """Assign a value to a local. A local always has the same kind."""
         kind = SIGNED if value.kind == LITERAL else value.kind
-        if name not in self.variables:
-            self.variables[name] = Value(kind, tuple(self.local(part) for part in part_types(kind)))
-        places = self.variables[name]
+        if name not in self.code.variables:
+            self.code.variables[name] = Value(kind, tuple(self.code.local(part) for part in part_types(kind)))
+        places = self.code.variables[name]
         if merge_kinds(places.kind, value.kind) != places.kind:
             raise CompileError(f"{name} would change its kind")
         for place, part in zip(places.parts, value.parts, strict=True):
-            self.builder.store(part, place)
+            self.code.builder.store(part, place)
 
     def store(self, target: ast.expr, value: Value) -> None:
         """Assign a value to a local, a field or an element, or a tuple to several of these."""
@@ -149,102 +158,107 @@ class FunctionCompiler(Expressions):
             for one, part in zip(target.elts, values, strict=True):
                 self.store(one, part)
         else:
-            memory.store(self.builder, *self.place(target), value)
+            memory.store(self.code.builder, *self.place(target), value)
 
     def place(self, target: ast.expr) -> tuple[Any, Any]:
         """The address and the type of a field or an element."""
         if isinstance(target, ast.Attribute):
-            return memory.field(self.builder, self.value(target.value), target.attr)
+            return memory.field(self.code.builder, self.expressions.value(target.value), target.attr)
         if not isinstance(target, ast.Subscript):
             raise CompileError("nothing can be assigned to this")
-        return self.element(self.value(target.value), self.indexes(target.slice))
+        return self.expressions.element(self.expressions.value(target.value), self.expressions.indexes(target.slice))
 
     def change(self, node: ast.AugAssign) -> None:
         """`x += y`. The address of `x` is computed once."""
         if isinstance(node.target, ast.Name):
-            self.assign(node.target.id, self.operation(node.op, self.name(node.target.id), self.value(node.value)))
+            self.assign(
+                node.target.id,
+                self.code.operation(node.op, self.expressions.name(node.target.id), self.expressions.value(node.value)),
+            )
             return
         pointer, dtype = self.place(node.target)
-        before = memory.load(self.builder, pointer, dtype)
-        memory.store(self.builder, pointer, dtype, self.operation(node.op, before, self.value(node.value)))
+        before = memory.load(self.code.builder, pointer, dtype)
+        memory.store(
+            self.code.builder, pointer, dtype, self.code.operation(node.op, before, self.expressions.value(node.value))
+        )
 
     # -- control flow
 
     def branch(self, node: ast.If) -> None:
         """`if` and `else`."""
-        function = self.builder.function
+        function = self.code.builder.function
         names = ("then", "else") if node.orelse else ("then",)
         blocks = [function.append_basic_block(name) for name in names]
         end = function.append_basic_block("endif")
-        self.builder.cbranch(self.condition(node.test), blocks[0], blocks[1] if node.orelse else end)
+        self.code.builder.cbranch(self.expressions.condition(node.test), blocks[0], blocks[1] if node.orelse else end)
         for block, statements in zip(blocks, (node.body, node.orelse), strict=False):
-            self.builder.position_at_end(block)
+            self.code.builder.position_at_end(block)
             self.block(statements)
-            if not self.builder.block.is_terminated:
-                self.builder.branch(end)
-        self.builder.position_at_end(end)
+            if not self.code.builder.block.is_terminated:
+                self.code.builder.branch(end)
+        self.code.builder.position_at_end(end)
 
     def loop(self, test: Write, begin: Write, body: Sequence[ast.stmt], step: Write) -> None:
         """A loop that runs as long as a test holds.
 
         `begin` comes before the body, and `step` after it, also after `continue`.
         """
-        function = self.builder.function
+        function = self.code.builder.function
         head, inside, further, end = (function.append_basic_block(n) for n in ("test", "round", "further", "endloop"))
-        self.builder.branch(head)
-        self.builder.position_at_end(head)
-        self.builder.cbranch(test(), inside, end)
-        self.builder.position_at_end(inside)
+        self.code.builder.branch(head)
+        self.code.builder.position_at_end(head)
+        self.code.builder.cbranch(test(), inside, end)
+        self.code.builder.position_at_end(inside)
         begin()
         self.loops.append((further, end))
         self.block(body)
         self.loops.pop()
-        if not self.builder.block.is_terminated:
-            self.builder.branch(further)
-        self.builder.position_at_end(further)
+        if not self.code.builder.block.is_terminated:
+            self.code.builder.branch(further)
+        self.code.builder.position_at_end(further)
         step()
-        self.builder.branch(head)
-        self.builder.position_at_end(end)
+        self.code.builder.branch(head)
+        self.code.builder.position_at_end(end)
 
     def count(self, node: ast.For) -> None:
         """A loop over a range. Its ends are computed once, and the body may change the variable, as in Python."""
         span = node.iter
         if not (isinstance(span, ast.Call) and isinstance(span.func, ast.Name) and span.func.id == "range"):
             raise CompileError("a loop goes over a range")
-        ends = [self.value(argument) for argument in span.args]
+        ends = [self.expressions.value(argument) for argument in span.args]
         first, last, step = (literal(0), ends[0], literal(1)) if len(ends) == 1 else (*ends, literal(1))[:3]
-        counter = self.local(I64)
-        self.builder.store(first.only, counter)
+        counter = self.code.local(I64)
+        self.code.builder.store(first.only, counter)
 
         def now() -> Any:
-            return self.builder.load(counter, typ=I64)
+            return self.code.builder.load(counter, typ=I64)
 
         self.loop(
             lambda: self.is_before(now(), last.only, step),
             lambda: self.store(node.target, Value(SIGNED, (now(),))),
             node.body,
-            lambda: self.builder.store(self.builder.add(now(), step.only), counter),
+            lambda: self.code.builder.store(self.code.builder.add(now(), step.only), counter),
         )
 
     def is_before(self, now: Any, last: Any, step: Value) -> Any:
         """Whether a range has further numbers."""
         known = constant_in(step)
         if known is not None:
-            return self.builder.icmp_signed("<" if known > 0 else ">", now, last)
-        is_up = self.builder.icmp_signed(">", step.only, I64(0))
-        above, below = (self.builder.icmp_signed(o, now, last) for o in (">", "<"))
-        return self.builder.select(is_up, below, above)
+            return self.code.builder.icmp_signed("<" if known > 0 else ">", now, last)
+        is_up = self.code.builder.icmp_signed(">", step.only, I64(0))
+        above, below = (self.code.builder.icmp_signed(o, now, last) for o in (">", "<"))
+        return self.code.builder.select(is_up, below, above)
 
     def give_back(self, node: ast.Return) -> None:
         """Store the result, and leave the function."""
         if node.value is not None and not (isinstance(node.value, ast.Constant) and node.value.value is None):
-            value = self.value(node.value)
+            value = self.expressions.value(node.value)
             kind = without_literals(value.kind)
             self.returns = kind if self.returns is None else merge_kinds(self.returns, kind)
-            places = memory.words(self.builder, self.result, len(value.parts))
+            places = memory.words(self.code.builder, self.result, len(value.parts))
             for place, part in zip(places, value.parts, strict=True):
-                self.builder.store(part, place)
-        self.builder.ret(I32(0))
+                self.code.builder.store(part, place)
+        self.code.builder.ret(I32(0))
 
 
 def without_literals(kind: Kind) -> Kind:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any
+from functools import cache, partial
+from typing import Any
 
 from llvmlite import ir
 
@@ -15,20 +16,21 @@ from logproof.checkers.machine_code.kinds import (
     I64,
     LITERAL,
     SIGNED,
+    ArrayOf,
     CompileError,
     Number,
+    RecordOf,
     TupleOf,
     Value,
     constant_in,
     elements_of,
+    literal,
     merge_kinds,
     part_types,
     tuple_of,
 )
-from logproof.checkers.machine_code.source import Source
-
-if TYPE_CHECKING:
-    from logproof.checkers.machine_code.unit import Unit
+from logproof.checkers.machine_code.source import Source, source_of_function
+from logproof.checkers.machine_code.unit import Unit
 
 BITWISE: dict[type[ast.operator], str] = {
     ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.BitAnd: "and_", ast.BitOr: "or_", ast.BitXor: "xor",
@@ -160,7 +162,7 @@ class Instructions:
             compare = self.builder.icmp_signed if kind.signed else self.builder.icmp_unsigned
             return compare(operator, left.only, right.only)
         if operator in ("==", "!="):
-            equal = self.unit.is_equal(self, left, right)
+            equal = self.is_equal(left, right)
             return equal if operator == "==" else self.builder.not_(equal)
         if isinstance(left.kind, TupleOf) and isinstance(right.kind, TupleOf) and operator:
             return self.compare_in_order(operator, elements_of(left), elements_of(right))
@@ -175,3 +177,43 @@ class Instructions:
             decided = self.compare(operator.rstrip("="), a, b)
             result = self.builder.or_(decided, self.builder.and_(self.compare("==", a, b), result))
         return result
+
+    def is_equal(self, left: Value, right: Value) -> Any:
+        """Whether two arrays, sequences, records or tuples are equal; slots past the end of a sequence don't count."""
+        if left.kind != right.kind and not (isinstance(left.kind, TupleOf) and isinstance(right.kind, TupleOf)):
+            raise CompileError("values of different types are compared")
+        if isinstance(left.kind, ArrayOf):
+            return self.have_equal_elements(left, right, Value(literal(0).kind, (memory.dimensions(left)[0],)))
+        if isinstance(left.kind, TupleOf):
+            pairs = list(zip(elements_of(left), elements_of(right), strict=True))
+            return self.decide([partial(self.compare, "==", a, b) for a, b in pairs], is_all=True)
+        assert isinstance(left.kind, RecordOf)
+
+        def has_same(name: str) -> Any:
+            a, b = (memory.load(self.builder, *memory.field(self.builder, record, name)) for record in (left, right))
+            if name == "items" and memory.is_sequence(left.kind):
+                found = memory.load(self.builder, *memory.field(self.builder, left, "count"))
+                return self.have_equal_elements(a, b, found)
+            return self.compare("==", a, b)
+
+        names = [n for n in left.kind.dtype.names or () if n != "removed" or not memory.is_sequence(left.kind)]
+        return self.decide([partial(has_same, name) for name in names], is_all=True)
+
+    def have_equal_elements(self, left: Value, right: Value, count: Value) -> Any:
+        """Whether the first elements of two arrays are equal."""
+        found = self.call_function(source_of_are_equal(), [left, right, count])
+        return self.builder.icmp_unsigned("!=", found.only, I64(0))
+
+
+def are_equal(left: Sequence[Any], right: Sequence[Any], count: int) -> bool:
+    """Whether the first `count` elements of two arrays are equal."""
+    for k in range(count):  # noqa: SIM110 - the compiler takes no generator expressions
+        if not left[k] == right[k]:  # noqa: SIM201 - records have `==` alone
+            return False
+    return True
+
+
+@cache
+def source_of_are_equal() -> Source:
+    """Always the same one, so that it is compiled once for each kind."""
+    return source_of_function(are_equal)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import builtins
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from llvmlite import ir
 
 from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.kinds import (
     I32,
     I64,
@@ -24,9 +25,6 @@ from logproof.checkers.machine_code.kinds import (
     merge_kinds,
     size_of,
 )
-
-if TYPE_CHECKING:
-    from logproof.checkers.machine_code.expressions import Expressions
 
 
 def uint64(value: int | np.integer[Any]) -> np.uint64:
@@ -96,34 +94,34 @@ def number(value: Value) -> Any:
     return value.only
 
 
-def as_unsigned(code: Expressions, value: Value) -> Value:
+def as_unsigned(code: Instructions, value: Value) -> Value:
     """See `uint64`."""
     del code
     return Value(UNSIGNED, (number(value),))
 
 
-def as_signed(code: Expressions, value: Value) -> Value:
+def as_signed(code: Instructions, value: Value) -> Value:
     """See `int64`; also Python's `int`."""
     del code
     return Value(SIGNED, (number(value),))
 
 
-def as_bool(code: Expressions, value: Value) -> Value:
+def as_bool(code: Instructions, value: Value) -> Value:
     """Python's `bool`."""
     return code.number(code.builder.icmp_unsigned("!=", number(value), I64(0)))
 
 
-def least(code: Expressions, first: Value, *others: Value) -> Value:
+def least(code: Instructions, first: Value, *others: Value) -> Value:
     """Python's `min`."""
     return best(code, "<", first, *others)
 
 
-def greatest(code: Expressions, first: Value, *others: Value) -> Value:
+def greatest(code: Instructions, first: Value, *others: Value) -> Value:
     """Python's `max`."""
     return best(code, ">", first, *others)
 
 
-def best(code: Expressions, operator: str, first: Value, *others: Value) -> Value:
+def best(code: Instructions, operator: str, first: Value, *others: Value) -> Value:
     """The first number that no other one beats."""
     for other in others:
         is_better = code.compare(operator, other, first)
@@ -139,7 +137,7 @@ class Checked:
     def __init__(self, operation: str) -> None:
         self.operation = operation
 
-    def __call__(self, code: Expressions, left: Value, right: Value) -> Value:
+    def __call__(self, code: Instructions, left: Value, right: Value) -> Value:
         """Write it."""
         result = getattr(code.builder, f"{self.operation}_with_overflow")(number(left), number(right))
         code.fail_if(code.builder.extract_value(result, 1), OverflowError)
@@ -152,7 +150,7 @@ class Fits:
     def __init__(self, bits: int) -> None:
         self.bits = bits
 
-    def __call__(self, code: Expressions, value: Value) -> Value:
+    def __call__(self, code: Instructions, value: Value) -> Value:
         """Write it."""
         if isinstance(value.kind, Number) and self.bits < 64:
             half = 1 << self.bits - 1
@@ -164,7 +162,7 @@ class Fits:
 # ---------------------------------------------------------------------------------------------- containers
 
 
-def length(code: Expressions, value: Value) -> Value:
+def length(code: Instructions, value: Value) -> Value:
     """Python's `len`, of an array or a sequence."""
     if memory.is_sequence(value.kind):
         return memory.load(code.builder, *memory.field(code.builder, value, "count"))
@@ -173,12 +171,12 @@ def length(code: Expressions, value: Value) -> Value:
     return Value(SIGNED, (memory.dimensions(value)[0],))
 
 
-def is_same(code: Expressions, left: Value, right: Value) -> Value:
+def is_same(code: Instructions, left: Value, right: Value) -> Value:
     """`left == right`, for values of any kind."""
     return code.number(code.compare("==", left, right))
 
 
-def scalar(code: Expressions, value: Value) -> Value:
+def scalar(code: Instructions, value: Value) -> Value:
     """Return a value, which must be a number."""
     del code
     if not isinstance(value.kind, Number):
@@ -186,7 +184,7 @@ def scalar(code: Expressions, value: Value) -> Value:
     return value
 
 
-def copy(code: Expressions, value: Value) -> Value:
+def copy(code: Instructions, value: Value) -> Value:
     """A copy of a record. It is valid until the function returns, or until the same call makes another copy."""
     assert isinstance(value.kind, RecordOf)
     room = code.local(ir.ArrayType(I64, -(-size_of(value.kind) // 8)))
@@ -194,7 +192,7 @@ def copy(code: Expressions, value: Value) -> Value:
     return Value(value.kind, (room,))
 
 
-def ask_for(code: Expressions, array: Value, index: Value) -> Value:
+def ask_for(code: Instructions, array: Value, index: Value) -> Value:
     """See `prefetch`."""
     address = memory.address(code.builder, array, [index])
     kind = ir.FunctionType(ir.VoidType(), [POINTER, I32, I32, I32])
@@ -203,31 +201,31 @@ def ask_for(code: Expressions, array: Value, index: Value) -> Value:
     return index
 
 
-def bytes_of(code: Expressions, array: Value) -> Any:
+def bytes_of(code: Instructions, array: Value) -> Any:
     """The size of an array."""
     return memory.row_size(code.builder, array, -1)
 
 
-def copy_bytes(code: Expressions, target: Value, source: Value) -> Value:
+def copy_bytes(code: Instructions, target: Value, source: Value) -> Value:
     """See `copy_array`."""
     function = code.unit.external("memcpy", ir.FunctionType(POINTER, [POINTER, POINTER, I64]))
     code.builder.call(function, [target.only, source.only, bytes_of(code, source)])
     return target
 
 
-def compare_bytes(code: Expressions, longer: Value, start: Value) -> Value:
+def compare_bytes(code: Instructions, longer: Value, start: Value) -> Value:
     """See `begins_with`."""
     function = code.unit.external("memcmp", ir.FunctionType(I32, [POINTER, POINTER, I64]))
     order = code.builder.call(function, [longer.only, start.only, bytes_of(code, start)])
     return code.number(code.builder.icmp_unsigned("==", order, I32(0)))
 
 
-def address(code: Expressions, array: Value) -> Value:
+def address(code: Instructions, array: Value) -> Value:
     """See `address_of`."""
     return Value(SIGNED, (code.builder.ptrtoint(array.only, I64),))
 
 
-def call_address(code: Expressions, function: Value, *arguments: Value) -> Value:
+def call_address(code: Instructions, function: Value, *arguments: Value) -> Value:
     """See `call_at`."""
     kind = ir.FunctionType(I64, [I64] * len(arguments)).as_pointer()
     pointer = code.builder.inttoptr(number(function), kind)

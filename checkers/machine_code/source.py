@@ -1,6 +1,6 @@
 """The functions that are compiled: their syntax trees, and the values of the names in them.
 
-They are either Python functions marked with `machine_code`, or parts of modules that were generated as text.
+They are either Python functions marked with `kernel.machine_code`, or parts of modules that were generated as text.
 """
 
 from __future__ import annotations
@@ -11,17 +11,12 @@ import inspect
 import textwrap
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
+from typing import Any, cast
 
 import numpy as np
 
 from logproof.checkers.machine_code.kinds import CompileError
 
-if TYPE_CHECKING:
-    from logproof.checkers.machine_code.entry import Call, Entry
-
-F = TypeVar("F", bound=Callable[..., Any])
 Resolve = Callable[[str], object]
 """Gives the value of a name that a function does not assign. Raises CompileError if it has none."""
 
@@ -44,60 +39,12 @@ def source_of(definition: ast.FunctionDef, resolve: Resolve, *, is_checked: bool
     return Source(definition.name, parameters, definition.body, resolve, is_checked)
 
 
-@dataclass(frozen=True, eq=False)
-class Marked:
-    """A Python function that is marked to be compiled. If Python calls it, its machine code runs."""
-
-    function: Callable[..., Any]
-    is_checked: bool
-    is_thorough: bool = False
-
-    @cached_property
-    def source(self) -> Source:
-        """The syntax tree of the function."""
-        definition = ast.parse(textwrap.dedent(inspect.getsource(self.function))).body[0]
-        assert isinstance(definition, ast.FunctionDef)
-        return source_of(definition, self.resolve, is_checked=self.is_checked)
-
-    def resolve(self, name: str) -> object:
-        """The value of a name in the function's module."""
-        scope: Mapping[str, object] = getattr(self.function, "__globals__", {})
-        return look_up(name, scope, vars(builtins))
-
-    @cached_property
-    def text(self) -> str:
-        """Everything on which its machine code depends. Machine code on the disk is valid only for the same text."""
-        return text_of(self.source)
-
-    @cached_property
-    def entry(self) -> Entry:
-        """The function that runs the machine code."""
-        from logproof.checkers.machine_code.entry import Entry  # noqa: PLC0415 - it needs this module
-
-        return Entry("kernels", self.function.__name__, self.text, lambda: self.source, is_thorough=self.is_thorough)
-
-    def __call__(self, *arguments: object) -> Any:
-        """Run the machine code."""
-        return self.entry(*arguments)
-
-
-@overload
-def machine_code(function: F, /) -> F: ...
-@overload
-def machine_code(*, thorough: bool) -> Callable[[F], F]: ...
-def machine_code(function: Callable[..., Any] | None = None, /, *, thorough: bool = False) -> Any:
-    """Mark a function to be compiled. An index outside an array is undefined behaviour.
-
-    The function may use 64-bit integers, loops, numpy arrays that are passed to it, and other marked functions.
-    `thorough` is for the innermost loops of work that takes minutes.
-    """
-    mark = partial(Marked, is_checked=False, is_thorough=thorough)
-    return mark if function is None else mark(function)
-
-
-def prepare(function: Callable[..., Any], *arguments: object) -> Call:
-    """The call of a marked function, which is not made yet."""
-    return cast("Marked", function).entry.prepare(*arguments)
+def source_of_function(function: Callable[..., Any]) -> Source:
+    """The source of a Python function, whose indexes are not checked. Its names are those of its module."""
+    definition = ast.parse(textwrap.dedent(inspect.getsource(function))).body[0]
+    assert isinstance(definition, ast.FunctionDef)
+    scope: Mapping[str, object] = getattr(function, "__globals__", {})
+    return source_of(definition, lambda name: look_up(name, scope, vars(builtins)), is_checked=False)
 
 
 def look_up(name: str, *scopes: Mapping[str, object]) -> object:
@@ -106,25 +53,6 @@ def look_up(name: str, *scopes: Mapping[str, object]) -> object:
         if name in scope:
             return scope[name]
     raise CompileError(f"{name} has no value")
-
-
-def text_of(source: Source) -> str:
-    """The source of a function and of everything that it calls, with the constants that they read."""
-    lines: list[str] = []
-    functions = [source]
-    for one in functions:
-        lines += [f"def {one.name}({', '.join(one.parameters)}) {one.is_checked}", *map(ast.unparse, one.body)]
-        for name in sorted({n.id for statement in one.body for n in ast.walk(statement) if isinstance(n, ast.Name)}):
-            try:
-                value = one.resolve(name)
-            except CompileError:
-                continue  # a local
-            if isinstance(value, Marked):
-                functions += [value.source] if value.source not in functions else []
-                lines.append(f"{name} is function {functions.index(value.source)}")
-            elif isinstance(value, int | np.ndarray):
-                lines.append(f"{name} is {value if isinstance(value, int) else (value.dtype, value.tolist())}")
-    return "\n".join(lines)
 
 
 @dataclass

@@ -12,18 +12,18 @@ from logproof.check_request import LogOptions, request_of
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.history.accounting.pipelines import PROMISES
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.check_history import CheckOptions, CheckResult
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.consistency.hierarchy import LEVELS
+from logproof.checkers.history.detect import AUTO, FORMATS
 from logproof.checkers.history.findings.failure_rule import FailureRule, Judgement, judge, parse_failure_rule
 from logproof.checkers.history.findings.losses import Losses
-from logproof.checkers.history.findings.severity import SEVERITIES
-from logproof.checkers.history.formats.detect import AUTO, FORMATS
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.check import STEPS_MAX
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.recordings import ReadOptions, Recordings
+from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.model.units import size

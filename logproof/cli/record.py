@@ -91,7 +91,7 @@ def run(arguments: Namespace) -> int:
     if recipe is None or not result.complete:
         _print_figures(result, arguments, {})
         return 0 if result.complete else INCOMPLETE
-    from logproof.checkers.history.formats.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
     from logproof.cli.recording.recipe_outcome import judge_recording, tell_story  # noqa: PLC0415
 
     history = read_history(arguments.out)
@@ -119,7 +119,7 @@ def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
 
 def _judge(result: Recording, arguments: Namespace) -> int:
     """Tell the verdict on the recording of a user's cluster, and under which faults it was made."""
-    from logproof.checkers.history.formats.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
     from logproof.cli.recording.recipe_outcome import tell_verdict  # noqa: PLC0415
 
     verdict, lines = tell_verdict(read_history(arguments.out))

@@ -30,8 +30,8 @@ from weakref import WeakKeyDictionary
 from logproof.check_request import LogOptions, request_of
 from logproof.checkers.history.check_history import LOG, OFFSETS, CheckOptions, CheckResult
 from logproof.checkers.history.check_recordings import check_recordings
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.findings.failure_rule import OTHERS, SHORTENED_LOG
-from logproof.checkers.history.formats.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.load_spec import instantiate

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from logproof.checkers.clock import now
-from logproof.checkers.history.formats.detect import Progress
+from logproof.checkers.history.detect import Progress
 from logproof.checkers.printable import printable
 
 SECONDS_ON_TERMINAL, SECONDS_ELSEWHERE = 0.5, 5.0

@@ -18,10 +18,10 @@ from logproof.checkers.history.findings.failure_rule import (
 )
 from logproof.checkers.history.findings.faults import announced_faults, faults_of
 from logproof.checkers.history.findings.losses import Losses
-from logproof.checkers.history.findings.severity import SEVERITIES
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.missing_faults import describe_missing, missing_faults
+from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.reports.account_story import explain_table, suggestions, table_of, tell_sources, worst_group

@@ -10,10 +10,10 @@ import numpy as np
 from logproof.checkers.history.check_history import CheckResult
 from logproof.checkers.history.findings.failure_rule import Finding, Judgement
 from logproof.checkers.history.findings.losses import Losses, lost_acknowledgements
-from logproof.checkers.history.findings.severity import SEVERITIES
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import NONE, History, Json
 from logproof.checkers.history.labels import format_name
+from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.quantity import quantity
 from logproof.reports.account_story import explain_table, suggestions, table_of
 from logproof.reports.history_clock import Clock, clock_of

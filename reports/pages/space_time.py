@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from logproof.checkers.counterexample.state_changes import CellRenderer, columns_of
+from logproof.checkers.state_changes import CellRenderer, columns_of
 from logproof.checkers.verdict import Trace
 from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.schema import Vector

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.history.history import History
+from logproof.checkers.history.settings import settings_of
 from logproof.checkers.verdict import UserError
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.findings import (

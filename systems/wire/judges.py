@@ -44,7 +44,7 @@ class Judges(Observer):
         coordinator = self.cluster.brokers[broker].groups.coordinator_of(request.group_id)
         if coordinator is not None and coordinator.is_active:
             hosted = coordinator.groups.get(request.group_id)
-            self.groups[request.group_id].see(hosted and hosted.group, None if is_handled else request)
+            self.groups[request.group_id].see(None if hosted is None else hosted.group, None if is_handled else request)
 
     def judge(self, *, is_last: bool = False) -> None:
         """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""

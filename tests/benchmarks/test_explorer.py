@@ -11,11 +11,11 @@ import pytest
 
 from logproof.checkers.clock import now
 from logproof.checkers.explore.compiler.compile import compile_spec
+from logproof.checkers.explore.compiler.renaming import Symmetry, symmetry_of
 from logproof.checkers.explore.compiler.successors import Options
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.properties import choose_properties
-from logproof.checkers.explore.symmetry.renaming import Symmetry, symmetry_of
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.replication.protocol import SPEC
 

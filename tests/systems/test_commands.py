@@ -14,7 +14,7 @@ from typing import Any, NoReturn
 import pytest
 
 from logproof import check_history
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.verdict import UserError
 from logproof.cli import record, systems
 from logproof.systems import catalogue

@@ -15,7 +15,7 @@ import numpy as np
 
 from logproof.checkers.audit.disks.findings import Finding, Findings
 from logproof.checkers.machine_code.bytes_in_memory import big_endian, crc32c
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 from logproof.model.log.records.header import (
     ATTRIBUTES_AT,
     BATCH_LENGTH_MIN,

@@ -17,7 +17,7 @@ from llvmlite import ir
 
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.entry import has_feature, processor
-from logproof.checkers.machine_code.expressions import Expressions
+from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.kinds import I64, UNSIGNED, Value, tuple_of
 from logproof.specs.language.encoding import Slot
 from logproof.specs.language.schema import Path, Scalar, Shape, Vector, inner_shape
@@ -86,10 +86,10 @@ def chunk_row(chunk: Sequence[Field], bits: int) -> tuple[int, int, int, int, tu
     return bits, first.offset, first.slot.word, first.slot.shift, lanes
 
 
-def gatherer(layout: Layout, words: int) -> Callable[[Expressions, Value], Value]:
+def gatherer(layout: Layout, words: int) -> Callable[[Instructions, Value], Value]:
     """An intrinsic from a record to (0 or not 0 if some field is outside its range, word, ..., word)."""
 
-    def gather(code: Expressions, record: Value) -> Value:
+    def gather(code: Instructions, record: Value) -> Value:
         builder, values = code.builder, [I64(0)] * (words + 1)
         for bits, offset, word, shift, lanes in layout:
             vector = lanes_type(bits)
@@ -107,10 +107,10 @@ def gatherer(layout: Layout, words: int) -> Callable[[Expressions, Value], Value
     return gather
 
 
-def scatterer(layout: Layout) -> Callable[[Expressions, Value, Value], Value]:
+def scatterer(layout: Layout) -> Callable[[Instructions, Value, Value], Value]:
     """An intrinsic (words, record) that writes the fields of a record."""
 
-    def scatter(code: Expressions, words: Value, record: Value) -> Value:
+    def scatter(code: Instructions, words: Value, record: Value) -> Value:
         builder = code.builder
         for bits, offset, word, shift, lanes in layout:
             vector = lanes_type(bits)
@@ -147,13 +147,13 @@ def has_bit_instructions() -> bool:
     return has_feature("bmi2") and processor()[0] not in ("bdver4", "znver1", "znver2")
 
 
-def instruction(code: Expressions, name: str, value: Any, mask: int) -> Any:
+def instruction(code: Instructions, name: str, value: Any, mask: int) -> Any:
     """PEXT or PDEP."""
     function = code.unit.external(f"llvm.x86.bmi.{name}.64", ir.FunctionType(I64, [I64, I64]))
     return code.builder.call(function, [value, I64(mask)])
 
 
-def extract_bits(code: Expressions, chunk: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
+def extract_bits(code: Instructions, chunk: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
     """Pull the bits that carry values together."""
     if has_bit_instructions():
         return instruction(code, "pext", chunk, value_mask(bits, lanes))
@@ -166,7 +166,7 @@ def extract_bits(code: Expressions, chunk: Any, bits: int, lanes: Sequence[tuple
     return gathered
 
 
-def deposit_bits(code: Expressions, gathered: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
+def deposit_bits(code: Instructions, gathered: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
     """Push them apart again."""
     if has_bit_instructions():
         return instruction(code, "pdep", gathered, value_mask(bits, lanes))

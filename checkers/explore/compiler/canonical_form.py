@@ -1,6 +1,6 @@
 """The source of the canonical form under symmetry: one packed form for all states that differ by a renaming of ids.
 
-It is the least over the renamings that sort the colours of what they move (`checkers.explore.symmetry.renaming`).
+It is the least over the renamings that sort the colours of what they move (`checkers.explore.compiler.renaming`).
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from logproof.checkers.explore.compiler.bit_fields import layout_of
 from logproof.checkers.explore.compiler.encoding import PackSource
-from logproof.checkers.explore.symmetry.renaming import Symmetry, rename_scalar
+from logproof.checkers.explore.compiler.renaming import Symmetry, rename_scalar
 from logproof.specs.language import NONE
 from logproof.specs.language.encoding import Slot
 from logproof.specs.language.instance import Instance

@@ -14,9 +14,9 @@ import numpy as np
 from logproof.checkers.explore.compiler.dtypes import dtype_of, fill_defaults, pad_dtype
 from logproof.checkers.explore.compiler.runtime import NAMES
 from logproof.checkers.explore.compiler.successors import AFTER, BLANK, Generator, Options
+from logproof.checkers.explore.spec_question import ABLATIONS, INITIAL, question_of
 from logproof.checkers.machine_code.module import CompiledModule
 from logproof.checkers.question import digest_of, digest_of_modules
-from logproof.checkers.question.specs import ABLATIONS, INITIAL, question_of
 from logproof.specs.language.instance import Instance
 
 

@@ -9,7 +9,8 @@ from logproof.checkers.explore.compiler import wide_states
 from logproof.checkers.explore.compiler.bit_fields import gatherer, scatterer
 from logproof.checkers.machine_code.arithmetic import OPERATIONS, mix
 from logproof.checkers.machine_code.intrinsics import PYTHON, copy_array, int64, uint64
-from logproof.checkers.machine_code.source import machine_code, table
+from logproof.checkers.machine_code.kernel import machine_code
+from logproof.checkers.machine_code.source import table
 
 
 @machine_code

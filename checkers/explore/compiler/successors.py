@@ -10,16 +10,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from logproof.checkers.explore.compiler.bindings import binding_count, binding_loops, refuse_too_many_steps
+from logproof.checkers.counterexample.refinement import upper_instance
 from logproof.checkers.explore.compiler.canonical_form import CanonicalSource
 from logproof.checkers.explore.compiler.encoding import PackSource
+from logproof.checkers.explore.compiler.renaming import NO_SYMMETRY, Symmetry
 from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, field_table
-from logproof.checkers.explore.symmetry.renaming import NO_SYMMETRY, Symmetry
+from logproof.checkers.explore.translation.bindings import binding_count, binding_loops, refuse_too_many_steps
 from logproof.checkers.explore.translation.covered_lines import CoveredLines
 from logproof.checkers.explore.translation.language_check import check_language
 from logproof.checkers.explore.translation.purity import Effects
 from logproof.checkers.explore.translation.translate import Translator
-from logproof.checkers.refinement.steps import upper_instance
 from logproof.specs.language import Refinement, Spec
 from logproof.specs.language.encoding import WORD_BITS
 from logproof.specs.language.instance import BoundAction, Instance

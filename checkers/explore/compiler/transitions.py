@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from logproof.checkers.explore.compiler.bindings import binding_count, binding_loops
 from logproof.checkers.explore.compiler.compile import CompiledSpec
 from logproof.checkers.explore.compiler.successors import (
     AFTER,
@@ -19,6 +18,7 @@ from logproof.checkers.explore.compiler.successors import (
     Generator,
     Options,
 )
+from logproof.checkers.explore.translation.bindings import binding_count, binding_loops
 from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.predicates import Member
 

@@ -16,10 +16,10 @@ from llvmlite import ir
 from logproof.checkers.explore.compiler.bit_fields import offsets, size
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.arithmetic import mix
-from logproof.checkers.machine_code.expressions import Expressions
+from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.intrinsics import copy_array, uint64
+from logproof.checkers.machine_code.kernel import machine_code
 from logproof.checkers.machine_code.kinds import I64, ArrayOf, RecordOf, Value
-from logproof.checkers.machine_code.source import machine_code
 from logproof.specs.language.instance import Instance
 
 CHAINED_WORDS_MAX = 8
@@ -55,7 +55,7 @@ def field_table(instance: Instance, bits: int) -> list[tuple[int, int, int, int,
     return table
 
 
-def numbers_of(code: Expressions, record: Value, bits: Value) -> Value:
+def numbers_of(code: Instructions, record: Value, bits: Value) -> Value:
     """An intrinsic: a record as an array of numbers of a constant number of bits."""
     del code
     assert isinstance(record.kind, RecordOf)
@@ -63,7 +63,7 @@ def numbers_of(code: Expressions, record: Value, bits: Value) -> Value:
     return Value(ArrayOf(element, (record.kind.dtype.itemsize // element.itemsize,)), record.parts)
 
 
-def blocks_differ(code: Expressions, left: Value, right: Value, block: Value) -> Value:
+def blocks_differ(code: Instructions, left: Value, right: Value, block: Value) -> Value:
     """An intrinsic: whether two arrays differ in a block."""
     builder, kind = code.builder, ir.VectorType(I64, BLOCK_BYTES // 8)
     distance = builder.mul(block.only, I64(BLOCK_BYTES))

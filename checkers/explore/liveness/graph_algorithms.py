@@ -22,7 +22,7 @@ from logproof.checkers.explore.search.hash_table import (
     same_words,
 )
 from logproof.checkers.machine_code.intrinsics import prefetch
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 Array = np.ndarray[Any, np.dtype[Any]]
 

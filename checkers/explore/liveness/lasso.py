@@ -19,7 +19,7 @@ import numpy as np
 
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph
 from logproof.checkers.explore.search.memory import reserve_array
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 ENTRIES_MAX = 2000
 STATES_MAX = 1 << 22

@@ -24,11 +24,11 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.clock import now
-from logproof.checkers.counterexample.fairness import fairness_group_key
+from logproof.checkers.counterexample.fairness import Promise, fairness_group_key, promises_of
+from logproof.checkers.explore.compiler.renaming import symmetry_of
 from logproof.checkers.explore.explore import vacuity
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph, Group, fair_components
 from logproof.checkers.explore.liveness.lasso import NO_LIMIT, Lasso, LassoSearch, shortest_lasso
-from logproof.checkers.explore.liveness.promises import Promise, promises_of
 from logproof.checkers.explore.liveness.state_graph import (
     PredicateFault,
     StateGraph,
@@ -41,7 +41,6 @@ from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.breadth_first import Search as StateSearch
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.trace import fault_violation
-from logproof.checkers.explore.symmetry.renaming import symmetry_of
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Holds, Trace, Unknown, UserError, Verdict, Violated
 from logproof.specs.language import Eventually

@@ -30,6 +30,7 @@ import numpy as np
 from logproof.checkers.clock import now
 from logproof.checkers.explore.compiler import successors
 from logproof.checkers.explore.compiler.compile import CompiledSpec
+from logproof.checkers.explore.compiler.renaming import symmetry_of
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.options import Progress, SearchOptions
 from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, Chunk, Task
@@ -38,7 +39,6 @@ from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.properties import Properties
 from logproof.checkers.explore.search.state_store import NO_PARENT, OutOfMemory, Store, state_id
 from logproof.checkers.explore.search.thin_levels import search_thin_levels
-from logproof.checkers.explore.symmetry.renaming import symmetry_of
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Unknown
 from logproof.specs.language.encoding import Words

@@ -29,9 +29,9 @@ from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX
 from logproof.checkers.explore.search.breadth_first import Search, Violation
 from logproof.checkers.explore.search.initial_states import Array, initial_rows
 from logproof.checkers.explore.search.state_store import OutOfMemory
+from logproof.checkers.explore.spec_question import INITIAL, LIVENESS, question_of
 from logproof.checkers.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
 from logproof.checkers.question import Question, digest_of
-from logproof.checkers.question.specs import INITIAL, LIVENESS, question_of
 from logproof.checkers.verdict import UserError
 
 FORMAT = "logproof-checkpoint"

@@ -21,7 +21,7 @@ from logproof.checkers.explore.compiler.successors import PARTITION_BITS
 from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, sum_of_shares
 from logproof.checkers.machine_code.arithmetic import mix
 from logproof.checkers.machine_code.intrinsics import begins_with, copy_array, int64, prefetch, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 PREFETCH_DISTANCE = 24
 """How many rows ahead slots are prefetched; states half as far."""

@@ -15,12 +15,12 @@ from typing import Any, cast
 
 import numpy as np
 
-from logproof.checkers.explore.compiler.bindings import binding_count
 from logproof.checkers.explore.compiler.compile import CompiledSpec, Form
 from logproof.checkers.explore.compiler.dtypes import dtype_of
 from logproof.checkers.explore.compiler.successors import BLANK, CURRENT, FLAGS, Generator, Options
 from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULTS
 from logproof.checkers.explore.search.properties import Properties
+from logproof.checkers.explore.translation.bindings import binding_count
 from logproof.checkers.explore.translation.overflow import Replica, overflow_of
 from logproof.checkers.explore.translation.syntax import unparse
 from logproof.specs.language import SpecError

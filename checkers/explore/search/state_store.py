@@ -18,7 +18,7 @@ from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.memory import reserve_array
 from logproof.checkers.machine_code.entry import Call
-from logproof.checkers.machine_code.source import prepare
+from logproof.checkers.machine_code.kernel import prepare
 
 Array = np.ndarray[Any, np.dtype[Any]]
 Batches = tuple[Array, Array, int, int]

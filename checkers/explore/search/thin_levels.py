@@ -16,7 +16,7 @@ from logproof.checkers.explore.search.batch import HIGH, LOW, Buffers
 from logproof.checkers.explore.search.state_store import Array, Store
 from logproof.checkers.machine_code.entry import RESULT_WORDS
 from logproof.checkers.machine_code.intrinsics import address_of, call_at
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 BEGIN, END, KNOWN, KNOWN_MAX = range(4)
 """What is known of a partition."""

@@ -17,7 +17,7 @@ from logproof.checkers.explore.search.hash_table import add_hashes, copy_words
 from logproof.checkers.explore.search.memory import reserve_array
 from logproof.checkers.explore.search.state_store import NO_PARENT, Array
 from logproof.checkers.machine_code.intrinsics import int64, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 SHARDS_IN_PARTITION = 32
 SHARDS = PARTITIONS * SHARDS_IN_PARTITION

@@ -36,7 +36,7 @@ from logproof.checkers.explore.search.state_store import Array
 from logproof.checkers.explore.sharded.expansion import SHARDS, Buckets, Expander, Findings
 from logproof.checkers.explore.sharded.journal import Journal, shard_file
 from logproof.checkers.machine_code.intrinsics import int64, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 BUCKETS_SHARE, SIEVE_SHARE = 0.7, 0.2
 """How the memory is divided."""

@@ -7,12 +7,12 @@ from itertools import islice
 from pathlib import Path
 
 from logproof.checkers.explore.compiler.compile import Form, generate_module
+from logproof.checkers.explore.compiler.renaming import NO_SYMMETRY, Symmetry, symmetry_of
 from logproof.checkers.explore.compiler.successors import Options
-from logproof.checkers.explore.symmetry.renaming import NO_SYMMETRY, Symmetry, symmetry_of
+from logproof.checkers.explore.spec_question import ABLATIONS, INITIAL, question_of
 from logproof.checkers.explore.symmetry.scalarsets import INITIAL_MAX, Examination, check_code, errors_in, examine
 from logproof.checkers.machine_code.cache_folder import cached_answer
 from logproof.checkers.question import digest_of, digest_of_modules
-from logproof.checkers.question.specs import ABLATIONS, INITIAL, question_of
 from logproof.specs import language
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance

@@ -15,12 +15,11 @@ from collections.abc import Callable, Iterable
 from types import FunctionType
 from typing import Any, cast
 
-from logproof.checkers.explore.compiler.bindings import for_each_text
-from logproof.checkers.explore.translation.constants import FLAGS
+from logproof.checkers.explore.translation.bindings import for_each_text
 from logproof.checkers.explore.translation.covered_lines import CoveredLines
-from logproof.checkers.explore.translation.function_translator import FunctionTranslator
+from logproof.checkers.explore.translation.function_translator import PREFIX, FunctionTranslator
 from logproof.checkers.explore.translation.source import Source, place_of, source_of
-from logproof.checkers.explore.translation.statement_translator import PREFIX
+from logproof.checkers.explore.translation.syntax import FLAGS
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import parameters_of
 from logproof.specs.language.predicates import Member

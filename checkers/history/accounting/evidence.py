@@ -12,7 +12,6 @@ import numpy as np
 from logproof.checkers.history.accounting.fates import Fates, Moves
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Offsets, Status
 from logproof.checkers.history.accounting.ranges import Ranges
-from logproof.checkers.history.anomalies.settings import parse_pipeline
 from logproof.checkers.history.grouping import (
     Bools,
     Evidence,
@@ -24,6 +23,7 @@ from logproof.checkers.history.grouping import (
     number_tuples,
 )
 from logproof.checkers.history.history import NONE, Json
+from logproof.checkers.history.settings import parse_pipeline
 
 VALUES_MAX = 32
 """The largest number of values or offsets that one piece of evidence lists."""

@@ -28,9 +28,9 @@ from logproof.checkers.history.accounting.messages import Messages, number_messa
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
 from logproof.checkers.history.accounting.removal import find_removal
 from logproof.checkers.history.accounting.runs import Runs, find_runs, run_before
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_in_groups
 from logproof.checkers.history.history import NONE
+from logproof.checkers.history.settings import Settings
 
 
 @dataclass(frozen=True, eq=False)

@@ -31,10 +31,10 @@ from logproof.checkers.history.accounting.ledger import (
     marks_of,
     records_of,
 )
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, last_before, last_in_groups, number_pairs
 from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
 from logproof.checkers.history.outcomes import Outcomes, outcomes, rows_at_outcomes
+from logproof.checkers.history.settings import Settings
 from logproof.checkers.history.subscriptions import (
     ASSIGNING,
     choices_of_partitions,

@@ -17,9 +17,9 @@ from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Status
 from logproof.checkers.history.accounting.ranges import union
-from logproof.checkers.history.anomalies.settings import parse_pipeline
 from logproof.checkers.history.grouping import Bools, Evidence, Ints, group_starts, is_group_start, rank_in_groups
 from logproof.checkers.history.history import NONE
+from logproof.checkers.history.settings import parse_pipeline
 from logproof.checkers.verdict import UserError
 
 EXACTLY_ONCE = "exactly-once"

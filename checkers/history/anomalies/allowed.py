@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.settings import Settings
 
 
 @dataclass(frozen=True, slots=True)

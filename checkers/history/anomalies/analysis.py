@@ -27,7 +27,6 @@ from logproof.checkers.history.accounting.account import fates_of
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.anomalies.identity import Mentions, foreign_keys, identify
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.grouping import (
     Bools,
     DistinctPairs,
@@ -39,6 +38,7 @@ from logproof.checkers.history.grouping import (
 )
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Json, Kind
 from logproof.checkers.history.outcomes import outcomes, rows_at_outcomes
+from logproof.checkers.history.settings import Settings
 from logproof.checkers.history.topics import TOPIC_FUNCTIONS
 
 Computed = TypeVar("Computed")

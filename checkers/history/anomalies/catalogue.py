@@ -16,11 +16,11 @@ from logproof.checkers.history.anomalies.committed_offsets import committed_offs
 from logproof.checkers.history.anomalies.cycles import find_cycles
 from logproof.checkers.history.anomalies.exactly_once import exactly_once_violation
 from logproof.checkers.history.anomalies.ownership import two_owners, zombie_write
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.anomalies.transactions import torn_transaction
-from logproof.checkers.history.findings.severity import Severity
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import History
+from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.severity import Severity
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,10 +13,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.settings import Settings, parse_pipeline
 from logproof.checkers.history.grouping import Bools, DistinctPairs, Ints, last_in_groups, number_pairs, rank_in_groups
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.outcomes import Outcomes
+from logproof.checkers.history.settings import Settings, parse_pipeline
 from logproof.checkers.history.topics import topic_of
 
 

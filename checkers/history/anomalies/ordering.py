@@ -22,7 +22,6 @@ from typing import cast
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs
-from logproof.checkers.history.anomalies.settings import subscribes
 from logproof.checkers.history.grouping import (
     Bools,
     Evidence,
@@ -36,6 +35,7 @@ from logproof.checkers.history.grouping import (
 )
 from logproof.checkers.history.history import NONE, EventType, Kind
 from logproof.checkers.history.outcomes import rows_at_outcomes
+from logproof.checkers.history.settings import subscribes
 from logproof.checkers.history.subscriptions import ASSIGNING, is_subscribed, rebalanced_keys, seeks_to_beginning
 
 SKIPPED_MAX = 32

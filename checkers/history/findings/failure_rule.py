@@ -15,7 +15,7 @@ from dataclasses import dataclass
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.check_history import LOG, CheckResult
-from logproof.checkers.history.findings.severity import SEVERITIES, Severity
+from logproof.checkers.history.severity import SEVERITIES, Severity
 from logproof.checkers.verdict import UserError, VerdictName
 
 STALE_END_OFFSET, NOT_LINEARIZABLE, INCONSISTENT = "stale_end_offset", "not_linearizable", "inconsistent"

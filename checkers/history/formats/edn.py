@@ -21,8 +21,8 @@ from dataclasses import dataclass, field
 from math import isfinite
 from typing import NoReturn
 
-from logproof.checkers.files.json_input import first_repeated, shorten_value
-from logproof.checkers.history.formats.limits import EVENT_BYTES_MAX, NESTING_MAX
+from logproof.checkers.files.decompress import EVENT_BYTES_MAX
+from logproof.checkers.files.json_input import NESTING_MAX, first_repeated, shorten_value
 from logproof.checkers.history.history import Json
 from logproof.checkers.verdict import UserError
 

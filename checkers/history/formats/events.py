@@ -5,13 +5,17 @@ The reader of a format turns each event into a `dict` of JSON values and passes 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import Any, NoReturn
+
+import numpy as np
 
 from logproof.checkers.files.json_input import MAX_INTEGER, shorten_value
-from logproof.checkers.history.formats.completions import Completions
+from logproof.checkers.history.builder import CompletionPairs, EventColumns, HistoryBuilder, RowColumns, int_column
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
-from logproof.checkers.history.formats.operations import EventContent, Operations, is_list_transaction
-from logproof.checkers.history.history import NIL, EventType, Json
+from logproof.checkers.history.formats.operations import EventContent, Operations, has_offset, is_list_transaction
+from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, Json, Kind
 from logproof.checkers.verdict import UserError
 
 TYPES: Mapping[Json, EventType] = {kind.name.lower(): kind for kind in EventType}
@@ -129,3 +133,198 @@ class Events:
             codes = self._fields.encode_keys(rebalance.get("keys", []), f"{place}.keys")
             log.append({**rebalance, "keys": [self._builder.keys.names[code] for code in codes]})
         return log
+
+
+# ---------------------------------------------------------------------------------------------------------- completions
+# Checks that a completion repeats what its invoke asked for, and fills in what it leaves out.
+#
+# A completion has the micro-operations of its invoke in the same order, and its sends have the same keys and values. In
+# a transaction more may follow, which the client made from the records that it polled. The register, key, queue or
+# mutex is the same, and so is the value that is written. Assigned and subscribed keys are the same. Fetched positions
+# and ends belong to keys that were asked for. Committed positions are the same if the invoke has any. Only a fail or an
+# info may leave out everything.
+#
+# Where a completion has null, its rows get the value of the invoke. If the content of a send equals the invoke's value
+# as a whole, even if that is a list like [3, 5], then it is the value, and the offset is unknown.
+#
+# Source: the completions of jepsen.tests.kafka, which fill in the micro-operations of their invokes.
+
+INPUT_KINDS = (Kind.SEND, Kind.WRITE, Kind.EXPECT, Kind.PUT, Kind.APPEND, Kind.ENQUEUE, Kind.ADD)
+"""Kinds of operations whose value is known from the invoke on."""
+OUTPUT_KINDS = (Kind.POLL, Kind.READ, Kind.GET, Kind.DEQUEUE, Kind.DRAIN, Kind.ACQUIRE, Kind.RELEASE, Kind.DELETE)
+"""Kinds of operations whose value, if any, comes from the completion."""
+OPERATIONS = (*INPUT_KINDS, *OUTPUT_KINDS)
+ASSIGNMENT_KINDS, QUERY_KINDS, COMMIT_KINDS = (Kind.ASSIGN, Kind.SUBSCRIBE), (Kind.FETCH, Kind.END), (Kind.COMMIT,)
+
+
+class Completions:
+    """Checks completions against their invokes, one by one."""
+
+    def __init__(self, fields: FieldEncoder) -> None:
+        self._fields = fields
+        self._builder = fields.builder
+
+    def merge_with_invoke(self, event: Mapping[str, Json]) -> None:
+        """Complete the rows of the event that was added last. Raises UserError if it contradicts its invoke.
+
+        `event` has the fields of the event, for error messages.
+        """
+        builder = self._builder
+        invoke, completed = builder.events["partner"][-1], builder.rows_of(len(builder) - 1)
+        if invoke == NONE or (not completed and builder.events["type"][-1] != EventType.OK):
+            return
+        invoked = builder.rows_of(invoke)
+        if self._rows_of_kinds(invoked, (Kind.DELETE, Kind.DRAIN)) and self._rows_of_kinds(completed, (Kind.OBSERVE,)):
+            return  # it says something that no model covers
+        self._merge_operations(
+            event, self._rows_of_kinds(invoked, OPERATIONS), self._rows_of_kinds(completed, OPERATIONS)
+        )
+        self._check_keys(event, invoked, completed)
+
+    def _rows_of_kinds(self, rows: Sequence[int], kinds: Sequence[Kind]) -> list[int]:
+        column = self._builder.rows["kind"]
+        return [row for row in rows if column[row] in kinds]
+
+    def _refuse(self, place: str, found: Json, right: str) -> NoReturn:
+        events = self._builder.events
+        index = events["index"][events["partner"][-1]]
+        self._fields.refuse(place, found, f"must be {right}, as in its invoke at index {index}")
+
+    def _merge_operations(self, event: Mapping[str, Json], invoked: list[int], completed: list[int]) -> None:
+        """Compare the operations with an input or an output, in order."""
+        rows, value = self._builder.rows, event.get("value")
+        kinds, keys, values = rows["kind"], rows["key"], rows["value"]
+        goes_on = event["f"] == "txn" and len(completed) > len(invoked)
+        if len(invoked) != len(completed) and not goes_on:
+            self._refuse("value", value, f"a list of {len(invoked)} sends and polls")
+        for number, (before, row) in enumerate(zip(invoked, completed, strict=not goes_on)):
+            if kinds[row] != kinds[before]:
+                self._refuse(*_find_operation(value, number), f"a {Kind(kinds[before]).name.lower()}")
+            if keys[row] != keys[before]:
+                self._merge_key(event, number, (before, row))
+            if values[row] != values[before] and kinds[row] in INPUT_KINDS:
+                self._merge_value(event, number, (before, row))
+
+    def _merge_key(self, event: Mapping[str, Json], number: int, rows: tuple[int, int]) -> None:
+        before, row = rows
+        kinds, keys, names = self._builder.rows["kind"], self._builder.rows["key"], self._builder.keys.names
+        if keys[row] == NONE:
+            keys[row] = keys[before]
+            return
+        place, found = "key", event.get("key")
+        if kinds[row] == Kind.SEND:
+            place, operation = _find_operation(event["value"], number)
+            place, found = f"{place}[1]", operation[1]
+        self._refuse(place, found, "null" if keys[before] == NONE else shorten_value(names[keys[before]]))
+
+    def _merge_value(self, event: Mapping[str, Json], number: int, rows: tuple[int, int]) -> None:
+        before, row = rows
+        cells, value = self._builder.rows, event.get("value")
+        place, found = "value", value
+        if cells["kind"][row] == Kind.SEND:
+            place, operation = _find_operation(value, number)
+            place, found = f"{place}[2]", operation[2]
+            if type(found) is list and INTERNED + self._builder.values.find(found) == cells["value"][before]:
+                cells["offset"][row] = cells["value"][row] = NIL
+            elif has_offset(found):
+                place, found = f"{place}[1]", found[1]
+        elif event["f"] == "cas":
+            place, found = _find_operation(value, number)
+        if cells["value"][row] != NIL:
+            code = cells["value"][before]
+            given = None if code == NIL else code if code < INTERNED else self._builder.values.names[code - INTERNED]
+            self._refuse(place, found, f"{shorten_value(given)}{'' if given is None else ' or null'}")
+        cells["value"][row] = cells["value"][before]
+
+    def _check_keys(self, event: Mapping[str, Json], invoked: range, completed: range) -> None:
+        """Compare assigned keys and the keys of positions and ends, whose order does not matter."""
+        names, builder = self._builder.keys.names, self._builder
+        happened = builder.events["type"][-1] == EventType.OK
+        for kinds in (ASSIGNMENT_KINDS, QUERY_KINDS, COMMIT_KINDS):
+            before, found = (self._by_key(self._rows_of_kinds(rows, kinds)) for rows in (invoked, completed))
+            if kinds == ASSIGNMENT_KINDS:
+                fits = before == found
+            elif kinds == QUERY_KINDS:
+                fits = found.keys() <= before.keys()
+            else:
+                fits = before == found or not before or not (found or happened)
+            if not fits:
+                positions = {names[key]: offset for key, offset in before.items()}
+                right = shorten_value(positions if kinds == COMMIT_KINDS else list(positions))
+                self._refuse("value", event.get("value"), f"of {right}" if kinds == QUERY_KINDS else right)
+
+    def _by_key(self, rows: Sequence[int]) -> dict[int, int]:
+        """The offset of each key in some rows."""
+        keys, offsets = self._builder.rows["key"], self._builder.rows["offset"]
+        return {keys[row]: offsets[row] for row in rows}
+
+
+def _find_operation(value: Json, number: int) -> tuple[str, Any]:
+    """The place and the content of a send or poll, or of one value of a compare-and-set."""
+    assert isinstance(value, list)
+    places = [
+        place for place, operation in enumerate(value) if not (type(operation) is list and operation[0] == "commit")
+    ]
+    return f"value[{places[number]}]", value[places[number]]
+
+
+# ------------------------------------------------------------------------------------------------------- many at once
+
+IS_INPUT, IS_OPERATION = (np.isin(np.arange(len(Kind)), kinds) for kinds in (INPUT_KINDS, OPERATIONS))
+
+
+class _Operations:
+    """The operations of new events in columns, followed by those of the earlier invokes that they complete."""
+
+    def __init__(
+        self, builder: HistoryBuilder, columns: EventColumns, rows: RowColumns, pairs: CompletionPairs
+    ) -> None:
+        operation = rows.kind != Kind.RECORD
+        self.row = np.flatnonzero(operation)
+        begin = np.append(0, np.cumsum(operation))[np.append(0, np.cumsum(columns.rows))]
+        earlier = [builder.rows_of(invoke) for invoke, _ in pairs.earlier]
+        begin = np.append(begin, begin[-1] + np.cumsum(int_column([*map(len, earlier)])))
+        self._begin, self.count = begin[:-1], np.diff(begin)
+        self.kind, self.key, self.value = (
+            np.append(column[self.row], int_column([builder.rows[name][row] for rows in earlier for row in rows]))
+            for name, column in (("kind", rows.kind), ("key", rows.key), ("value", rows.value))
+        )
+
+    def places_of(self, events: Ints) -> Ints:
+        """The positions of the operations of some events, one event after the other."""
+        begin, count = self._begin[events], self.count[events]
+        places: Ints = np.arange(int(count.sum())) + np.repeat(begin - np.cumsum(count) + count, count)
+        return places
+
+
+def merge_with_invokes(
+    builder: HistoryBuilder, columns: EventColumns, rows: RowColumns, pairs: CompletionPairs
+) -> bool:
+    """Complete the rows of new events. Returns False, and changes nothing, if one may contradict its invoke.
+
+    The rows become the same as with `Completions.merge_with_invoke` for each event.
+    """
+    completions = np.flatnonzero((columns.type != EventType.INVOKE) & (pairs.partner != NONE))
+    operations, first = _Operations(builder, columns, rows, pairs), len(builder)
+    invokes = pairs.partner - first
+    invokes[int_column([completion - first for _, completion in pairs.earlier])] = len(invokes) + np.arange(
+        len(pairs.earlier)
+    )
+    completions = completions[(operations.count[completions] > 0) | (columns.type[completions] == EventType.OK)]
+    invokes = invokes[completions]
+    if np.any(operations.count[completions] != operations.count[invokes]) or not IS_OPERATION[operations.kind].all():
+        return False
+    here, before = operations.places_of(completions), operations.places_of(invokes)
+    kind, key, value = operations.kind, operations.key, operations.value
+    silent = key[here] == NONE
+    differs = IS_INPUT[kind[here]] & (value[here] != value[before])
+    may_repeat_a_list = (kind[here] == Kind.SEND) & (value[before] >= INTERNED)
+    if (
+        np.any(kind[here] != kind[before])
+        or np.any((key[here] != key[before]) & ~silent)
+        or np.any(differs & ((value[here] != NIL) | may_repeat_a_list))
+    ):
+        return False
+    rows.key[operations.row[here]] = key[before]
+    rows.value[operations.row[here[differs]]] = value[before[differs]]
+    return True

@@ -8,7 +8,7 @@ An event has these fields. Those marked * are required; for the others, null mea
 - `process`*: an integer or a string. A process has at most one open operation at a time.
 - `type`*: `invoke`; then `ok` (it happened), `fail` (it did not) or `info` (it may or may not have). An invoke that is
   never completed is an open operation. A completion has its invoke's `f` and repeats what was asked, see
-  `checkers.history.formats.completions`; one without an invoke is an event of its own.
+  `checkers.history.formats.events`; one without an invoke is an event of its own.
 - `f`*: the function, which determines the form of `value`, see below.
 - `index`: an integer from 0; by default the number of the event, from 0. It is only displayed: the lines give the
   order.
@@ -86,14 +86,13 @@ from typing import NoReturn
 import msgspec
 
 from logproof.checkers.files.decompress import whole_lines
-from logproof.checkers.files.json_input import first_repeated, shorten_value
+from logproof.checkers.files.json_input import NESTING_MAX, first_repeated, shorten_value
 from logproof.checkers.history.builder import HistoryBuilder
 from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
 from logproof.checkers.history.formats.json_objects import JsonObjects, skipped_lines
-from logproof.checkers.history.formats.limits import NESTING_MAX
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.verdict import UserError
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import msgspec
 
+from logproof.checkers.files.decompress import EVENT_BYTES_MAX
 from logproof.checkers.files.json_input import shorten_value
-from logproof.checkers.history.formats.limits import EVENT_BYTES_MAX
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 

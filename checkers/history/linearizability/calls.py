@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.formats.completions import INPUT_KINDS
+from logproof.checkers.history.formats.events import INPUT_KINDS
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 

@@ -12,7 +12,8 @@ Left out: atomic operations on several objects. Each of their micro-operations i
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from itertools import pairwise
 
 import numpy as np
@@ -25,7 +26,13 @@ from logproof.checkers.history.linearizability.explanation import Explanation, e
 from logproof.checkers.history.linearizability.log_order import count_sends_without_offset
 from logproof.checkers.history.linearizability.models.catalogue import MODELS, SETS, Model, require_model
 from logproof.checkers.history.linearizability.models.custom_model import custom_model
-from logproof.checkers.history.linearizability.models.drains import check_with_drains
+from logproof.checkers.history.linearizability.models.drains import (
+    Drain,
+    find_drains,
+    has_returned,
+    is_undisturbed,
+    replace_drains,
+)
 from logproof.checkers.history.linearizability.partitions import FirstViolation, PartitionChecker
 from logproof.checkers.history.linearizability.prefix import find_violating_completion
 from logproof.checkers.history.linearizability.set_order import decode_sets
@@ -39,6 +46,7 @@ STEPS_MAX = 20_000_000
 EXPLANATION_STEPS_MAX = 1_000_000
 """The further configurations that may be visited to explain a violation. This takes a few seconds at most."""
 REASONS_MAX = 5
+UNKNOWN_ORDER = "a drain ran while others used the queue, and the history does not show when it took each value"
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +141,7 @@ def check_linearizability(
 def _check_model(history: History, model: Model, steps_max: int) -> Linearizability:
     """Check every object, then explain the one that stops being linearizable first."""
     if Kind.DRAIN in model.kinds and (history.kind == Kind.DRAIN).any():
-        return check_with_drains(history, lambda drained: _check_model(drained, model, steps_max))
+        return _check_with_drains(history, lambda drained: _check_model(drained, model, steps_max))
     calls = model.calls(history, model.kinds)
     if model.name == SET_MODEL:
         return _check_sets(history, calls.sort_by_object())
@@ -203,4 +211,47 @@ def _describe_violation(key: Json, end: FirstViolation, calls: Calls, why: Expla
         core=tuple(core.tolist()),
         sources=tuple(np.setdiff1d(calls.event[why.sources], core).tolist()),
         is_minimal=why.is_minimal,
+    )
+
+
+def _check_with_drains(history: History, check: Callable[[History], Linearizability]) -> Linearizability:
+    """Check queues, some of which are drained. `check` is called for histories without drains."""
+    found = list(find_drains(history))
+    ordered = _check_with_dequeues(history, found, check, in_order=True)
+    returned = [drain for drain in found if has_returned(history, drain)]
+    if ordered.verdict == "holds" or all(is_undisturbed(history, drain) for drain in returned):
+        return ordered
+    loose = _check_with_dequeues(history, found, check, in_order=False)
+    partitions = tuple(
+        one
+        if one.verdict == "holds"
+        else other
+        if other.verdict == "violated"
+        else replace(other, verdict="unknown", reason=UNKNOWN_ORDER)
+        for one, other in zip(ordered.partitions, loose.partitions, strict=True)
+    )
+    return replace(loose, verdict=loose.verdict if loose.verdict == "violated" else "unknown", partitions=partitions)
+
+
+def _check_with_dequeues(
+    history: History, found: list[Drain], check: Callable[[History], Linearizability], *, in_order: bool
+) -> Linearizability:
+    """The result for the history with dequeues, with the events of the original history."""
+    converted, source = replace_drains(history, found, in_order=in_order)
+    result = check(converted)
+    failure = result.violation
+    if failure is None:
+        return result
+    core = tuple(np.unique(source[list(failure.core)]).tolist())
+    sources = np.setdiff1d(source[list(failure.sources)].astype(np.int64), core)
+    return replace(
+        result,
+        violation=replace(
+            failure,
+            prefix_events=int(source[failure.prefix_events]),
+            failing_completion=int(source[failure.failing_completion]),
+            unplaceable=tuple((int(source[event]), sentence) for event, sentence in failure.unplaceable),
+            core=core,
+            sources=tuple(sources.tolist()),
+        ),
     )

@@ -31,7 +31,7 @@ from logproof.checkers.history.accounting.ledger import (
     text_of,
 )
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder, Summary
-from logproof.checkers.history.columns import int_column
+from logproof.checkers.history.builder import int_column
 from logproof.checkers.history.formats.json_objects import skipped_lines
 from logproof.checkers.history.grouping import Ints, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Json

@@ -21,7 +21,7 @@ import numpy as np
 
 from logproof.checkers.files.json_input import MAX_INTEGER
 from logproof.checkers.history.accounting.ledger import UNKNOWN, UNNAMED_GROUP, Group, Records, Status, records_of
-from logproof.checkers.history.columns import int_column
+from logproof.checkers.history.builder import int_column
 from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.grouping import Ints
 from logproof.checkers.history.history import NIL, NONE

@@ -28,9 +28,16 @@ from logproof.checkers.prove.symbolic.paths import Outcome, Paths
 from logproof.checkers.prove.symbolic.quantifiers import SymbolicRange, elements, quantify
 from logproof.checkers.prove.symbolic.ranges import array_length, limits, lowest, refuse_open_domains, refuse_open_sizes
 from logproof.checkers.prove.symbolic.solver import solver
-from logproof.checkers.prove.symbolic.state import SymbolicRecord, build, cells_of, length_of, read
+from logproof.checkers.prove.symbolic.state import (
+    SymbolicRecord,
+    build,
+    cells_of,
+    check_index,
+    length_of,
+    merge_alternatives,
+    read,
+)
 from logproof.checkers.prove.symbolic.steps import InitialStates, SymbolicState, SymbolicStep
-from logproof.checkers.prove.symbolic.tables import symbolic_table
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 from logproof.specs import language
 from logproof.specs.language import SpecError
@@ -38,7 +45,7 @@ from logproof.specs.language.instance import BoundAction, Instance, action_param
 from logproof.specs.language.predicates import Member
 from logproof.specs.language.rebinding import rebind_module, rebind_names
 from logproof.specs.language.schema import Scalar
-from logproof.specs.language.tables import is_table, table_of
+from logproof.specs.language.tables import ConstantTable, is_table, table_of
 
 OPERATIONS: Mapping[Any, Callable[..., Any]] = {
     language.contains: operations.contains,
@@ -335,3 +342,34 @@ def paths_that_return(outcome: Outcome) -> Iterator[Outcome]:
     fires = z3.simplify(bool_term(outcome.returned))
     if not z3.is_false(fires):
         yield Outcome((*outcome.condition, fires), returned=True, written=outcome.written)
+
+
+# --------------------------------------------------------------------------------------------------------------- tables
+# Constant tables that can be read at unknown indexes. The result is an if-then-else term, without forks.
+
+
+class SymbolicTable(ConstantTable):
+    """A constant table, or a row of one."""
+
+    __slots__ = ()
+
+    def __getitem__(self, index: Any) -> Any:
+        """The element at an index."""
+        known = check_index(index, len(self))
+        if known is not None:
+            return super().__getitem__(known)
+        return merge_elements([((index == i).term, element) for i, element in enumerate(self)])
+
+
+def symbolic_table(table: ConstantTable) -> SymbolicTable:
+    """Make a table that can be read at unknown indexes."""
+    return SymbolicTable(symbolic_table(row) if isinstance(row, ConstantTable) else row for row in table)
+
+
+def merge_elements(alternatives: Sequence[tuple[z3.BoolRef, Any]]) -> Any:
+    """The element whose condition holds. A row is merged element by element."""
+    first = alternatives[0][1]
+    if not isinstance(first, SymbolicTable):
+        return merge_alternatives(alternatives)
+    rows = [(condition, tuple(row)) for condition, row in alternatives]
+    return SymbolicTable(merge_elements([(condition, row[k]) for condition, row in rows]) for k in range(len(first)))

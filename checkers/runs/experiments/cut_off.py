@@ -20,10 +20,10 @@ from functools import partial
 from operator import itemgetter
 from typing import Final, NamedTuple
 
-from logproof.checkers.history.anomalies.settings import Settings as HistorySettings
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Event as HistoryEvent
+from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.runs.judges.client_history import KEY, place_events
 from logproof.checkers.runs.judges.complaints import read_all
 from logproof.checkers.runs.judges.convergence import is_done

@@ -14,11 +14,11 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 
-from logproof.checkers.history.anomalies.settings import Settings as HistorySettings
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.history.history import Json
+from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import Records
 from logproof.model.client.producer_batch import Outcome

@@ -20,11 +20,11 @@ from dataclasses import replace
 
 import msgspec
 
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.history.history import Json
+from logproof.checkers.history.settings import Settings
 from logproof.checkers.runs.judges.ledger import Ledger
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember

@@ -12,11 +12,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 from operator import itemgetter
 
-from logproof.checkers.history.anomalies.settings import Settings as HistorySettings
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event, line_of
 from logproof.checkers.history.history import Json
+from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.runs.judges.client_history import NEXT_PROCESS, place_events
 from logproof.checkers.runs.judges.complaints import read_all
 from logproof.model.client.applications import Polled

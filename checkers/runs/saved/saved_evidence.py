@@ -17,9 +17,9 @@ from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
 from logproof.checkers.counterexample.validation import TraceBuilder
 from logproof.checkers.files.json_input import Node
-from logproof.checkers.history.anomalies.settings import Settings as HistorySettings
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
+from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.refinement import quorum_oracle
 from logproof.checkers.refinement.cluster_states import bounds_of
 from logproof.checkers.refinement.spec_judge import SpecJudge

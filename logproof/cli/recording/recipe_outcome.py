@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
 from logproof.checkers.history.findings.failure_rule import FailureRule, Judgement, judge
 from logproof.checkers.history.history import NONE, History
 from logproof.checkers.history.missing_faults import missing_faults
+from logproof.checkers.history.settings import settings_of
 from logproof.checkers.verdict import VerdictName
 from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.history_verdict.text import format_evidence, report, tell_losses, verdict_line

@@ -2,8 +2,8 @@
 
 import numpy as np
 
+from logproof.checkers.counterexample.refinement import RefinementCheck
 from logproof.checkers.load_spec import load_spec
-from logproof.checkers.refinement.steps import RefinementCheck
 from logproof.specs.language.instance import at
 
 TEXT = """

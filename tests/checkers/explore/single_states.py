@@ -11,12 +11,12 @@ import numpy as np
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.explore.compiler import successors
 from logproof.checkers.explore.compiler.compile import compile_spec
+from logproof.checkers.explore.compiler.renaming import rename_ids, symmetry_of
 from logproof.checkers.explore.compiler.successors import Options
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.search.batch import FAULT
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.properties import choose_properties
-from logproof.checkers.explore.symmetry.renaming import rename_ids, symmetry_of
 from logproof.specs.language import Record, Spec
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import FIXED, Instance, at

@@ -11,7 +11,7 @@ import numpy as np
 import zstandard
 
 from logproof.checkers.files.decompress import decompress
-from logproof.checkers.history.formats.detect import READERS, detect_format
+from logproof.checkers.history.detect import READERS, detect_format
 from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, History, Kind
 
 JSON_LINES = b"""{"process": 0, "type": "invoke", "f": "txn", "value": [["send", 3, 7], ["commit", {"3": 1}]]}

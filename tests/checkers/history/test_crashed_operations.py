@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.linearizability.check import check_linearizability
 from logproof.checkers.history.linearizability.wing_gong_lowe.transition import overwrites
 from logproof.specs.language.instance import at

@@ -10,8 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from logproof.checkers.history import builder as module
-from logproof.checkers.history.builder import HistoryBuilder
-from logproof.checkers.history.columns import EventColumns, RowColumns
+from logproof.checkers.history.builder import EventColumns, HistoryBuilder, RowColumns
 from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, Kind
 from logproof.checkers.verdict import UserError
 from tests.checkers.history.histories import content

@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.machine_code import bytes_in_memory
 from logproof.checkers.machine_code.bytes_in_memory import crc32c
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 
 @pytest.mark.parametrize("may_use_instruction", [True, False])

@@ -12,8 +12,8 @@ import pytest
 
 from logproof.checkers.machine_code import arithmetic, entry
 from logproof.checkers.machine_code.arithmetic import LARGEST, SMALLEST
+from logproof.checkers.machine_code.kernel import Marked, machine_code
 from logproof.checkers.machine_code.kinds import CompileError
-from logproof.checkers.machine_code.source import Marked, machine_code
 from logproof.checkers.verdict import UserError
 
 EDGES = (SMALLEST, SMALLEST + 1, -7, -2, -1, 0, 1, 2, 7, 62, 63, 64, LARGEST - 1, LARGEST)

@@ -12,8 +12,8 @@ from logproof.checkers.explore.compiler import compile as compiler
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.search import checkpoint
+from logproof.checkers.explore.spec_question import question_of
 from logproof.checkers.load_spec import load_spec
-from logproof.checkers.question.specs import question_of
 from logproof.checkers.verdict import UserError
 from logproof.specs.language.instance import at
 from tests.checkers.explore.searches import figures

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from itertools import pairwise
 
+from logproof.checkers.counterexample.refinement import RefinementCheck
 from logproof.checkers.load_spec import instantiate
-from logproof.checkers.refinement.steps import RefinementCheck
 from logproof.specs.language import Refinement
 from logproof.specs.replication import history_variables as replication_history
 from tests.checkers import toys

@@ -7,9 +7,9 @@ from typing import cast
 import pytest
 
 from logproof.checkers.counterexample.file_format import changes, fields_of
-from logproof.checkers.counterexample.state_changes import CellRenderer, one_column
+from logproof.checkers.explore.compiler.renaming import rename_ids
 from logproof.checkers.explore.search.trace import property_violation
-from logproof.checkers.explore.symmetry.renaming import rename_ids
+from logproof.checkers.state_changes import CellRenderer, one_column
 from logproof.checkers.verdict import Trace, TraceStep
 from logproof.specs.language import OutOfRange, SpecError, add, append, take, truncate
 from logproof.specs.language.instance import at

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.verdict import UserError
 from logproof.systems.brokers import tansu
 from logproof.systems.brokers.existing_cluster import Cluster

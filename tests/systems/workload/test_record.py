@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 
 import pytest
 
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.verdict import UserError
 from logproof.systems.system import OutcomeUnknown, Refused, Topics

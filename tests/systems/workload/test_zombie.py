@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.cli.recording.recipe_outcome import judge_recording
 from logproof.systems.workload.recipes import find_recipe
 from tests.systems.messages import run

@@ -15,19 +15,15 @@ Source: the drains of Jepsen's tests of queues (jepsen.checker, expand-queue-dra
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from logproof.checkers.history.grouping import Ints
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
 
-if TYPE_CHECKING:
-    from logproof.checkers.history.linearizability.check import Linearizability
-
-UNKNOWN_ORDER = "a drain ran while others used the queue, and the history does not show when it took each value"
 QUEUE_KINDS = (Kind.ENQUEUE, Kind.DEQUEUE, Kind.DRAIN)
 
 
@@ -76,11 +72,11 @@ def replace_drains(history: History, found: list[Drain], *, in_order: bool) -> t
     extra = np.zeros(len(history), np.int64)
     for drain in found:
         more = len(drain.found) - 1
-        if _has_returned(history, drain) and (in_order or drain.invoke == NONE):
+        if has_returned(history, drain) and (in_order or drain.invoke == NONE):
             extra[drain.complete] += 2 * more if drain.invoke != NONE else more
         else:
             extra[drain.invoke] += more
-            if _has_returned(history, drain):
+            if has_returned(history, drain):
                 extra[drain.complete] += more
     place = np.arange(len(history)) + np.cumsum(extra) - extra
     source = np.repeat(np.arange(len(history)), 1 + extra)
@@ -95,7 +91,7 @@ def replace_drains(history: History, found: list[Drain], *, in_order: bool) -> t
     known = np.flatnonzero(history.partner != NONE)
     partner[place[known]] = place[history.partner[known]]
     for drain in found:
-        returned = _has_returned(history, drain)
+        returned = has_returned(history, drain)
         for invoke, complete, code in _dequeues(drain, place, in_order=in_order, returned=returned):
             if invoke != NONE:
                 type_[invoke], partner[invoke], original_event[invoke] = EventType.INVOKE, complete, drain.invoke
@@ -119,7 +115,8 @@ def replace_drains(history: History, found: list[Drain], *, in_order: bool) -> t
     return new, original_event
 
 
-def _has_returned(history: History, drain: Drain) -> bool:
+def has_returned(history: History, drain: Drain) -> bool:
+    """Whether a drain has told what it took."""
     return drain.complete != NONE and bool(history.type[drain.complete] == EventType.OK)
 
 
@@ -136,46 +133,3 @@ def _dequeues(drain: Drain, place: Ints, *, in_order: bool, returned: bool) -> I
             yield end + 2 * number - 1, end + 2 * number, code
         else:
             yield int(place[drain.invoke]) + number, end + number, code
-
-
-def check_with_drains(history: History, check: Callable[[History], Linearizability]) -> Linearizability:
-    """Check queues, some of which are drained. `check` is called for histories without drains."""
-    found = list(find_drains(history))
-    ordered = _check_with_dequeues(history, found, check, in_order=True)
-    returned = [drain for drain in found if _has_returned(history, drain)]
-    if ordered.verdict == "holds" or all(is_undisturbed(history, drain) for drain in returned):
-        return ordered
-    loose = _check_with_dequeues(history, found, check, in_order=False)
-    partitions = tuple(
-        one
-        if one.verdict == "holds"
-        else other
-        if other.verdict == "violated"
-        else replace(other, verdict="unknown", reason=UNKNOWN_ORDER)
-        for one, other in zip(ordered.partitions, loose.partitions, strict=True)
-    )
-    return replace(loose, verdict=loose.verdict if loose.verdict == "violated" else "unknown", partitions=partitions)
-
-
-def _check_with_dequeues(
-    history: History, found: list[Drain], check: Callable[[History], Linearizability], *, in_order: bool
-) -> Linearizability:
-    """The result for the history with dequeues, with the events of the original history."""
-    converted, source = replace_drains(history, found, in_order=in_order)
-    result = check(converted)
-    failure = result.violation
-    if failure is None:
-        return result
-    core = tuple(np.unique(source[list(failure.core)]).tolist())
-    sources = np.setdiff1d(source[list(failure.sources)].astype(np.int64), core)
-    return replace(
-        result,
-        violation=replace(
-            failure,
-            prefix_events=int(source[failure.prefix_events]),
-            failing_completion=int(source[failure.failing_completion]),
-            unplaceable=tuple((int(source[event]), sentence) for event, sentence in failure.unplaceable),
-            core=core,
-            sources=tuple(sources.tolist()),
-        ),
-    )

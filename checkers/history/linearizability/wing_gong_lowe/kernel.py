@@ -36,7 +36,7 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.linearizability.wing_gong_lowe.transition import FAULT, ILLEGAL, LEGAL
 from logproof.checkers.machine_code.intrinsics import call_at, int64, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 Signed = NDArray[np.int64]
 Words = NDArray[np.uint64]

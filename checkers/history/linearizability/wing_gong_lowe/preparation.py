@@ -14,7 +14,7 @@ from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
     redo,
     undo,
 )
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 OPEN = (1 << 31) - 1
 """The completion of an operation that may still take effect at the end of the history."""

@@ -45,7 +45,7 @@ from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
 from logproof.checkers.history.linearizability.wing_gong_lowe.transition import FAULT, ILLEGAL, LEGAL
 from logproof.checkers.history.linearizability.wing_gong_lowe.visited import Slots, entry_words, fill_tables, is_new
 from logproof.checkers.machine_code.intrinsics import address_of, int64, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 FIRST_ENTRIES = 1 << 8
 OUTCOME, REACHED, VISITED, KEPT = range(4)

@@ -29,7 +29,7 @@ from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
 )
 from logproof.checkers.machine_code.arithmetic import mix
 from logproof.checkers.machine_code.intrinsics import int64, uint64
-from logproof.checkers.machine_code.source import machine_code
+from logproof.checkers.machine_code.kernel import machine_code
 
 Slots = NDArray[np.int32]
 """Two tables of equal length, one after the other; a slot has the number of an entry, plus one."""

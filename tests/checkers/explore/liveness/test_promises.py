@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.explore.liveness.promises import promises_of
+from logproof.checkers.counterexample.fairness import promises_of
 from logproof.specs.language import Eventually, Fairness, Int, Record, Spec, SpecError, action, for_each
 from logproof.specs.language.instance import at
 

@@ -13,17 +13,7 @@ import numpy as np
 import pytest
 
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
-from logproof.checkers.explore.explore import explore
-from logproof.checkers.explore.symmetry import (
-    loop_order,
-    typed_base,
-    typed_calls,
-    typed_containers,
-    typed_places,
-    typed_walk,
-)
-from logproof.checkers.explore.symmetry.abstract_state import boolean
-from logproof.checkers.explore.symmetry.renaming import (
+from logproof.checkers.explore.compiler.renaming import (
     NO_SYMMETRY,
     Renaming,
     Symmetry,
@@ -31,6 +21,12 @@ from logproof.checkers.explore.symmetry.renaming import (
     rename_ids,
     symmetry_of,
 )
+from logproof.checkers.explore.explore import explore
+from logproof.checkers.explore.symmetry import (
+    loop_order,
+    typed_walk,
+)
+from logproof.checkers.explore.symmetry.abstract_state import boolean
 from logproof.checkers.explore.symmetry.scalarsets import Examination, errors_in, examine
 from logproof.checkers.verdict import Holds, Violated
 from logproof.specs.language import (
@@ -190,17 +186,17 @@ def test_code_that_tells_ids_apart(function: Callable[..., bool], kind: str, rea
 
 
 RULES: dict[str, tuple[object, str, Callable[..., object]]] = {
-    "an id is no number": (typed_base.TypedBase, "use_as_number", lambda *_: None),
-    "ids meet ids of their kind": (typed_base.TypedBase, "use_alike", lambda *_: None),
-    "arrays are indexed alike": (typed_places.TypedPlaces, "match", lambda *_: None),
-    "an id is no constant": (typed_places, "is_fixed", lambda *_: True),
-    "a loop goes over all ids": (typed_calls, "is_closed", lambda *_: True),
-    "an id is no condition": (typed_places.TypedPlaces, "test", lambda self, node: self.number(node) or boolean()),
-    "turns come in any order": (typed_calls, "order_matters", lambda _: None),
+    "an id is no number": (typed_walk.TypedWalk, "use_as_number", lambda *_: None),
+    "ids meet ids of their kind": (typed_walk.TypedWalk, "use_alike", lambda *_: None),
+    "arrays are indexed alike": (typed_walk.TypedWalk, "match", lambda *_: None),
+    "an id is no constant": (typed_walk, "is_fixed", lambda *_: True),
+    "a loop goes over all ids": (typed_walk, "is_closed", lambda *_: True),
+    "an id is no condition": (typed_walk.TypedWalk, "test", lambda self, node: self.number(node) or boolean()),
+    "turns come in any order": (typed_walk, "order_matters", lambda _: None),
     "what the last turn left is not used": (typed_walk.TypedWalk, "leave", lambda *_: None),
     "turns don't meet": (loop_order, "conflict", lambda *_: False),
     "writes commute": (loop_order, "commute", lambda *_: True),
-    "a new record gets its ids": (typed_containers, "first_ids", lambda _: ()),
+    "a new record gets its ids": (typed_walk, "first_ids", lambda _: ()),
 }
 """Each with where it is, and what switches it off."""
 

@@ -11,12 +11,12 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.explore.translation import comprehensions, source
+from logproof.checkers.explore.translation import function_translator, source
+from logproof.checkers.explore.translation.function_translator import FunctionTranslator
 from logproof.checkers.explore.translation.language_check import check_language
 from logproof.checkers.explore.translation.overflow import overflow_place
 from logproof.checkers.explore.translation.purity import Effects
 from logproof.checkers.explore.translation.source import outer_value
-from logproof.checkers.explore.translation.statement_translator import StatementTranslator
 from logproof.checkers.explore.translation.translate import Translator
 from logproof.specs.language import Refinement, SpecError
 from logproof.specs.language.instance import at
@@ -145,8 +145,8 @@ def found_in_own_module(function: FunctionType, name: str, look_up: Callable[...
 
 
 MUTANTS: dict[str, tuple[int, tuple[object, str, object]]] = {
-    "an index of += is computed twice": (28, (StatementTranslator, "with_computed_indexes", computed_twice)),
-    "the greatest element is the least": (0, (comprehensions, "BETTER", {"max": "<", "min": "<"})),
+    "an index of += is computed twice": (28, (FunctionTranslator, "with_computed_indexes", computed_twice)),
+    "the greatest element is the least": (0, (function_translator, "BETTER", {"max": "<", "min": "<"})),
     "a name of another module is looked up in the function's own": (3, (source, "outer_value", found_in_own_module)),
 }
 """Each with the seed of a function that shows it."""

@@ -10,10 +10,10 @@ from types import FunctionType
 import pytest
 
 from logproof.checkers.explore.compiler.compile import compile_spec
+from logproof.checkers.explore.compiler.renaming import symmetry_of
 from logproof.checkers.explore.compiler.successors import Generator, Options
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.explore.symmetry.renaming import symmetry_of
 from logproof.checkers.explore.translation.translate import Translator
 from logproof.checkers.machine_code.cache_folder import cache_folder
 from logproof.specs.language import SpecError, action

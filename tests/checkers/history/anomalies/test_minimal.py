@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
-from logproof.checkers.history.anomalies.settings import Settings
+from logproof.checkers.history.settings import Settings
 from tests.checkers.history.anomalies.calls import Event, anomalies_of, call
 
 WW = Settings(ww_deps=True)

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
-from logproof.checkers.history.anomalies.settings import settings_of
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
 from logproof.checkers.history.findings.failure_rule import OTHERS, FailureRule, judge, parse_failure_rule
-from logproof.checkers.history.findings.severity import SEVERITIES
+from logproof.checkers.history.settings import settings_of
+from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.verdict import UserError
 from tests.checkers.history.anomalies.calls import Event, call
 from tests.checkers.history.anomalies.test_minimal import CASES

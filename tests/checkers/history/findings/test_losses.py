@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from logproof.checkers.history.anomalies.analysis import analyse
-from logproof.checkers.history.anomalies.settings import Settings
 from logproof.checkers.history.findings.faults import Fault, announced_faults, faults_of
 from logproof.checkers.history.findings.losses import Losses, LossGroup, losses_of
+from logproof.checkers.history.settings import Settings
 from logproof.reports.history_clock import clock_of
 from logproof.reports.loss_story import describe_groups, follow, headline
 from tests.checkers.history.anomalies.calls import Event, call

@@ -12,7 +12,7 @@ import zstandard
 
 from logproof.checkers.files import decompress as opening
 from logproof.checkers.files.decompress import numbered_lines, read_chunks, whole_lines
-from logproof.checkers.history.formats.detect import FORMATS, detect_format, read_history
+from logproof.checkers.history.detect import FORMATS, detect_format, read_history
 from logproof.checkers.history.history import EventType
 from logproof.checkers.history.recordings import TOOL_READERS
 from logproof.checkers.verdict import UserError

@@ -11,7 +11,7 @@ from threading import Thread
 
 import pytest
 
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.verdict import UserError
 

@@ -7,7 +7,7 @@ import pytest
 
 from logproof import check_history
 from logproof.checkers.files import decompress
-from logproof.checkers.history.formats.detect import read_history
+from logproof.checkers.history.detect import read_history
 from logproof.reports.history_verdict import progress
 from tests.checkers.history.histories import content
 from tests.command_line import logproof

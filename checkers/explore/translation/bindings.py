@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from math import prod
 
-from logproof.checkers.explore.translation.constants import FLAGS
+from logproof.checkers.explore.translation.syntax import FLAGS
 from logproof.specs.language import Spec, SpecError
 from logproof.specs.language.instance import BoundAction
 from logproof.specs.language.predicates import Parameters

@@ -17,9 +17,9 @@ from types import FunctionType
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
+from logproof.checkers.counterexample.refinement import upper_instance
 from logproof.checkers.explore.translation.source import definition_of, outer_value
 from logproof.checkers.question import Question, digest_of
-from logproof.checkers.refinement.steps import upper_instance
 from logproof.specs.language import Ablation, Expression, SpecError, evaluate
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.rebinding import is_from_python
