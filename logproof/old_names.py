@@ -159,9 +159,13 @@ PROPERTIES: Final[Mapping[str, str]] = {
     "dense": "log_has_no_gaps",
     "exposed_is_acknowledged": "exposed_records_are_acknowledged",
     "given_up_first": "no_handover_while_owned",
+    "log_matching": "replicas_agree_below_high_watermark",
     "one_leader_an_epoch": "one_leader_per_epoch",
 }
+STILL_LISTED: Final = ("log_matching",)
+"""The old names of properties that `logproof list --json` has beside the new ones."""
 NAMES: Final[Mapping[str, str]] = {
+    "specs.replication.properties": "log_matching=replicas_agree_below_high_watermark",
     "checkers.counterexample": "Taken=RecordedStep of_json=from_json of_violation=from_violation",
     "checkers.replay": "replay_run=replay_violation",
     "checkers.verdict": "Moment=TraceStep Run=Trace",
@@ -254,7 +258,9 @@ class OldModule(ModuleType):
             names = {name for module in modules for name in getattr(module, "__all__", vars(module)) if name[0] != "_"}
             return sorted(names | {old for old, new in renamed.items() if new in names})
         for module in modules if not name.startswith("__") else ():
-            found = vars(module).get(renamed.get(name, name), self)
+            found = vars(module).get(
+                renamed.get(name, name), vars(module).get(name, self) if name in PROPERTIES else self
+            )
             if found is not self and not (isinstance(found, ModuleType) and found.__name__.startswith("logproof.")):
                 return found
         raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}; see {modules[0].__name__}")

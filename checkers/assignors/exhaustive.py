@@ -9,7 +9,6 @@ import itertools
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
-from types import MappingProxyType
 from typing import Final
 
 from logproof.checkers.assignors.optimum import least_moves_of_equal_subscriptions
@@ -25,7 +24,7 @@ from logproof.checkers.assignors.quality import (
     subscription_faults,
 )
 from logproof.model.group.assignors.assignment import Assignment, Group
-from logproof.model.group.assignors.catalogue import Assignor
+from logproof.model.group.assignors.catalogue import CATALOGUE, Assignor, Entry
 
 Promise = Callable[[Assignor, Group, Assignment], str]
 """Checks the assignment of a group. Returns a description of what is wrong, or an empty string."""
@@ -162,32 +161,25 @@ def format_assignment(assignment: Assignment) -> str:
     )
 
 
-PROMISES: Final[Mapping[str, Mapping[str, Promise]]] = MappingProxyType(
-    {
-        "range": {"ASSIGN-1": one_owner, "ASSIGN-2": even_by_topic, "ASSIGN-4": any_order},
-        "roundrobin": {"ASSIGN-1": one_owner, "ASSIGN-2": even_where_equal, "ASSIGN-4": any_order},
-        "sticky": {
-            "ASSIGN-1": one_owner,
-            "ASSIGN-2": even_where_equal,
-            "ASSIGN-3": fewest_moves_where_equal,
-            "ASSIGN-3 balanced": nothing_moves_where_balanced,
-            "ASSIGN-3 again": stays_put,
-            "ASSIGN-4": any_order,
-        },
-        "cooperative-sticky": {
-            "ASSIGN-1": one_owner_at_most,
-            "ASSIGN-4": any_order,
-            "ASSIGN-5": no_handover_while_owned,
-            "ASSIGN-5 then": withheld_only_to_move,
-        },
-        "server-range": {"ASSIGN-1": one_owner, "ASSIGN-2": even_by_topic, "ASSIGN-4": any_order},
-        "server-uniform": {
-            "ASSIGN-1": one_owner,
-            "ASSIGN-2": even_where_equal,
-            "ASSIGN-3 balanced": nothing_moves_where_balanced,
-            "ASSIGN-3 again": stays_put,
-        },
-    }
-)
-"""The promises of each assignor. The uniform assignor depends on the order of the members, so it lacks ASSIGN-4. If all
-members subscribe to the same topics, it gives the first members one partition more, even if others had it."""
+LABELS: Final[Mapping[Promise, str]] = {
+    one_owner: "ASSIGN-1",
+    one_owner_at_most: "ASSIGN-1",
+    even_by_topic: "ASSIGN-2",
+    even_where_equal: "ASSIGN-2",
+    fewest_moves_where_equal: "ASSIGN-3",
+    nothing_moves_where_balanced: "ASSIGN-3 balanced",
+    stays_put: "ASSIGN-3 again",
+    any_order: "ASSIGN-4",
+    no_handover_while_owned: "ASSIGN-5",
+    withheld_only_to_move: "ASSIGN-5 then",
+}
+"""All that an assignor can promise. Each label begins with a guarantee."""
+
+
+def promises_of(entry: Entry) -> dict[str, Promise]:
+    """The promises of an assignor, by their labels."""
+    by_name = {promise.__name__: promise for promise in LABELS}
+    return {LABELS[by_name[name]]: by_name[name] for name in entry.promises}
+
+
+PROMISES: Final[Mapping[str, Mapping[str, Promise]]] = {name: promises_of(entry) for name, entry in CATALOGUE.items()}

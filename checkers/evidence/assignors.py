@@ -16,12 +16,11 @@ from functools import partial
 from logproof.checkers.assignors.exhaustive import PROMISES, try_all
 from logproof.checkers.assignors.groups import Sizes, every_group, groups_with_claims
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.model.group.assignors.catalogue import ASSIGNORS
+from logproof.model.group.assignors.catalogue import CATALOGUE
+from logproof.model.group.settings import Protocol
 
 SIZES = Sizes(members=2, topics=2, partitions=4)
 SIZES_OF_CLAIMED = Sizes(members=2, topics=2, partitions=3)
-EQUAL_IF_CLAIMED = {"sticky": False, "cooperative-sticky": True}
-"""The assignors that go by claims, and whether only groups of equal subscriptions are put to them."""
 
 
 def checks() -> Iterator[Check]:
@@ -41,12 +40,13 @@ def checks() -> Iterator[Check]:
 
 def try_assignor(name: str) -> Outcome:
     """Give an assignor every group of SIZES and below: all subscriptions, all former owners; and claims."""
-    assignor, promises = ASSIGNORS[name], PROMISES[name]
+    entry, promises = CATALOGUE[name], PROMISES[name]
+    assignor = entry.assign
     tried = try_all(assignor, promises, every_group(SIZES))
     summary = f"holds for all {tried.groups:,} groups of {describe_sizes(SIZES)}, owned by one each at most"
     groups, broken = tried.groups, tried.broken
-    if broken is None and name in EQUAL_IF_CLAIMED:
-        equal = EQUAL_IF_CLAIMED[name]
+    if broken is None and entry.is_sticky and entry.protocol is not Protocol.CONSUMER:  # only consumers make claims
+        equal = entry.protocol is Protocol.COOPERATIVE
         claimed = try_all(assignor, promises, groups_with_claims(SIZES_OF_CLAIMED, equal=equal))
         which = f"{claimed.groups:,}{' of equal subscriptions' if equal else ''}"
         summary += f"; and for {which} of {describe_sizes(SIZES_OF_CLAIMED)} with any claims of 2 generations"

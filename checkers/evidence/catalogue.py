@@ -26,14 +26,10 @@ from logproof.checkers.evidence import (
     watched_runs,
 )
 from logproof.checkers.evidence.check import Check
+from logproof.model.group.assignors.catalogue import CATALOGUE
 
 COSTLY: Final = {
-    "proof-assignor_cooperative_sticky",
-    "proof-assignor_range",
-    "proof-assignor_roundrobin",
-    "proof-assignor_server_range",
-    "proof-assignor_server_uniform",
-    "proof-assignor_sticky",
+    *(f"proof-assignor_{name.replace('-', '_')}" for name in CATALOGUE),
     "proof-committed_offsets",
     "proof-controller_quorum",
     "proof-cooperative_rebalance",

@@ -34,6 +34,7 @@ from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.deployment import System
 from logproof.model.events import NEVER
+from logproof.model.group.assignors.catalogue import assignors_of
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC, Topic
@@ -46,11 +47,6 @@ LEAST_WAIT_MS: Final = 25
 """Controllers hold fetches back for at least so long, so that brokers do most of what happens in a run."""
 MANY: Final = 60
 """More members than any group here has."""
-ASSIGNORS: Final = {
-    Protocol.EAGER: ("range", "roundrobin", "sticky"),
-    Protocol.COOPERATIVE: ("cooperative-sticky",),
-    Protocol.CONSUMER: ("server-uniform", "server-range"),
-}
 
 
 class Shape(NamedTuple):
@@ -174,7 +170,7 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: B
     heartbeat_interval_ms = choices.between(20, 60, "heartbeat interval in ms")
     return GroupSettings(
         protocol,
-        choices.pick(ASSIGNORS[protocol], "assignor"),
+        choices.pick(assignors_of(protocol), "assignor"),
         group_id,
         topics,
         group_max_size=MANY,

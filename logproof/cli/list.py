@@ -7,6 +7,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from typing import Any
 
+from logproof.old_names import PROPERTIES, STILL_LISTED
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue import all_specs, first_sentence, properties
 from logproof.specs.language import Bound, Spec
@@ -49,11 +50,13 @@ def format_bound(bound: Bound) -> str:
 def as_json(spec: Spec) -> dict[str, Any]:
     """What --json prints for a spec."""
     bounds = spec.bounds
+    known = dict(properties(spec))
+    former = {old: known[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in known}
     return {
         "name": spec.name,
         "doc": spec.doc,
         "bounds": {b.name: {"default": b.default, "low": b.low, "high": b.high, "doc": b.doc} for b in bounds},
-        "properties": {p.name: {"kind": p.kind, "doc": p.first_sentence} for p in properties(spec).values()},
+        "properties": {name: {"kind": p.kind, "doc": p.first_sentence} for name, p in (known | former).items()},
         "variants": {
             name: {
                 "doc": v.doc,

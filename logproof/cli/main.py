@@ -162,7 +162,7 @@ class CommandParser(ArgumentParser):
 
         bounds = {spec.name: " ".join(f"{bound.name}={bound.default}" for bound in spec.bounds) for spec in all_specs()}
         if self.prog.endswith(" simulate"):
-            from logproof.cli.simulate.group_settings import possible_settings  # noqa: PLC0415
+            from logproof.cli.group_settings import possible_settings  # noqa: PLC0415
 
             settings = " ".join(f"{name}={value}" for name, value in possible_settings().items())
             bounds = {"--recipe, about a consumer group": settings, **bounds}

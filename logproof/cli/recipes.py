@@ -10,12 +10,11 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from textwrap import wrap
 
-from logproof.checkers.runs.scenarios.rebalances import QUESTIONS
+from logproof.checkers.runs.scenarios.questions import QUESTIONS
 from logproof.checkers.simulation.world.recipes import RECIPES as FAULTS
-from logproof.cli.simulate.arguments import refuse_unknown
-from logproof.cli.simulate.group_settings import possible_settings
-from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe
-from logproof.systems.workload.simulated import missing_parts
+from logproof.cli.group_settings import possible_settings
+from logproof.cli.known_names import refuse_unknown
+from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe, missing_parts
 
 WIDTH = 100
 

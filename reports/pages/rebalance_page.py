@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs.scenarios.course import SECOND, Course, Window, cost_of, window_of
+from logproof.checkers.runs.scenarios.course import Course, Window, cost_of, window_of
+from logproof.checkers.runs.scenarios.questions import SECOND, Scenario, name_of
 from logproof.checkers.runs.scenarios.readers import Stretch
-from logproof.checkers.runs.scenarios.rebalances import Scenario, name_of
 from logproof.model.events import CLIENT
 from logproof.reports.pages.page import render_page
 

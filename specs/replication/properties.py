@@ -1,11 +1,15 @@
 """The properties of ISR replication, and the states that must be reachable.
 
 Source: WeakIsr and StrongIsr of Gustafson's published specs in TLA+; the Raft paper (Ongaro and Ousterhout 2014) for
-log matching and leader completeness.
+leader completeness.
 """
 
 from __future__ import annotations
 
+from functools import partial
+from typing import TYPE_CHECKING
+
+from logproof.old_names import find_renamed
 from logproof.specs.language import contains
 from logproof.specs.replica_log import same_entry
 from logproof.specs.replication.state import LOG_SIZE, REPLICAS, State, follows, presumes_leadership
@@ -37,7 +41,7 @@ def weak_isr(s: State) -> bool:
     )
 
 
-def log_matching(s: State) -> bool:
+def replicas_agree_below_high_watermark(s: State) -> bool:
     """LOG-3: two replicas agree on every record that is below both of their high watermarks."""
     return all(
         same_entry(s.replicas[a], s.replicas[b], offset)
@@ -109,3 +113,7 @@ def zombie_leader(s: State) -> bool:
         for b in range(REPLICAS)
         if a != b
     )
+
+
+if not TYPE_CHECKING:
+    __getattr__ = partial(find_renamed, __name__)

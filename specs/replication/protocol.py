@@ -246,7 +246,7 @@ SPEC = Spec(
     invariants=(
         properties.strong_isr,
         properties.weak_isr,
-        properties.log_matching,
+        properties.replicas_agree_below_high_watermark,
         properties.follower_prefix,
         properties.leader_completeness,
         properties.one_leader_per_epoch,

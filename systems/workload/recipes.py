@@ -173,7 +173,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
 def find_recipe(name: str) -> Recipe:
     """Find a recipe by name. Raises UserError, with the names that there are."""
     if name not in RECIPES:
-        from logproof.checkers.runs.scenarios.rebalances import QUESTIONS  # noqa: PLC0415 - only for this text
+        from logproof.checkers.runs.scenarios.questions import QUESTIONS  # noqa: PLC0415 - only for this text
 
         if name in QUESTIONS:
             raise UserError(f"--recipe {name}: is for `logproof simulate cluster`; see `logproof recipes {name}`")
@@ -181,3 +181,17 @@ def find_recipe(name: str) -> Recipe:
         hint = f"did you mean {near[0]}?" if near else f"choose from {', '.join(RECIPES)}"
         raise UserError(f"--recipe {name}: {hint}")
     return RECIPES[name]
+
+
+def missing_parts(settings: Mapping[str, object]) -> list[str]:
+    """What the simulated cluster lacks for these settings of a workload."""
+    is_group = settings["subscribe_share"] == 1
+    if settings["transactional_share"] == 1:
+        return [] if settings["topics"] == 1 else ["second topic for recorded transactions"]
+    lacks = {
+        "clients without transactions beside those with them": settings["transactional_share"],
+        "clients that assign partitions beside a consumer group": settings["subscribe_share"] and not is_group,
+        "clients that crash outside a consumer group (subscribe_share=1)": settings["crash_share"] and not is_group,
+        "second topic for a recorded consumer group": settings["topics"] != 1 and is_group,
+    }
+    return [missing for missing, is_needed in lacks.items() if is_needed]

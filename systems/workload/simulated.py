@@ -9,16 +9,15 @@ refused. With transactions, producers write inputs, and processors turn each int
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.runs.known_switches import bugs_of
 from logproof.checkers.runs.random_runs import names_of
-from logproof.checkers.runs.scenarios.course import Settings
 from logproof.checkers.runs.scenarios.group_recording import KINDS as GROUP_FAULTS
 from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
 from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
+from logproof.checkers.runs.scenarios.questions import Settings
 from logproof.checkers.runs.scenarios.recording import ClientRecording, Scenario, record_scenario
 from logproof.checkers.runs.scenarios.transaction_recording import Mishaps, record_transactions
 from logproof.checkers.verdict import UserError
@@ -31,25 +30,12 @@ from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic
 from logproof.model.transactions.settings import TransactionSettings
+from logproof.systems.workload.recipes import missing_parts
 from logproof.systems.workload.schedule import draw_plan
 from logproof.systems.workload.settings import Workload, check_acks
 
 ACKS: Final = {"0": 0, "1": 1, "all": ACKS_ALL}
 FETCH_SIZE: Final = 1000
-
-
-def missing_parts(settings: Mapping[str, object]) -> list[str]:
-    """What the simulated cluster lacks for these settings of a workload."""
-    is_group = settings["subscribe_share"] == 1
-    if settings["transactional_share"] == 1:
-        return [] if settings["topics"] == 1 else ["second topic for recorded transactions"]
-    lacks = {
-        "clients without transactions beside those with them": settings["transactional_share"],
-        "clients that assign partitions beside a consumer group": settings["subscribe_share"] and not is_group,
-        "clients that crash outside a consumer group (subscribe_share=1)": settings["crash_share"] and not is_group,
-        "second topic for a recorded consumer group": settings["topics"] != 1 and is_group,
-    }
-    return [missing for missing, is_needed in lacks.items() if is_needed]
 
 
 def record_workload(workload: Workload, seed: int, mutant: str | None = None) -> ClientRecording | GroupRecording:

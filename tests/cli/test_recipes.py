@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -65,3 +67,10 @@ def test_a_check_says_that_planned_faults_are_missing(tmp_path: Path) -> None:
     )
     _, lines = logproof("check", history)
     assert "The history shows less than planned: only 1 of 3 planned faults happened." in lines
+
+
+def test_the_list_of_recipes_loads_no_engine_and_no_cluster():
+    program = "import sys, logproof.cli.recipes; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()  # noqa: S603
+    heavy = ("numpy", "logproof.checkers.explore", "logproof.model.deployment", "logproof.specs.catalogue")
+    assert not set(heavy) & set(loaded)

@@ -128,6 +128,14 @@ def test_a_property_is_found_by_its_old_name() -> None:
     assert old_names.current_property("dense", {"dense", "log_has_no_gaps"}) == "dense"
 
 
+def test_log_matching_of_replication_keeps_its_meaning():
+    options = logproof.SearchOptions(properties=("log_matching",))
+    found = logproof.explore("replication", options=options, replicas=2, log_size=1)
+    assert found.properties == ("replicas_agree_below_high_watermark",)
+    assert resolve_name("logproof.specs.replication.properties:log_matching").__name__ == found.properties[0]
+    assert resolve_name("specs.replication_messages_properties:log_matching").__name__ == "log_matching"
+
+
 def test_a_counterexample_of_an_earlier_spec_is_migrated() -> None:
     for name in ("stale_fetch_response-epochs_never_decrease", "high_watermark_below_min_isr-leader_completeness"):
         assert isinstance(logproof.replay(FILES / "gallery" / f"replication_messages-{name}.json"), logproof.Replayed)

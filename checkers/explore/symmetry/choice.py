@@ -65,4 +65,6 @@ def examine_cached(instance: Instance, possible: Symmetry) -> Examination:
 def examiner_version() -> str:
     """The version of the symmetry check and of what it builds on, so that a new one does not use old results."""
     here = Path(__file__).parent
-    return digest_of_modules(here, here.with_name("translation"), Path(language.__file__).parent)
+    return digest_of_modules(
+        here, here.with_name("translation"), here.with_name("compiler"), Path(language.__file__).parent
+    )

@@ -34,6 +34,7 @@ from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.checkers.prove.proofs.assignor_mutants import MUTANTS, Mutant
 from logproof.checkers.prove.proofs.symbolic_groups import FormerOwners, UnknownGroup
 from logproof.model.group.assignors import catalogue
+from logproof.model.group.assignors.assignment import Assignment, Group
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,17 +55,28 @@ class Part:
         return Claim(f"{name}, {self}", partial(keeps_promises, name, self), self.groups.assumptions())
 
 
+def assign_by(assignor: catalogue.Assignor, group: Group) -> Assignment:
+    """Run an assignor. A control may replace this."""
+    return assignor(group)
+
+
+def everything_to_everyone(_assignor: catalogue.Assignor, group: Group) -> Assignment:
+    """What no assignor may do."""
+    everything = [partition for topic in group.topics for partition in topic.each_partition()]
+    return Assignment.of({member.id: everything for member in group.members})
+
+
 def keeps_promises(name: str, part: Part) -> bool:
     """Run the assignor on the group of this path, and check every promise."""
     group, assignor = part.groups.group(), catalogue.ASSIGNORS[name]
-    assignment = assignor(group)
+    assignment = assign_by(assignor, group)
     kept = [PROMISES[name][promise] for promise in part.promises or PROMISES[name]]
     return not any(promise(assignor, group, assignment) for promise in kept)
 
 
 def broken_claim(mutant: Mutant) -> Claim:
     """The claim, which must be false, that a mutant of the assignor keeps its promise."""
-    former = FormerOwners.ONE if mutant.assignor in OWNERS_MATTER else FormerOwners.NOTHING
+    former = FormerOwners.ONE if catalogue.CATALOGUE[mutant.assignor].is_sticky else FormerOwners.NOTHING
     part = Part(UnknownGroup(2, mutant.partitions, former), (mutant.breaks,))
 
     def says() -> bool:
@@ -74,13 +86,18 @@ def broken_claim(mutant: Mutant) -> Claim:
     return Claim(f"{mutant.breaks}, {part.groups}", says, part.groups.assumptions())
 
 
+def mutants_of(name: str) -> list[Mutant]:
+    """The negative controls of an assignor. Without any of its own, it is replaced by one that shares everything."""
+    replaced = Mutant(f"{__name__}.assign_by", everything_to_everyone, name, "ASSIGN-1")
+    return [mutant for mutant in MUTANTS if mutant.assignor == name] or [replaced]
+
+
 def prove_assignor(name: str, parts: Sequence[Part], more: Sequence[Part], *, deep: bool) -> ProofResult:
     """Prove all parts, in a deep run also those in `more`. The negative controls are all mutants of the assignor."""
-    broken = [(m.instead.__name__, broken_claim(m)) for m in MUTANTS if m.assignor == name]
+    broken = [(m.instead.__name__, broken_claim(m)) for m in mutants_of(name)]
     return prove_claims([part.claim(name) for part in (*parts, *(more if deep else ()))], broken)
 
 
-OWNERS_MATTER = ("sticky", "cooperative-sticky", "server-uniform")
 NEAR = ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4")
 """The promises of the sticky assignor with racks. It moves partitions to members in the same rack, so it lacks
 ASSIGN-3."""
@@ -92,8 +109,6 @@ THREE_MEMBERS = Part(UnknownGroup(3, (1, 1), FormerOwners.ONE))
 
 PARTS = {
     "range": ([FOUR_MEMBERS, STATIC_MEMBERS, Part(UnknownGroup(2, (2,), racks=True))], [FIVE_MEMBERS]),
-    "roundrobin": ([FOUR_MEMBERS, STATIC_MEMBERS], [FIVE_MEMBERS]),
-    "server-range": ([FOUR_MEMBERS, STATIC_MEMBERS], [FIVE_MEMBERS]),
     "sticky": (
         [Part(UnknownGroup(2, (2, 2), FormerOwners.ONE)), THREE_MEMBERS, Part(UnknownGroup(2, (2,), FormerOwners.ANY))],
         [
@@ -129,7 +144,14 @@ PARTS = {
         ],
     ),
 }
-"""The groups for each assignor, and the additional ones of a deep run."""
+"""The groups for some assignors, and the additional ones of a deep run. Others get `usual_parts`."""
+
+
+def usual_parts(name: str) -> tuple[list[Part], list[Part]]:
+    """The same for any assignor. Former owners multiply the paths, so a sticky one gets smaller groups."""
+    if catalogue.CATALOGUE[name].is_sticky:
+        return [Part(UnknownGroup(2, (2, 1), FormerOwners.ONE)), THREE_MEMBERS], []
+    return [FOUR_MEMBERS, STATIC_MEMBERS], [FIVE_MEMBERS]
 
 
 def bounds_of(parts: Sequence[Part]) -> dict[str, int | str]:
@@ -137,50 +159,14 @@ def bounds_of(parts: Sequence[Part]) -> dict[str, int | str]:
     return {"members x partitions of each topic": "; ".join(str(part) for part in parts)}
 
 
-def proof_of(name: str, statement: str, guarantees: tuple[str, ...]) -> Proof:
+def proof_of(name: str) -> Proof:
     """The proof of one assignor."""
-    parts, more = PARTS[name]
-    run = partial(prove_assignor, name, parts, more)
-    proof = f"assignor_{name.replace('-', '_')}"
+    promises, (parts, more) = PROMISES[name], PARTS.get(name) or usual_parts(name)
+    guarantees = tuple(dict.fromkeys(label.partition(" ")[0] for label in promises))
+    said = (str(promise.__doc__).partition(": ")[2].removesuffix(".") for promise in promises.values())
+    statement = f"`{catalogue.ASSIGNORS[name].__name__}`: {'; '.join(said)}."
+    run, proof = partial(prove_assignor, name, parts, more), f"assignor_{name.replace('-', '_')}"
     return Proof(proof, guarantees, statement, bounds_of(parts), run, bounds_deep=bounds_of([*parts, *more]))
 
 
-PROOFS = (
-    proof_of(
-        "range",
-        "`assign_range`: each partition has one owner, which subscribes to it; shares of a topic differ by at most "
-        "one; the order of the input does not matter.",
-        ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4"),
-    ),
-    proof_of(
-        "roundrobin",
-        "`assign_round_robin`: each partition has one owner, which subscribes to it; loads differ by at most one if "
-        "all subscriptions are equal; the order of the input does not matter.",
-        ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4"),
-    ),
-    proof_of(
-        "server-range",
-        "`assign_server_range`: each partition has one owner, which subscribes to it; shares of a topic differ by at "
-        "most one; the order of the input does not matter.",
-        ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4"),
-    ),
-    proof_of(
-        "sticky",
-        "`assign_sticky`: each partition has one owner, which subscribes to it; with equal subscriptions, loads "
-        "differ by at most one, with the fewest possible moves; otherwise nothing moves in a balanced group; the "
-        "order of the input does not matter.",
-        ("ASSIGN-1", "ASSIGN-2", "ASSIGN-3", "ASSIGN-4"),
-    ),
-    proof_of(
-        "cooperative-sticky",
-        "`assign_cooperative_sticky`: no member gets a partition that another one owns; once it is revoked, it is "
-        "assigned; no partition has two owners; the order of the input does not matter.",
-        ("ASSIGN-1", "ASSIGN-4", "ASSIGN-5"),
-    ),
-    proof_of(
-        "server-uniform",
-        "`assign_uniform`: each partition has one owner, which subscribes to it; with equal subscriptions, loads "
-        "differ by at most one; otherwise nothing moves in a balanced group.",
-        ("ASSIGN-1", "ASSIGN-2", "ASSIGN-3"),
-    ),
-)
+PROOFS = tuple(map(proof_of, catalogue.CATALOGUE))

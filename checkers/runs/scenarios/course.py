@@ -10,37 +10,12 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from logproof.checkers.runs.scenarios.questions import PROTOCOLS, SECOND, Happening, Settings
 from logproof.checkers.runs.scenarios.readers import Readers, Stretch
-from logproof.model.group.settings import Protocol
-from logproof.model.group.settings import Settings as GroupSettings
 
-SECOND: Final = 1000
 MARGIN: Final = 0.08
 """A window shows the group before anything happens, and again afterwards, for this share of the time between."""
 TICKS_S: Final = (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600)
-PROTOCOLS: Final = {Protocol.EAGER: "eager", Protocol.COOPERATIVE: "cooperative", Protocol.CONSUMER: "KIP-848"}
-"""What people call the protocols."""
-
-
-@dataclass(frozen=True, slots=True)
-class Settings(GroupSettings):
-    """The configuration of a group, and its size."""
-
-    members: int = 2
-    partitions: int = 2
-    static_members: bool = False
-    """Whether each consumer has a group.instance.id (KIP-345)."""
-
-
-@dataclass(frozen=True, slots=True)
-class Happening:
-    """Something that disturbs the group. `node` is the number of a consumer or of a broker."""
-
-    at_ms: int
-    text: str
-    kind: str
-    node: int
-    duration_ms: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,9 +20,9 @@ from logproof.checkers.history.missing_faults import FAULTS, MISSING_FAULTS, des
 from logproof.checkers.runs.judges.convergence import is_done
 from logproof.checkers.runs.judges.group_history import PRODUCER, HistoryWriter
 from logproof.checkers.runs.judges.ledger import Ledger
-from logproof.checkers.runs.scenarios.course import Settings
 from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
-from logproof.checkers.runs.scenarios.rebalances import OneGroup, name_of, system_of, write
+from logproof.checkers.runs.scenarios.questions import Settings, name_of
+from logproof.checkers.runs.scenarios.rebalances import OneGroup, system_of, write
 from logproof.checkers.runs.users import Nobody
 from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulation.world.recipes import CALM

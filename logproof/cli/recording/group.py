@@ -10,11 +10,11 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.runs.known_switches import PARTS, bugs_of
-from logproof.checkers.runs.scenarios.course import PROTOCOLS, Settings
 from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
 from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
+from logproof.checkers.runs.scenarios.questions import PROTOCOLS, Settings
 from logproof.checkers.verdict import UserError
-from logproof.cli.simulate.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
+from logproof.cli.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
 
 GROUP_MUTANTS: Final = tuple(name for name, part in PARTS.items() if part == "group")
 POLLS_PER_CRASH: Final = 50

@@ -23,10 +23,10 @@ from logproof.checkers.runs.scenarios.group_recording import GroupRecording
 from logproof.checkers.runs.scenarios.planned_faults import KINDS
 from logproof.checkers.runs.scenarios.recording import ClientRecording, record_clients
 from logproof.checkers.verdict import UserError
+from logproof.cli.group_settings import NAMES
 from logproof.cli.recording import SIMULATION
 from logproof.cli.recording.group import GROUP_MUTANTS, asks_for_group, describe_group, record_requested_group
 from logproof.cli.simulate.arguments import refuse_below_one
-from logproof.cli.simulate.group_settings import NAMES
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings

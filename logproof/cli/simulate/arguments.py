@@ -6,8 +6,6 @@ This module imports nothing that runs them, so that walks through a spec start w
 from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
-from collections.abc import Sequence
-from difflib import get_close_matches
 from pathlib import Path
 
 from logproof.checkers.runs.known_switches import mutants_of
@@ -52,11 +50,3 @@ def refuse_below_one(arguments: Namespace, *names: str) -> None:
     for name in names:
         if getattr(arguments, name) < 1:
             raise UserError(f"--{name} {getattr(arguments, name)}: must be at least 1")
-
-
-def refuse_unknown(name: str | None, known: Sequence[str], option: str = "--mutant") -> None:
-    """Raise UserError for a bug that the system can't have, or for a recipe that there is not."""
-    if name is not None and name not in known:
-        near = get_close_matches(name, known, 3)
-        hint = f"did you mean {' or '.join(near)}?" if near else f"choose from {', '.join(known)}"
-        raise UserError(f"{option} {name}: {hint}")

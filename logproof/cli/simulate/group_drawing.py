@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final
 
-from logproof.checkers.runs.scenarios.course import SECOND, Course, Window, cost_of
+from logproof.checkers.runs.scenarios.course import Course, Window, cost_of
+from logproof.checkers.runs.scenarios.questions import SECOND, name_of
 from logproof.checkers.runs.scenarios.readers import Stretch
-from logproof.checkers.runs.scenarios.rebalances import name_of
 from logproof.model.events import CLIENT
 from logproof.reports.counterexample import Look
 

@@ -15,11 +15,12 @@ from textwrap import wrap
 from typing import Final
 
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.runs.scenarios.course import PROTOCOLS, SECOND, Cost, Course, cost_of, window_of
-from logproof.checkers.runs.scenarios.rebalances import COMPARISON, QUESTIONS, SCENARIOS, Scenario, play
+from logproof.checkers.runs.scenarios.course import Cost, Course, cost_of, window_of
+from logproof.checkers.runs.scenarios.questions import COMPARISON, PROTOCOLS, QUESTIONS, SCENARIOS, SECOND, Scenario
+from logproof.checkers.runs.scenarios.rebalances import play
 from logproof.checkers.verdict import UserError
+from logproof.cli.group_settings import settings_of
 from logproof.cli.simulate.group_drawing import LETTERS, draw, happenings_of, legend
-from logproof.cli.simulate.group_settings import settings_of
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
 from logproof.reports.text_table import Row, lines_of, widths_of

@@ -26,13 +26,14 @@ from logproof.checkers.runs.known_switches import PARTS, PRESETS, bugs_of, mutan
 from logproof.checkers.runs.quorum import LINK
 from logproof.checkers.runs.random_runs import Order, Shape, simulate
 from logproof.checkers.runs.saved.saved_run import Origin, save, saved_run_of
-from logproof.checkers.runs.scenarios.rebalances import QUESTIONS
+from logproof.checkers.runs.scenarios.questions import QUESTIONS
 from logproof.checkers.runs.shrinking import shrink
 from logproof.checkers.simulation.world.faults import EVENTS
 from logproof.checkers.simulation.world.recipes import RECIPES
 from logproof.checkers.verdict import UserError
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.simulate.arguments import ALL, MUTANTS, refuse_below_one, refuse_unknown
+from logproof.cli.known_names import refuse_unknown
+from logproof.cli.simulate.arguments import ALL, MUTANTS, refuse_below_one
 from logproof.cli.simulate.buckets import Bucket, bucket_of, fill_buckets
 from logproof.cli.simulate.buckets import describe as describe_buckets
 from logproof.cli.simulate.run_report import as_json, excuses, explain, refuse_idle, so_far, totals

@@ -39,7 +39,7 @@ def refuse_unused(arguments: Namespace, add: Callable[[ArgumentParser], None]) -
     parser, kind, used = ArgumentParser(), RUNS.get(arguments.subject, SPECS), {"subject", "json"}
     add(parser)
     if arguments.subject == "cluster" and arguments.recipe not in {None, *FAULTS}:
-        from logproof.checkers.runs.scenarios.rebalances import QUESTIONS  # noqa: PLC0415 - specs start without
+        from logproof.checkers.runs.scenarios.questions import QUESTIONS  # noqa: PLC0415 - specs start without
 
         if arguments.recipe in QUESTIONS:
             kind, used = RECIPES, {*used, "recipe"}

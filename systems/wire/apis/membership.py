@@ -15,9 +15,11 @@ from typing import Final
 
 from msgspec import structs
 
+from logproof.model.group.assignors.catalogue import assignors_of
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
 from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
     JOINS,
     LEAVES,
@@ -41,7 +43,7 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 SESSION_TIMEOUTS_MS: Final = range(6_000, 1_800_001)
 HEARTBEAT_INTERVAL_MS: Final = 200
 """What members of KIP-848 are told. Apache Kafka tells them 5 s."""
-ASSIGNORS: Final = (None, "uniform", "range")
+ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
 GROUP, TRANSACTION = 0, 1
 
 
@@ -188,8 +190,8 @@ async def leave_group(call: Call) -> Fields:
 async def consumer_group_heartbeat(call: Call) -> Fields:
     """Let a member of KIP-848 join, live on or leave, and tell it its partitions."""
     body, registry = call.body, call.registry
-    if body["server_assignor"] not in ASSIGNORS:
-        return {"error_code": ErrorCode.unsupported_assignor, "error_message": "there are uniform and range"}
+    if body["server_assignor"] not in (None, *ASSIGNORS):
+        return {"error_code": ErrorCode.unsupported_assignor, "error_message": f"there are: {', '.join(ASSIGNORS)}"}
     member, instance = identity(call, body)
     if body["member_epoch"] < (LEAVES if instance is None else LEAVES_FOR_A_WHILE):
         return {"error_code": ErrorCode.invalid_request, "error_message": "this member can't have this epoch"}

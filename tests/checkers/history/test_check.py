@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER, MINIMAL, anomaly_evidence, check_recording, load_recordings
+from logproof.checkers.evidence.histories import MINIMAL, anomaly_evidence, check_recording, load_recordings
 from logproof.specs.guarantees import GUARANTEES
 from tests.checkers.history.anomalies.calls import Event, call
-from tests.checkers.history.anomalies.test_minimal import CASES
+from tests.checkers.history.anomalies.test_minimal import CASES, minimal
 from tests.checkers.history.histories import events
 from tests.command_line import logproof
 
-LOST = CASES["lost_write"].shows
+LOST = minimal("lost_write")
 KEPT = [*call(0, "send", ("x", "a", 0), ("x", "b", 1)), *call(1, "poll", {"x": [[0, "a"], [1, "b"]]})]
 STALE = [
     (0, "invoke", "write", 1),
@@ -99,7 +99,7 @@ def test_ends_that_open_transactions_hold_back_do_not_count(tmp_path: Path) -> N
 
 def test_a_recording_that_ends_early_may_leave_messages_unseen(tmp_path: Path) -> None:
     seen = [*call(0, "send", ("y", "b", 0)), *call(1, "poll", {"y": [[0, "b"]]})]
-    path = write_events(tmp_path / "unseen.jsonl", *CASES["unseen"].shows, *seen)
+    path = write_events(tmp_path / "unseen.jsonl", *minimal("unseen"), *seen)
     assert [check(path)[0], check(path, "--ends-early")[0]] == [1, 0]
     hint = "If the consumers stopped before they had polled everything, use --ends-early."
     assert [hint in check(path, *options)[1] for options in ((), ("--ends-early",))] == [True, False]
@@ -311,12 +311,6 @@ def test_a_file_that_is_not_there_is_refused(tmp_path: Path, capsys: pytest.Capt
 def test_every_anomaly_comes_with_its_minimal_history() -> None:
     there = {recording.name for recording in load_recordings()}
     assert {f"{MINIMAL}{name}" for name in CASES} <= there
-
-
-@pytest.mark.parametrize("name", CASES)
-def test_a_minimal_recording_is_the_one_that_is_tested(name: str, tmp_path: Path) -> None:
-    recorded = (FOLDER / "minimal" / f"{name}.jsonl").read_text(encoding="utf-8")
-    assert recorded == write_events(tmp_path / "case.jsonl", *CASES[name].shows).read_text(encoding="utf-8")
 
 
 def test_recordings_speak_for_guarantees_that_there_are() -> None:

@@ -16,9 +16,9 @@ from logproof.checkers.verdict import UserError
 from logproof.cli.recording.recipe_outcome import Outcome, judge_recording
 from logproof.cli.recording.simulation import lines_of
 from logproof.specs.findings import FINDINGS
-from logproof.systems.workload.recipes import RECIPES, find_recipe
+from logproof.systems.workload.recipes import RECIPES, find_recipe, missing_parts
 from logproof.systems.workload.settings import draw_workload
-from logproof.systems.workload.simulated import missing_parts, record_workload
+from logproof.systems.workload.simulated import record_workload
 
 OPERATIONS = 400
 SIMULATED = [name for name, recipe in RECIPES.items() if not missing_parts(recipe.settings)]

@@ -37,7 +37,7 @@ def test_the_docstring_of_a_property_is_its_evidence() -> None:
     strong_isr = found["REP-3", "strong_isr"]
     assert (strong_isr.kind, strong_isr.subject) == ("E", "replication")
     assert "truncate_to_own_high_watermark" in strong_isr.catches
-    assert ("LOG-3", "log_matching") in found
+    assert ("LOG-3", "replicas_agree_below_high_watermark") in found
 
 
 def test_a_property_may_speak_for_several_guarantees_or_for_none() -> None:

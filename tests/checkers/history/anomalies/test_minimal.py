@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
 
+from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.settings import Settings
 from tests.checkers.history.anomalies.calls import Event, anomalies_of, call
@@ -16,12 +18,18 @@ WW = Settings(ww_deps=True)
 
 @dataclass(frozen=True)
 class Case:
-    """Histories of one anomaly; the neighbour is as near as can be."""
+    """What is found in the minimal history of an anomaly, and the nearest history without it."""
 
-    shows: list[Event]
     evidence: dict[str, Any]
     neighbour: list[Event]
     settings: Settings = field(default_factory=Settings)
+
+
+def minimal(name: str) -> list[Event]:
+    """The minimal history of an anomaly, which comes with logproof."""
+    events = map(json.loads, (FOLDER / "minimal" / f"{name}.jsonl").read_text(encoding="utf-8").splitlines())
+    columns = ("process", "type", "f", "value")
+    return [(*map(event.pop, columns), {k: v for k, v in event.items() if k != "index"}) for event in events]
 
 
 def observe(process: int, function: str, value: Any, **fields: Any) -> list[Event]:
@@ -65,7 +73,6 @@ def cycle(kind: str, *edges: dict[str, Any]) -> dict[str, Any]:
 
 A_AND_B = call(0, "send", ("x", "a", 0), ("x", "b", 1))
 A_B_C = call(0, "send", ("x", "a", 0), ("x", "b", 1), ("x", "c", 2))
-Y_C = call(9, "send", ("y", "c", 0))
 
 
 def crossing(*, second: int) -> list[Event]:
@@ -90,17 +97,14 @@ def seeing_each_other(polled: dict[str, Any]) -> list[Event]:
 
 CASES: dict[str, Case] = {
     "inconsistent_offsets": Case(
-        [*call(0, "send", ("x", "a", 0)), *call(1, "send", ("x", "b", 0))],
         {"key": "x", "offset": 0, "index": 0, "values": ["a", "b"]},
         [*call(0, "send", ("x", "a", 0)), *call(1, "send", ("x", "b", 1))],
     ),
     "duplicate": Case(
-        [*call(0, "send", ("x", "a", 0)), *call(1, "poll", {"x": [[1, "a"]]})],
         {"key": "x", "value": "a", "count": 2, "offsets": [0, 1]},
         [*call(0, "send", ("x", "a", 1)), *call(1, "poll", {"x": [[1, "a"]]})],
     ),
     "phantom_read": Case(
-        [*call(0, "send", ("x", "a", 0)), *call(1, "poll", {"x": [[0, "a"], [1, "b"]]})],
         {"key": "x", "value": "b", "offset": 1, "count": 1, "reader": 3},
         [
             *call(0, "send", ("x", "a", 0)),
@@ -109,27 +113,22 @@ CASES: dict[str, Case] = {
         ],
     ),
     "aborted_read": Case(
-        [*call(0, "send", ("x", "a"), type="fail"), *call(1, "poll", {"x": [[0, "a"]]})],
         {"key": "x", "value": "a", "offset": 0, "writer": 1, "reader": 3},
         [*call(0, "send", ("x", "a"), type="info"), *call(1, "poll", {"x": [[0, "a"]]})],
     ),
     "precommitted_read": Case(
-        call(0, "txn", ("x", "a", 0), {"x": [[0, "a"]]}),
         {"key": "x", "value": "a", "offset": 0, "writer": 1, "reader": 1},
         [*call(0, "txn", ("x", "a", 0), {}), *call(0, "txn", {"x": [[0, "a"]]})],
     ),
     "lost_write": Case(
-        [*A_AND_B, *call(1, "poll", {"x": [[1, "b"]]})],
         {"key": "x", "value": "a", "offset": 0, "index": 0, "max_read_index": 1, "writer": 1, "reader": 3},
         [*A_AND_B, *call(1, "poll", {"x": [[0, "a"]]})],
     ),
     "unseen": Case(
-        [*call(0, "send", ("x", "a", 0)), *call(1, "poll", {})],
         {"key": "x", "count": 1, "values": ["a"], "writers": [1]},
         [*call(0, "send", ("x", "a", 0), type="info"), *call(1, "poll", {})],
     ),
     "poll_skip": Case(
-        [*A_B_C, *call(1, "poll", {"x": [[0, "a"]]}), *call(1, "poll", {"x": [[2, "c"]]})],
         {"key": "x", "values": ["a", "c"], "delta": 2, "operations": [3, 5], "skipped": ["b"]},
         [
             *A_B_C,
@@ -139,37 +138,30 @@ CASES: dict[str, Case] = {
         ],
     ),
     "nonmonotonic_poll": Case(
-        [*A_AND_B, *call(1, "poll", {"x": [[0, "a"]]}), *call(1, "poll", {"x": [[0, "a"]]})],
         {"key": "x", "values": ["a", "a"], "delta": 0, "operations": [3, 5]},
         [*A_AND_B, *call(1, "poll", {"x": [[0, "a"]]}, type="fail"), *call(1, "poll", {"x": [[0, "a"]]})],
     ),
     "nonmonotonic_send": Case(
-        [*call(0, "send", ("x", "a", 1)), *call(0, "send", ("x", "b", 0))],
         {"key": "x", "values": ["a", "b"], "delta": -1, "operations": [1, 3]},
         [*call(0, "send", ("x", "a", 1)), *call(1, "send", ("x", "b", 0))],
     ),
     "int_poll_skip": Case(
-        [*A_B_C, *call(1, "poll", {"x": [[0, "a"], [2, "c"]]})],
         {"key": "x", "values": ["a", "c"], "delta": 2, "operations": [3], "skipped": ["b"]},
         [*A_B_C, *call(1, "poll", {"x": [[0, "a"], [2, "c"]]}, rebalance_log=[{"keys": ["x"]}])],
     ),
     "int_nonmonotonic_poll": Case(
-        [*A_AND_B, *call(1, "poll", {"x": [[1, "b"], [0, "a"]]})],
         {"key": "x", "values": ["b", "a"], "delta": -1, "operations": [3]},
         [*A_AND_B, *call(1, "poll", {"x": [[1, "b"], [0, "a"]]}, rebalance_log=[{"keys": ["y"]}, {"keys": ["x"]}])],
     ),
     "int_send_skip": Case(
-        [*call(0, "send", ("x", "a", 0), ("x", "c", 2)), *call(1, "send", ("x", "b", 1))],
         {"key": "x", "values": ["a", "c"], "delta": 2, "operations": [1], "skipped": ["b"]},
         call(0, "send", ("x", "a", 0), ("x", "c", 2)),
     ),
     "int_nonmonotonic_send": Case(
-        call(0, "send", ("x", "b", 1), ("x", "a", 0)),
         {"key": "x", "values": ["b", "a"], "delta": -1, "operations": [1]},
         call(0, "send", ("x", "b", 1), ("y", "a", 0)),
     ),
     "write_cycle": Case(
-        crossing(second=0),
         cycle(
             "G0",
             edge("ww", (2, 3), "T1 sent a to x before T2 sent b", key="x", before="a", value="b"),
@@ -179,7 +171,6 @@ CASES: dict[str, Case] = {
         WW,
     ),
     "write_cycle_process": Case(
-        [*call(0, "send", ("x", "a", 1)), *call(0, "send", ("x", "b", 0))],
         cycle(
             "G0-process",
             edge("process", (1, 3), "process 0 had completed T1 before it invoked T2", process=0),
@@ -189,7 +180,6 @@ CASES: dict[str, Case] = {
         WW,
     ),
     "write_cycle_realtime": Case(
-        [*call(0, "send", ("x", "a", 1)), *call(1, "send", ("x", "b", 0))],
         cycle(
             "G0-realtime",
             edge("realtime", (1, 3), "T1 had completed before T2 was invoked"),
@@ -203,7 +193,6 @@ CASES: dict[str, Case] = {
         WW,
     ),
     "circular_information_flow": Case(
-        seeing_each_other({"y": [[0, "b"]]}),
         cycle(
             "G1c",
             edge("wr", (2, 3), "T1 sent a to x, which T2 polled", key="x", value="a"),
@@ -212,7 +201,6 @@ CASES: dict[str, Case] = {
         seeing_each_other({}),
     ),
     "circular_information_flow_process": Case(
-        [*call(0, "poll", {"x": [[0, "a"]]}), *call(0, "send", ("x", "a", 0))],
         cycle(
             "G1c-process",
             edge("process", (1, 3), "process 0 had completed T1 before it invoked T2", process=0),
@@ -221,7 +209,6 @@ CASES: dict[str, Case] = {
         [*call(0, "send", ("x", "a", 0)), *call(0, "poll", {"x": [[0, "a"]]})],
     ),
     "circular_information_flow_realtime": Case(
-        [*call(1, "poll", {"x": [[0, "a"]]}), *call(0, "send", ("x", "a", 0))],
         cycle(
             "G1c-realtime",
             edge("realtime", (1, 3), "T1 had completed before T2 was invoked"),
@@ -234,7 +221,6 @@ CASES: dict[str, Case] = {
         ],
     ),
     "read_write_cycle": Case(
-        [*A_AND_B, *call(1, "poll", {"x": [[0, "a"]]})],
         cycle(
             "G-single",
             edge("wr", (1, 3), "T1 sent a to x, which T2 polled", key="x", value="a"),
@@ -250,12 +236,6 @@ CASES: dict[str, Case] = {
         [*A_AND_B, *call(1, "poll", {"x": [[0, "a"], [1, "b"]]})],
     ),
     "torn_transaction": Case(
-        [
-            *call(0, "txn", ("x", "a", 0), ("y", "a", 1)),
-            *call(1, "send", ("y", "b", 0), ("y", "c", 2)),
-            *call(2, "poll", {"x": [[0, "a"]], "y": [[0, "b"], [2, "c"]]}),
-            *call(3, "poll", {"y": [[0, "b"], [1, "a"]]}),
-        ],
         {"writer": 1, "reader": 5, "process": 2, "missing": [["y", "a"]], "seen": [["x", "a"]]},
         [
             *call(0, "txn", ("x", "a", 0), ("y", "a", 1)),
@@ -265,11 +245,6 @@ CASES: dict[str, Case] = {
         ],
     ),
     "exactly_once_violation": Case(
-        [
-            *call(0, "send", ("x", "a", 0)),
-            *consuming_transaction(1, (0, "a"), sends="b"),
-            *consuming_transaction(2, (0, "a"), sends="c"),
-        ],
         {
             "type": "consumed_twice",
             "group": "g",
@@ -286,15 +261,10 @@ CASES: dict[str, Case] = {
         ],
     ),
     "committed_offset_regression": Case(
-        [*whole(0, "commit", {"x": 5}, group="g"), *whole(1, "commit", {"x": 4}, group="g")],
         {"type": "commit", "group": "g", "key": "x", "offsets": [5, 4], "delta": -1, "operations": [1, 3]},
         [*whole(0, "commit", {"x": 5}, group="g"), *whole(1, "commit", {"x": 4}, group="h")],
     ),
     "two_owners": Case(
-        [
-            *observe(0, "assigned", ["x"], group="g", generation=3, member="m"),
-            *observe(1, "assigned", ["x"], group="g", generation=3, member="n"),
-        ],
         {"group": "g", "generation": 3, "key": "x", "members": ["m", "n"], "operations": [0, 1]},
         [
             *observe(0, "assigned", ["x"], group="g", generation=3, member="m"),
@@ -303,10 +273,6 @@ CASES: dict[str, Case] = {
         ],
     ),
     "zombie_write": Case(
-        [
-            *call(1, "send", ("x", "a", 0), producer_id=7, producer_epoch=1),
-            *call(0, "send", ("x", "b", 1), producer_id=7, producer_epoch=0),
-        ],
         {
             "type": "write",
             "key": "x",
@@ -323,20 +289,14 @@ CASES: dict[str, Case] = {
         ],
     ),
     "sequence_out_of_order": Case(
-        [*batch(0, 2, sequence=0), *batch(2, 1, sequence=3)],
         batches([0, 2], [[0, 1], [3, 3]], [0, 1]) | {"delta": 1},
         [*batch(0, 2, sequence=0), *batch(2, 1, sequence=2)],
     ),
     "sequence_repeated": Case(
-        [*batch(0, 2, sequence=0), *batch(2, 2, sequence=0)],
         batches([0, 2], [[0, 1], [0, 1]], [0, 1]),
         [*batch(0, 2, sequence=0), *batch(2, 2, sequence=0, epoch=1)],
     ),
     "high_watermark_regression": Case(
-        [
-            *observe(1, "high_watermark", {"x": 5}, leader_epoch=2),
-            *observe(1, "high_watermark", {"x": 3}, leader_epoch=2),
-        ],
         {"key": "x", "process": 1, "leader_epoch": 2, "offsets": [5, 3], "delta": -2, "operations": [0, 1]},
         [
             *observe(1, "high_watermark", {"x": 5}, leader_epoch=2),
@@ -344,12 +304,10 @@ CASES: dict[str, Case] = {
         ],
     ),
     "last_stable_offset_regression": Case(
-        [*observe(1, "last_stable_offset", {"x": 5}), *observe(1, "last_stable_offset", {"x": 4})],
         {"key": "x", "process": 1, "leader_epoch": None, "offsets": [5, 4], "delta": -1, "operations": [0, 1]},
         [*observe(1, "last_stable_offset", {"x": 5}), *observe(2, "last_stable_offset", {"x": 4})],
     ),
     "divergent_leaders": Case(
-        [*observe(1, "leader", {"x": 4}), *observe(2, "leader", {"x": 4})],
         {"type": "leaders", "key": "x", "operations": [0, 1], "epoch": 4, "processes": [1, 2]},
         [*observe(1, "leader", {"x": 4}), *observe(2, "leader", {"x": 5})],
     ),
@@ -363,7 +321,7 @@ def test_every_anomaly_has_its_smallest_history() -> None:
 @pytest.mark.parametrize("name", CASES)
 def test_the_smallest_history_shows_the_anomaly(name: str) -> None:
     case = CASES[name]
-    assert [case.evidence] == anomalies_of(*case.shows, settings=case.settings)[name]
+    assert [case.evidence] == anomalies_of(*minimal(name), settings=case.settings)[name]
 
 
 @pytest.mark.parametrize("name", CASES)

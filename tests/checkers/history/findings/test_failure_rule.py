@@ -11,7 +11,7 @@ from logproof.checkers.history.settings import settings_of
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.verdict import UserError
 from tests.checkers.history.anomalies.calls import Event, call
-from tests.checkers.history.anomalies.test_minimal import CASES
+from tests.checkers.history.anomalies.test_minimal import minimal
 from tests.checkers.history.histories import events, history_from
 
 SENT = [*call(0, "send", ("x", "a", 0)), *call(0, "send", ("x", "b", 1))]
@@ -66,7 +66,7 @@ def test_a_stale_end_offset_does_not_hide_another_violation() -> None:
 
 
 def test_the_more_severe_findings_come_first_and_are_included() -> None:
-    lost = CASES["lost_write"].shows
+    lost = minimal("lost_write")
     aborted = [*call(5, "send", ("z", "a"), type="fail"), *call(6, "poll", {"z": [[0, "a"]]})]
     both = [*aborted, *lost]
     assert names(*both) == ("violated", ["lost_write", "unseen", "aborted_read", "not_linearizable"], [])
@@ -98,7 +98,7 @@ def test_an_unknown_log_is_not_hidden_by_one_whose_violation_is_tolerated() -> N
 
 
 def test_an_allowed_anomaly_counts_only_if_it_is_named() -> None:
-    skipped = CASES["int_send_skip"].shows
+    skipped = minimal("int_send_skip")
     assert "int_send_skip" not in names(*skipped, rule="staleness")[1]
     assert "int_send_skip" in names(*skipped, rule="int_send_skip")[1]
 

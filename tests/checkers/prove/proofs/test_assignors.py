@@ -12,7 +12,7 @@ from logproof.checkers.assignors.exhaustive import PROMISES, try_all
 from logproof.checkers.prove.claims import check_claim
 from logproof.checkers.prove.proof import Proof
 from logproof.checkers.prove.proofs.assignor_mutants import MUTANTS, Mutant
-from logproof.checkers.prove.proofs.assignors import PARTS, PROOFS, Part, broken_claim
+from logproof.checkers.prove.proofs.assignors import PARTS, PROOFS, Part, broken_claim, mutants_of
 from logproof.checkers.prove.proofs.symbolic_groups import FormerOwners, UnknownGroup
 from logproof.model.group.assignors import catalogue, sticky
 from logproof.model.group.assignors import range as ranges
@@ -42,8 +42,10 @@ def test_a_broken_assignor_is_caught_by_its_proof(mutant: Mutant) -> None:
     assert "violated" == check_claim(broken_claim(mutant)).verdict
 
 
-def test_every_assignor_has_mutants_as_controls() -> None:
-    assert set(ASSIGNORS) == {mutant.assignor for mutant in MUTANTS} == set(PARTS)
+def test_an_assignor_without_mutants_of_its_own_has_a_control_too(monkeypatch) -> None:
+    assert set(ASSIGNORS) >= {mutant.assignor for mutant in MUTANTS} | set(PARTS)
+    monkeypatch.setattr("logproof.checkers.prove.proofs.assignors.MUTANTS", ())
+    assert [check_claim(broken_claim(mutant)).verdict for mutant in mutants_of("range")] == ["violated"]
 
 
 @pytest.mark.parametrize("assignor", ASSIGNORS)

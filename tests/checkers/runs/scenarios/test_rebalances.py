@@ -8,8 +8,9 @@ from functools import cache
 import pytest
 
 from logproof.checkers.runs.scenarios.course import Cost, cost_of
+from logproof.checkers.runs.scenarios.questions import DEFAULTS, SCENARIOS, START_MS
 from logproof.checkers.runs.scenarios.readers import Reading, Span, Stretch
-from logproof.checkers.runs.scenarios.rebalances import DEFAULTS, SCENARIOS, START_MS, play
+from logproof.checkers.runs.scenarios.rebalances import play
 from logproof.model.group.settings import Protocol
 
 EAGER, COOPERATIVE, CONSUMER = Protocol

@@ -10,8 +10,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from logproof.checkers.history.linearizability.check import check_linearizability
-from logproof.checkers.history.linearizability.models.drains import UNKNOWN_ORDER
+from logproof.checkers.history.linearizability.check import UNKNOWN_ORDER, check_linearizability
 from tests.checkers.history.histories import events, history_from
 from tests.checkers.history.small_histories import KINDS, Kind, Operation
 

@@ -10,10 +10,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.runs.scenarios.course import PROTOCOLS as PEOPLE_CALL
-from logproof.checkers.runs.scenarios.course import Settings
-from logproof.checkers.runs.scenarios.rebalances import DEFAULTS
+from logproof.checkers.runs.scenarios.questions import DEFAULTS, Settings
+from logproof.checkers.runs.scenarios.questions import PROTOCOLS as PEOPLE_CALL
 from logproof.checkers.verdict import UserError
+from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
 
 NUMBERS: Final[Mapping[str, tuple[str, int, int]]] = {
@@ -26,10 +26,7 @@ NUMBERS: Final[Mapping[str, tuple[str, int, int]]] = {
 }
 """Each setting that is a number, with its field, and the smallest and the largest value."""
 STRATEGIES: Final[Mapping[str, Protocol]] = {
-    "range": Protocol.EAGER,
-    "roundrobin": Protocol.EAGER,
-    "sticky": Protocol.EAGER,
-    "cooperative-sticky": Protocol.COOPERATIVE,
+    name: entry.protocol for name, entry in CATALOGUE.items() if entry.protocol is not Protocol.CONSUMER
 }
 PROTOCOLS: Final[Mapping[str, tuple[Protocol, ...]]] = {
     "classic": (Protocol.EAGER, Protocol.COOPERATIVE),
