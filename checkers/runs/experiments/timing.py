@@ -6,6 +6,7 @@ Left out: faults; several partitions.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
@@ -33,7 +34,13 @@ SMALLEST_RECORD: Final = size_of(None, b"0")
 PRODUCER, CONSUMER = CLIENT, CLIENT + 1
 
 
-def start(hardware: Hardware, producer: ProducerSettings, replicas: int, seed: int) -> TimedWorld:
+def start(
+    hardware: Hardware,
+    producer: ProducerSettings,
+    replicas: int,
+    seed: int,
+    deploy: Callable[[System], Deployment] = Deployment,
+) -> TimedWorld:
     """A cluster with a producer and a consumer that know the leader."""
     settings = Settings(
         replicas,
@@ -48,7 +55,7 @@ def start(hardware: Hardware, producer: ProducerSettings, replicas: int, seed: i
     consumer = ConsumerSettings(
         "earliest", request_timeout_ms=NEVER, metadata_max_age_ms=NEVER, fetch_max_wait_ms=WAIT_US
     )
-    cluster = Deployment(System(settings, (producer,), (consumer,)))
+    cluster = deploy(System(settings, (producer,), (consumer,)))
     world = TimedWorld(cluster, Nobody(), hardware, choices_from_seed(seed))
     sender, fetcher = cluster.senders[0], cluster.consumers[0].fetcher
     while not fetcher.busy or sender.awaits_id or sender.producer.leaders.get(0, NO_HINT).broker < 0:
