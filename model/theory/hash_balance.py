@@ -3,7 +3,7 @@
 Source: Karger et al. (1997) for the expected balance of rings: with v points per node, the standard deviation of the
 loads is about 1/sqrt(v) of the mean; Pearson's chi-square test; Steele, Lea and Flood, Fast Splittable Pseudorandom
 Number Generators (2014), for the hash.
-Left out: real keys. These are the hashes of consecutive numbers.
+Left out: real keys, which `key_spread` has. These are the hashes of consecutive numbers.
 """
 
 from __future__ import annotations
@@ -22,7 +22,6 @@ from logproof.model.theory.consistent_hashing import (
     owner_on_ring,
     probes,
     rendezvous,
-    with_node,
 )
 
 WORD = 1 << 64
@@ -72,10 +71,7 @@ def chi_square_p_value(counts: Sequence[int]) -> float:
 
 def ring_of(nodes: int, points: int) -> list[Point]:
     """A ring of nodes with `points` points each."""
-    ring: list[Point] = []
-    for node in range(nodes):
-        ring = with_node(ring, node, [hash_of(node, k) for k in range(points)])
-    return ring
+    return sorted((hash_of(node, k), node) for node in range(nodes) for k in range(points))
 
 
 def rendezvous_owners(keys: Sequence[int], nodes: int) -> list[int]:

@@ -22,7 +22,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
-from math import exp
 
 import numpy as np
 from scipy.special import gammainc
@@ -78,14 +77,7 @@ def records_per_batch(rate: float, linger: float, room: int) -> float:
 
     The first record opens a batch. It is sent when `linger` has passed, or as soon as it has `room` records.
     """
-    expected = rate * linger
-    share, more = exp(-expected), 0.0
-    left = 1.0
-    for count in range(1, room):
-        left -= share
-        more += max(left, 0.0)
-        share *= expected / count
-    return 1 + more
+    return 1 + float(gammainc(np.arange(1, room), rate * linger).sum())
 
 
 @cache

@@ -10,6 +10,15 @@ from typing import NamedTuple
 from logproof.checkers.audit.settings.risks import FAILURES
 from logproof.cli.model.units import count, positive_seconds, rate, seconds, size
 
+RATES = (
+    ("network", "125MB/s", "what a node can send per second, and also receive"),
+    ("disk", "200MB/s", "what a broker can write per second"),
+)
+DELAYS = (
+    ("rtt", "1ms", "round trip between any two nodes"),
+    ("jitter", "100us", "mean of what a message needs on top at random"),
+)
+
 
 class Topic(NamedTuple):
     """The question that a topic answers, and the function that declares its arguments."""
@@ -59,19 +68,9 @@ def add_throughput(parser: ArgumentParser) -> None:
         ("in-flight", 5, "max.in.flight.requests.per.connection"),
     ):
         parser.add_argument(f"--{name}", type=count, default=number, metavar="N", help=f"{text} ({number})")
-    for name, default, text in (
-        ("batch", "16KiB", "batch.size; the batches are full"),
-        ("fetch", "1MiB", "max.partition.fetch.bytes"),
-        ("network", "125MB/s", "what a node can send per second, and also receive"),
-        ("disk", "200MB/s", "what a broker can write per second"),
-    ):
-        parser.add_argument(f"--{name}", type=size, default=default, metavar="SIZE", help=f"{text} ({default})")
-    for name, default, text in (
-        ("rtt", "1ms", "round trip between any two nodes"),
-        ("jitter", "100us", "mean of what a message needs on top at random"),
-        ("linger", "5ms", "linger.ms, for the latency at low load"),
-    ):
-        parser.add_argument(f"--{name}", type=seconds, default=default, metavar="TIME", help=f"{text} ({default})")
+    sizes = ("batch", "16KiB", "batch.size; the batches are full"), ("fetch", "1MiB", "max.partition.fetch.bytes")
+    add_amounts(parser, size, "SIZE", *sizes, *RATES)
+    add_amounts(parser, seconds, "TIME", *DELAYS, ("linger", "5ms", "linger.ms, for the latency at low load"))
     parser.add_argument("--plot", type=Path, metavar="FILE", help="draw the limits by batch size, as .svg or .png")
 
 
@@ -102,6 +101,53 @@ def add_failure(parser: ArgumentParser) -> None:
     parser.add_argument("--out", type=Path, metavar="FILE", help="write the history, for `logproof check`")
 
 
+def add_partitions(parser: ArgumentParser) -> None:
+    """The size of a topic, and its keys."""
+    parser.add_argument("--partitions", type=count, default=6, metavar="N", help="partitions, or nodes (6)")
+    parser.add_argument("--add", type=count, default=1, metavar="N", help="how many of them are added (1)")
+    parser.add_argument("--key", action="append", default=[], metavar="KEY", help="show where it goes; repeatable")
+    parser.add_argument(
+        "--keys", type=Path, metavar="FILE", help="the key of each record: lines, CSV or JSON lines (key-0 to key-9999)"
+    )
+    parser.add_argument("--column", metavar="NAME", help="the column or field of the file that has the keys (key)")
+    parser.add_argument(
+        "--serializer",
+        choices=("string", "int", "long", "hex"),
+        default="string",
+        help="how keys become bytes (string)",
+    )
+    parser.add_argument(
+        "--partitioner", choices=("murmur2", "crc32"), default="murmur2", help="Java's, or librdkafka's (murmur2)"
+    )
+
+
+def add_latency(parser: ArgumentParser) -> None:
+    """The arguments of a producer and its hardware."""
+    parser.add_argument("--rate", type=rate, default=1000, metavar="N", help="records per second and partition (1000)")
+    parser.add_argument("--replicas", type=count, default=3, metavar="N", help="replication factor (3)")
+    parser.add_argument(
+        "--acks", choices=("1", "all"), default="all", help="with all, the producer is idempotent (all)"
+    )
+    parser.add_argument("--in-flight", type=count, default=5, metavar="N", help="requests in flight (5)")
+    add_amounts(
+        parser, size, "SIZE", ("record", "100B", "key and value of a record"), ("batch", "16KiB", "batch.size"), *RATES
+    )
+    add_amounts(
+        parser, seconds, "TIME", ("linger", "5ms", "linger.ms"), ("backoff", "100ms", "retry.backoff.ms"), *DELAYS
+    )
+    parser.add_argument(
+        "--refused", type=float, metavar="SHARE", help="share of requests that must be retried (0.001, 0.01 and 0.05)"
+    )
+    parser.add_argument("--no-simulation", action="store_true", help="only the formulas, which take no time")
+    parser.add_argument("--plot", type=Path, metavar="FILE", help="draw the parts by linger.ms, as .svg or .png")
+
+
+def add_amounts(parser: ArgumentParser, kind: Callable[[str], float], metavar: str, *options: tuple[str, ...]) -> None:
+    """Options with units, each with its name, its default and its help."""
+    for name, default, text in options:
+        parser.add_argument(f"--{name}", type=kind, default=default, metavar=metavar, help=f"{text} ({default})")
+
+
 TOPICS: Mapping[str, Topic] = {
     "cap": Topic("what clients get from Kafka while the network is partitioned, for each setting", add_nothing),
     "causality": Topic("which messages of a recorded history were read before their causes", add_causality),
@@ -110,6 +156,10 @@ TOPICS: Mapping[str, Topic] = {
         "how likely acknowledged records are lost, and for how long writes are refused", add_durability
     ),
     "failure": Topic("what one failure does to acknowledged messages, with given settings", add_failure),
+    "latency": Topic("how long a record takes from producer to consumer, and what takes the time", add_latency),
+    "partitions": Topic(
+        "where keys go, how uneven partitions are, and how many keys move when more are added", add_partitions
+    ),
     "throughput": Topic(
         "how many bytes per second a topic can take, what the limit is, and what would raise it", add_throughput
     ),

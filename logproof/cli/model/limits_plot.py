@@ -1,4 +1,4 @@
-"""Draws how the limits of a topic depend on the batch size. The only module that needs matplotlib."""
+"""Draws how the limits of a topic depend on the batch size."""
 
 from __future__ import annotations
 
@@ -6,10 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-import matplotlib as mpl
-from matplotlib.figure import Figure
-
-from logproof.checkers.verdict import UserError
+from logproof.cli.model.plots import plot_into
 from logproof.model.theory.capacity import Topic, limits, throughput
 
 SIZES = [1024 * 2 ** (step / 4) for step in range(41)]
@@ -18,14 +15,10 @@ MB = 1e6
 
 
 def plot_limits(topic: Topic, file: Path) -> None:
-    """Write the plot, in the format that the name of the file asks for. The same topic gives the same bytes."""
-    if file.suffix not in {".svg", ".png"}:
-        raise UserError(f"--plot {file}: the name must end in .svg or .png")
+    """Write the plot. Raises UserError."""
     topics = [replace(topic, batch=size) for size in SIZES]
     kib = [size / 1024 for size in SIZES]
-    with mpl.rc_context({"svg.hashsalt": "logproof", "font.size": 10}):
-        figure = Figure(figsize=(8, 4.5), layout="constrained")
-        axes = figure.add_subplot()
+    with plot_into(file) as axes:
         for rates, names in equal_limits(topics).items():
             axes.plot(kib, [rate / MB for rate in rates], linewidth=1.5, label=",\n".join(names))
         axes.plot(
@@ -35,9 +28,6 @@ def plot_limits(topic: Topic, file: Path) -> None:
         axes.set(xscale="log", yscale="log", xlabel="batch size in KiB", ylabel="MB per second")
         axes.set_xticks([1, 4, 16, 64, 256, 1024], ["1", "4", "16", "64", "256", "1024"])
         axes.yaxis.set_major_formatter("{x:g}")
-        axes.grid(visible=True, alpha=0.3)
-        axes.legend(fontsize=8)
-        figure.savefig(file, metadata={"Date": None} if file.suffix == ".svg" else None, dpi=120)
 
 
 def equal_limits(topics: Sequence[Topic]) -> dict[tuple[float, ...], list[str]]:

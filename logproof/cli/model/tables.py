@@ -9,10 +9,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from textwrap import fill
 
+from logproof.checkers.printable import printable
 from logproof.reports.text_table import Row, lines_of, widths_of
 
 WIDTH = 120
-Cell = str | int | float | bool
+Cell = str | int | float | bool | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +28,7 @@ class Table:
         """The title and the table."""
         cells = [Row(tuple(column.name for column in self.columns))]
         cells += [Row(tuple(c.format(cell) for c, cell in zip(self.columns, row, strict=True))) for row in self.rows]
-        yield self.title
+        yield printable(self.title)
         yield from lines_of(cells, widths_of(cells, width), [str] * len(self.columns))
 
 
@@ -49,8 +50,8 @@ class Column:
         """A value as people see it."""
         if isinstance(cell, bool):
             return "yes" if cell else "no"
-        if isinstance(cell, str):
-            return cell
+        if cell is None or isinstance(cell, str):
+            return printable(cell or "")
         return format(cell, self.number_format) if isinstance(self.number_format, str) else self.number_format(cell)
 
 

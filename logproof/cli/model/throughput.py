@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from argparse import Namespace
-from pathlib import Path
 
-from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.verdict import UserError
+from logproof.cli.model.limits_plot import plot_limits
 from logproof.cli.model.tables import Column, Table, print_tables
 from logproof.cli.model.units import format_seconds, format_size
 from logproof.model.theory.capacity import Topic, doublings, limits
@@ -44,7 +43,7 @@ def run(arguments: Namespace) -> None:
         Table("What doubling one setting would change", (Column("setting"), Column("throughput", "+.0%")), changes),
     ]
     if arguments.plot is not None:
-        draw(topic, arguments.plot)
+        plot_limits(topic, arguments.plot)
     print_tables(arguments, tables, [latency_note(arguments, topic)])
 
 
@@ -59,13 +58,3 @@ def latency_note(arguments: Namespace, topic: Topic) -> str:
         f"While the topic is not busy, half of the records are acknowledged within {median} and 99% within {slow}. "
         "Consumers have them at about the same time."
     )
-
-
-def draw(topic: Topic, file: Path) -> None:
-    """Draw the limits by batch size. Raises UserError without matplotlib."""
-    refuse_unwritable(file)
-    try:
-        from logproof.cli.model.limits_plot import plot_limits  # noqa: PLC0415 - only this option needs it
-    except ImportError as error:
-        raise UserError("--plot needs matplotlib: pip install matplotlib") from error
-    plot_limits(topic, file)

@@ -17,6 +17,11 @@ from tests.command_line import logproof, logproof_json
         ("queue --rate 1 --service 10ms --servers 2 --room 3", "--room 3 needs --servers 1, not 2"),
         ("durability --lost 2", "the share of failures that lose records is 2; it must be 0 to 1"),
         ("throughput --replicas 4", "4 replicas need as many brokers, but there are 3"),
+        ("latency --rate 0", "the rate and the number of replicas must be above 0"),
+        ("latency --refused 5", "a share of 5 of the requests is refused; it must be 0 to 0.2"),
+        ("latency --batch 1GiB", "records fit into a batch; the limit is 100,000"),
+        ("partitions --partitions 10000", "both must be 1 or more, and 10,000 in all at most"),
+        ("partitions --key x --serializer int", "is nothing for --serializer int"),
         ("throughput --in-flight 6", "6 requests are in flight; there must be 1 to 5"),
         (
             "queue --rate 1e11 --service 1s --servers 1000000000000",
@@ -52,6 +57,9 @@ def test_numbers_have_a_range(command: str, problem: str, capsys: pytest.Capture
         "queue --rate 80 --service 10ms --servers 1000000000000",
         "queue --rate 1e18 --service 1s --room 3",
         "durability --lost 1e-320",
+        "latency --rate 1e18",
+        "latency --rate 1e-18 --rtt 0 --jitter 0 --replicas 1000000000000",
+        "latency --network 0.000000000000000001B --rtt 30000000000y",
     ],
 )
 def test_extreme_numbers_give_finite_answers(command: str) -> None:
@@ -75,10 +83,11 @@ def test_json_has_numbers_with_their_units() -> None:
 
 
 @pytest.mark.deep
-def test_the_same_topic_gives_the_same_plot(tmp_path: Path) -> None:
+@pytest.mark.parametrize("command", ["throughput", "latency --rate 50 --refused 0.2"])
+def test_the_same_command_gives_the_same_plot(command: str, tmp_path: Path) -> None:
     pytest.importorskip("matplotlib")
     files = tmp_path / "one.svg", tmp_path / "other.svg"
     for file in files:
-        assert 0 == logproof("model", "throughput", "--plot", file)[0]
+        assert 0 == logproof("model", *command.split(), "--plot", file)[0]
     assert files[0].read_bytes() == files[1].read_bytes()
     assert b"<svg" in files[0].read_bytes()

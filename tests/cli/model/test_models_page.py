@@ -11,7 +11,7 @@ from tests.command_line import logproof
 
 PAGE = Path(__file__).parents[3] / "docs" / "models.md"
 BLOCK = re.compile(r"```console\n\$ logproof (.*)\n((?:.*\n)*?)```")
-SLOW = ("model cap",)
+SLOW = ("model cap", "model latency", "model partitions")
 """Commands that run simulations."""
 COMMANDS = [
     pytest.param(command, marks=pytest.mark.deep if command.startswith(SLOW) else ())

@@ -44,6 +44,7 @@ def test_the_network_and_the_disk_are_limits() -> None:
 def test_batches_collect_what_arrives_while_they_linger() -> None:
     assert 1 == records_per_batch(rate=100, linger=0, room=50)
     assert 6 == pytest.approx(records_per_batch(rate=1, linger=5, room=1000))
+    assert 1001 == pytest.approx(records_per_batch(rate=1000, linger=1, room=5000))
     assert 20 == pytest.approx(records_per_batch(rate=1000, linger=5, room=20))
 
 

@@ -1,0 +1,109 @@
+"""`logproof model latency`: the parts of the time from producer to consumer, beside runs of the reference cluster."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from logproof.checkers.runs.experiments.latency import measure_latency, records_to_measure
+from logproof.checkers.verdict import UserError
+from logproof.cli.model.plots import plot_into, refuse_plot
+from logproof.cli.model.tables import Cell, Column, Table, print_tables
+from logproof.cli.model.units import format_seconds, format_size
+from logproof.model.theory.latency import Latency, Load, Parts, latency_of
+from logproof.model.theory.performance import Hardware
+
+US, US_PER_MS = 1e6, 1000
+"""The model and the simulation count in µs."""
+LINGERS_MS, REFUSED = (0, 1, 2, 5, 10, 20, 50, 100), (0.001, 0.01, 0.05)
+COLUMNS = (
+    Column("records per batch", ".1f"),
+    *(Column(name, format_seconds, "seconds") for name in (*Parts._fields, "total", "simulated")),
+)
+NOTE = (
+    "Mean times until a consumer has a record. Waiting is for one of the requests in flight to end. Simulated is the "
+    "total on the reference cluster, where a short run can measure it."
+)
+OVERLOAD = "Where a line is overloaded, records queue up without end: try a larger --batch, or more partitions."
+
+
+class Line(NamedTuple):
+    """A load, what the formulas say, and the total that was measured."""
+
+    load: Load
+    found: Latency
+    simulated: float | None
+
+    def cells(self) -> tuple[Cell, ...]:
+        """Those of `COLUMNS`."""
+        if self.found.busy == 1:
+            return None, *(None for _ in Parts._fields), "overloaded", None
+        times = *self.found.parts, sum(self.found.parts), self.simulated
+        return self.found.records_per_batch, *(time and round(time) / US for time in times)
+
+
+def run(arguments: Namespace) -> None:
+    """Print the parts by linger.ms, and by the share of refused requests."""
+    if arguments.plot is not None:
+        refuse_plot(arguments.plot)
+    load, hardware = requested(arguments)
+
+    def line_of(load: Load) -> Line:
+        found = latency_of(load, hardware)
+        records = 0 if arguments.no_simulation else records_to_measure(load, hardware)
+        return Line(load, found, sum(measure_latency(load, hardware, records)) if records else None)
+
+    lingers = sorted({load.linger, *(ms * US_PER_MS for ms in LINGERS_MS)})
+    by_linger = [line_of(replace(load, linger=linger, refused=0)) for linger in lingers]
+    by_share = [line_of(replace(load, refused=it)) for it in (REFUSED if arguments.refused is None else [load.refused])]
+    tables = (
+        Table(
+            f"{arguments.rate:,g} records of {format_size(load.record_bytes)} per second, for one partition",
+            (Column("linger.ms", "g"), *COLUMNS),
+            [(line.load.linger / US_PER_MS, *line.cells()) for line in by_linger],
+        ),
+        Table(
+            f"With linger.ms={load.linger / US_PER_MS:g}, if requests are refused and sent again",
+            (Column("refused", ".1%"), *COLUMNS),
+            [(line.load.refused, *line.cells()) for line in by_share],
+        ),
+    )
+    if arguments.plot is not None:
+        plot_parts(by_linger, by_share, arguments.plot)
+    is_overloaded = any(line.found.busy == 1 for line in (*by_linger, *by_share))
+    print_tables(arguments, tables, [NOTE, *[OVERLOAD] * is_overloaded])
+
+
+def requested(arguments: Namespace) -> tuple[Load, Hardware]:
+    """What the arguments describe. Raises UserError."""
+    if not arguments.network or not arguments.disk:
+        raise UserError("--network and --disk must be above 0")
+    try:
+        load = Load(
+            arguments.rate / US, round(arguments.record), round(arguments.batch), round(arguments.linger * US),
+            arguments.replicas, arguments.acks == "all", arguments.in_flight, arguments.refused or 0,
+            arguments.backoff * US,
+        )  # fmt: skip
+    except ValueError as error:
+        raise UserError(str(error)) from error
+    return load, Hardware(arguments.rtt * US / 2, arguments.jitter * US, arguments.network / US, arguments.disk / US)
+
+
+def plot_parts(by_linger: Sequence[Line], by_share: Sequence[Line], file: Path) -> None:
+    """Draw a bar of parts for each line that is not overloaded, and a point for its simulation."""
+    named = [(f"{line.load.linger / US_PER_MS:g}", line) for line in by_linger]
+    named += [(f"{line.load.linger / US_PER_MS:g}\n{line.load.refused:.1%}\nrefused", line) for line in by_share]
+    lines = {name: line for name, line in named if line.found.busy < 1}
+    with plot_into(file) as axes:
+        for place, part in enumerate(Parts._fields):
+            heights = [line.found.parts[place] / US_PER_MS for line in lines.values()]
+            below = [sum(line.found.parts[place + 1 :]) / US_PER_MS for line in lines.values()]
+            axes.bar(list(lines), heights, bottom=below, label=part)
+        points = {name: line.simulated / US_PER_MS for name, line in lines.items() if line.simulated}
+        axes.plot(list(points), list(points.values()), "o", color="black", label="simulated")
+        axes.set(xlabel="linger.ms", ylabel="mean latency from end to end, in ms", axisbelow=True)
+        axes.use_sticky_edges = False
+        axes.set_ylim(bottom=0)

@@ -1,0 +1,122 @@
+"""`logproof model partitions`: where keys go, how uneven the partitions are, and how many keys move."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from logproof.checkers.printable import printable
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import UserError
+from logproof.cli.model.key_file import Keys, read_keys, serialize
+from logproof.cli.model.tables import Column, Table, print_tables
+from logproof.model.controller.decisions import PARTITIONS_MAX
+from logproof.model.theory.hash_balance import chi_square_p_value
+from logproof.model.theory.key_spread import PARTITIONERS, Spread, by_consistent_hashing, by_partitioner
+
+KEYS, HOT_KEYS, ROWS_MAX = 10_000, 5, 24
+UNLIKELY, KEYS_FOR_A_TEST = 0.001, 5
+"""Pearson's test needs so many keys for each partition."""
+GROWTH = (
+    Column("scheme"),
+    Column("fullest / mean", ".2f"),
+    Column("keys that move", ".1%"),
+    Column("between old ones", ".1%"),
+)
+NOTE = (
+    "Kafka moves no records: the new records of a key that moves can be read before its old ones. Adding brokers moves "
+    "no key, since whole partitions are reassigned. murmur2 is the default of Java, kafka-python and aiokafka, and "
+    "crc32 that of librdkafka. The other schemes need a partitioner of your own."
+)
+
+
+def run(arguments: Namespace) -> None:
+    """Print the partitions, the named and the most frequent keys, and what more partitions would change."""
+    size, added = arguments.partitions, arguments.add
+    if min(size, added) < 1 or size + added > PARTITIONS_MAX:
+        raise UserError(
+            f"--partitions {size} --add {added}: both must be 1 or more, and {PARTITIONS_MAX:,} in all at most"
+        )
+    if arguments.column and arguments.keys is None:
+        raise UserError(f"--column {arguments.column}: needs --keys FILE")
+    if arguments.key and arguments.keys is None:
+        print_tables(arguments, [table_of_keys(arguments, Counter())])
+        return
+    keys = read_keys(arguments.keys, arguments.column, arguments.serializer) if arguments.keys else made_up(arguments)
+    data, records = [serialize(key, arguments.serializer) for key in keys.counts], list(keys.counts.values())
+    spreads = {name: by_partitioner(name, data, size, added) for name in PARTITIONERS}
+    growth = Table(
+        f"From {size:,} to {size + added:,} partitions or nodes; even ones need {added / (size + added):.1%} to move",
+        GROWTH,
+        [
+            (it.scheme, peak_to_mean(it.loads(records)), it.moved, it.moved_between_old)
+            for it in (*spreads.values(), *by_consistent_hashing(data, size, added))
+        ],
+    )
+    chosen, named = spreads[arguments.partitioner], table_of_keys(arguments, keys.counts)
+    tables = [table_of_partitions(chosen, keys, wants_all=arguments.json), *[named] * bool(named.rows), growth]
+    print_tables(arguments, tables, [*notes_on(chosen, keys), NOTE])
+
+
+def made_up(arguments: Namespace) -> Keys:
+    """Consecutive keys with one record each."""
+    pattern = {"string": "key-{}", "hex": "{:04x}"}.get(arguments.serializer, "{}")
+    return Keys(Counter(map(pattern.format, range(KEYS))), 0, f"{pattern.format(0)} to {pattern.format(KEYS - 1)}")
+
+
+def peak_to_mean(loads: Sequence[int]) -> float:
+    """The largest load in means."""
+    return max(loads) * len(loads) / sum(loads)
+
+
+def table_of_partitions(spread: Spread, keys: Keys, *, wants_all: bool) -> Table:
+    """The load of each partition; of many, the fullest and the emptiest ones."""
+    loads, total = spread.loads(list(keys.counts.values())), keys.counts.total()
+    rows = [
+        (number, *counts, counts[1] / total) for number, counts in enumerate(zip(spread.loads(), loads, strict=True))
+    ]
+    title = f"{quantity(total, 'record')} with {quantity(len(keys.counts), 'key')} ({keys.form}), by {spread.scheme}"
+    if len(rows) > ROWS_MAX and not wants_all:
+        rows.sort(key=lambda row: -row[2])
+        rows, title = (
+            rows[: ROWS_MAX // 2] + rows[-ROWS_MAX // 2 :],
+            f"{title}: the fullest and the emptiest partitions",
+        )
+    return Table(
+        title, (Column("partition"), Column("keys", ","), Column("records", ","), Column("share", ".1%")), rows
+    )
+
+
+def table_of_keys(arguments: Namespace, counts: Counter[str]) -> Table:
+    """Where the keys go that were named, and those that are the most frequent."""
+    names = list(dict.fromkeys((*arguments.key, *(key for key, count in counts.most_common(HOT_KEYS) if count > 1))))
+    try:
+        data = [serialize(key, arguments.serializer) for key in names]
+    except ValueError as error:
+        raise UserError(f"--key: {error}") from None
+    size, added = arguments.partitions, arguments.add
+    spreads = [by_partitioner(name, data, size, added) for name in PARTITIONERS]
+    columns = {"key": names} | ({"records": [counts[key] for key in names]} if counts else {})
+    for spread in spreads:
+        columns[f"{spread.scheme}, of {size}"] = spread.before.tolist()
+        columns[f"{spread.scheme}, of {size + added}"] = spread.after.tolist()
+    title = "The partitions of frequent and named keys" if counts else "The partition of each key"
+    return Table(title, [Column(name) for name in columns], list(zip(*columns.values(), strict=True)))
+
+
+def notes_on(spread: Spread, keys: Keys) -> Iterator[str]:
+    """How uneven the partitions are and why, and what is odd about the keys."""
+    loads, (key, count) = spread.loads(list(keys.counts.values())), keys.counts.most_common(1)[0]
+    text = f"The fullest partition has {peak_to_mean(loads):.2f} times the mean of the records."
+    if 1 < count > sum(loads) / len(loads):
+        text += f" The key {printable(key[:80])} alone has more than the mean, so no partitioner can make them even."
+    if spread.nodes > 1 and len(keys.counts) >= KEYS_FOR_A_TEST * spread.nodes:
+        p_value = chi_square_p_value(spread.loads())
+        how = "more unevenly than" if p_value < UNLIKELY else "as evenly as"
+        text += f" The keys are spread {how} by chance (p = {p_value:.2g})."
+    yield text
+    if keys.without:
+        yield f"Not counted: {quantity(keys.without, 'record')} without a key, which may go to any partition."
+    if padded := sum(key != key.strip() for key in keys.counts):
+        yield f"Blanks at the start or end of a key count, as they do for Kafka; {padded:,} of the keys have some."

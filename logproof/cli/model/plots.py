@@ -1,0 +1,40 @@
+"""The frame of a plot. The only module that needs matplotlib."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from importlib.util import find_spec
+from io import BytesIO
+from pathlib import Path
+from typing import Any
+
+from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.verdict import UserError
+
+
+def refuse_plot(file: Path) -> None:
+    """Raise UserError if a plot can't be written."""
+    refuse_unwritable(file)
+    if find_spec("matplotlib") is None:
+        raise UserError("--plot needs matplotlib: pip install matplotlib")
+    if file.suffix not in {".svg", ".png"}:
+        raise UserError(f"--plot {file}: the name must end in .svg or .png")
+
+
+@contextmanager
+def plot_into(file: Path) -> Iterator[Any]:
+    """The axes of a plot, which is then written with a grid and a legend. The same plot gives the same bytes."""
+    refuse_plot(file)
+    import matplotlib as mpl  # noqa: PLC0415 - it may be missing
+    from matplotlib.figure import Figure  # noqa: PLC0415
+
+    with mpl.rc_context({"svg.hashsalt": "logproof", "font.size": 10}):
+        figure, image = Figure(figsize=(8, 4.5), layout="constrained"), BytesIO()
+        yield (axes := figure.add_subplot())
+        axes.grid(visible=True, alpha=0.3)
+        axes.legend(fontsize=8)
+        figure.savefig(
+            image, format=file.suffix[1:], metadata={"Date": None} if file.suffix == ".svg" else None, dpi=120
+        )
+    write_atomically(file, image.getvalue())

@@ -1,0 +1,179 @@
+"""The mean time from sending a record until a consumer has it, in parts, for one producer and one partition.
+
+Records arrive at random. Units are free, as in `performance`.
+
+- Batching: the first record opens a batch, which is due after linger.ms, or when a record does not fit any more.
+- Waiting: a batch that is due needs one of the places for requests in flight. Meanwhile it goes on to fill.
+- Retries: while a refused batch backs off, the partition sends nothing else, so later records wait, too.
+- Network: the way to the leader and onto its disk, and the way to the consumer.
+- Replication: a consumer gets a record only when all followers have it, whatever acks is.
+
+Followers and consumers have one fetch under way. What arrives while they are away waits until they are back.
+
+Source: Erlang's loss formula, for the places; the renewal-reward theorem, for retries; KIP-580 for the backoff.
+Left out: processors; compression; fetch.min.bytes; requests that time out.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import exp, factorial
+from typing import Final, NamedTuple
+
+import numpy as np
+from scipy.special import gammainc
+
+from logproof.model.client.producer_batch import size_of
+from logproof.model.log.records.header import HEADER_BYTES
+from logproof.model.theory.performance import IN_FLIGHT_MAX, Hardware, records_per_batch, slowest_jitter
+
+RECORD_OVERHEAD: Final = 10
+"""The bytes that a record has in a batch beside its value, roughly."""
+BACKOFF_GROWTH_MAX: Final = 10
+"""retry.backoff.max.ms is so many times retry.backoff.ms, as by default."""
+IN_STEP: Final = 6
+"""Only if followers are away so often in a row does the consumer fall out of step with them. Fitted to runs."""
+ROOM_MAX: Final = 100_000
+REFUSED_MAX: Final = 0.2
+
+
+@dataclass(frozen=True, slots=True)
+class Load:
+    """A producer, and what it sends."""
+
+    rate: float
+    """Records per unit of time."""
+    record_bytes: int
+    batch_bytes: int
+    linger: float
+    replicas: int = 3
+    acks_all: bool = True
+    in_flight: int = IN_FLIGHT_MAX
+    refused: float = 0.0
+    """The share of requests that the leader refuses with an error that is retried."""
+    backoff: float = 0.0
+
+    def __post_init__(self) -> None:
+        """Refuse what can't be."""
+        if not self.rate > 0 or self.replicas < 1:
+            raise ValueError("the rate and the number of replicas must be above 0")
+        if not 1 <= self.in_flight <= IN_FLIGHT_MAX:
+            raise ValueError(f"{self.in_flight} requests are in flight; there must be 1 to {IN_FLIGHT_MAX}")
+        if not 0 <= self.refused <= REFUSED_MAX:
+            raise ValueError(f"a share of {self.refused:g} of the requests is refused; it must be 0 to {REFUSED_MAX}")
+        if self.room > ROOM_MAX:
+            raise ValueError(f"{self.room:,} records fit into a batch; the limit is {ROOM_MAX:,}")
+
+    @property
+    def room(self) -> int:
+        """How many records the producer puts into a full batch."""
+        return max((self.batch_bytes - HEADER_BYTES) // (self.record_bytes + size_of(None, None)), 1)
+
+    def bytes_of(self, records: float) -> float:
+        """The size of a batch."""
+        return HEADER_BYTES + records * (self.record_bytes + RECORD_OVERHEAD)
+
+
+class Parts(NamedTuple):
+    """The mean times. Their sum is the latency from end to end."""
+
+    batching: float
+    waiting: float
+    retries: float
+    network: float
+    replication: float
+
+
+class Latency(NamedTuple):
+    """What the formulas say of a load."""
+
+    parts: Parts
+    records_per_batch: float
+    busy: float
+    """The load of the busiest resource, from 0 to 1. At 1, records queue up without end, and `parts` mean nothing."""
+
+
+def batching_time(load: Load) -> float:
+    """The mean time until the batch of a record is due. Its k-th record is there once k - 1 more have arrived."""
+    if load.record_bytes + size_of(None, None) + HEADER_BYTES >= load.batch_bytes:
+        return 0.0
+    counts = np.arange(1, load.room + 1)
+    waited = float(counts @ gammainc(counts, load.rate * load.linger)) / load.rate
+    return waited / records_per_batch(load.rate, load.linger, load.room)
+
+
+def share_away(cycle: float, gap: float, rate: float) -> float:
+    """How often a batch finds somebody away who is so for a cycle after each answer.
+
+    After a batch, the next one needs `gap`, and then a time that is exponentially distributed with `rate`.
+    """
+    arrivals = rate * max(cycle - gap, 0.0)
+    return arrivals / (arrivals + exp(-arrivals))
+
+
+def wait_for_fetch(cycle: float, gap: float, rate: float) -> float:
+    """The mean wait for such a one: half of what the gap leaves of a cycle, or half a cycle if it is always away."""
+    away = share_away(cycle, gap, rate)
+    return away * (cycle - (1 - away) * gap) / 2
+
+
+def share_without_place(answer_time: float, gap: float, load: Load) -> float:
+    """How often a batch that is due finds all places for requests taken."""
+    places = load.in_flight
+    if places == 1:
+        return share_away(answer_time, gap, load.rate)
+    offered = min(load.rate * max(answer_time - places * gap, 0.0), 1e18)
+    weights = [offered**taken / factorial(taken) for taken in range(places + 1)]
+    return weights[-1] / sum(weights)
+
+
+def latency_of(load: Load, hardware: Hardware) -> Latency:
+    """The parts of the latency. Batches that wait grow and so take longer, hence the iteration."""
+    followers, rate, round_trip = load.replicas - 1, load.rate, hardware.round_trip
+    due = records = records_per_batch(rate, load.linger, load.room)
+    gap, batching, answer_time = (due - 1) / rate, batching_time(load), 0.0
+    for _ in range(30):
+        size = load.bytes_of(records)
+        transfer, write = size / hardware.network_rate, size / hardware.disk_rate
+        spacing = max(gap, answer_time * (1 if load.acks_all and followers else 1 / 2) * (load.in_flight == 1))
+        fetched = max(1.0, rate / records * round_trip)
+        cycle = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, 2)
+        cycle += fetched * (followers * transfer + write)
+        replication = cycle + wait_for_fetch(cycle, spacing, rate) if followers else 0.0
+        answer_time = round_trip + transfer + write + (replication if load.acks_all else 0.0)
+        blocked = share_without_place(answer_time, gap, load)
+        waiting = blocked * max(answer_time / (load.in_flight + 1) - batching, 0.0)
+        records = min(max(due + rate * waiting, rate * answer_time / load.in_flight), load.room)
+    exposure = share_away(cycle, spacing, rate) ** IN_STEP if followers else 1.0
+    reading = exposure * wait_for_fetch(round_trip + transfer, spacing, rate)
+    parts = Parts(batching, waiting, 0.0, round_trip + (1 + fetched) * transfer + write + reading, replication)
+    byte_rate = load.bytes_of(load.room) / load.room * rate
+    busy = max(
+        rate * answer_time / load.in_flight / load.room,
+        byte_rate * load.replicas / hardware.network_rate,
+        byte_rate / hardware.disk_rate,
+    )
+    found = Latency(parts, records, min(busy, 1.0))
+    return with_retries(found, load, answer_time, round_trip) if load.refused and busy < 1 else found
+
+
+def with_retries(found: Latency, load: Load, answer_time: float, round_trip: float) -> Latency:
+    """The same if requests are refused.
+
+    A stall lasts from sending a batch in vain until the partition sends as usual. An idempotent producer must also
+    repeat the batches that it has sent behind the refused one, and does so one by one.
+    """
+    parts, records, busy = found
+    behind = min(load.in_flight - 1, load.rate / records * round_trip) if load.acks_all else 0.0
+    failures = np.arange(1, 40)
+    lengths = np.cumsum(round_trip + load.backoff * np.minimum(2.0 ** (failures - 1), BACKOFF_GROWTH_MAX))
+    lengths += behind * answer_time
+    shares = (1 - load.refused) * load.refused ** (failures - 1)
+    stall, square = float(shares @ lengths), float(shares @ lengths**2)
+    stalls = load.refused / (1 - load.refused)
+    held = stalls * load.rate * stall / (1 - busy)  # for each batch, the records that arrive in a stall or its backlog
+    mean = max(records * (1 - held / load.room), 0.0) + held
+    retries = stalls * (records * (1 + behind) * stall + load.rate * square / 2 / (1 - busy)) / mean
+    free = 1 - held / mean
+    slowed = parts._replace(batching=parts.batching * free, waiting=parts.waiting * free, retries=retries)
+    return Latency(slowed, mean, min(busy + stalls * load.rate * stall / load.room, 1.0))
