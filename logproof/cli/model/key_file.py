@@ -87,12 +87,8 @@ def keys_in(
     wanted, texts = plain_name(column or "key"), [text for _, text in start if text.strip()]
     if not texts:
         return "", ()
-    if re.match(r'\s*\[\s*[{"]', "".join(texts[:2])):
-        raise BadLine(1, "is an array of JSON; put each record on a line of its own, as jq -c '.[]' does")
-    for text in (text for text in texts if text.lstrip().startswith("{")):
-        with suppress(ValueError, RecursionError):
-            for name in (name for name in json.loads(text) if plain_name(name) == wanted):
-                return f"the field {name}", fields_of(lines, name)
+    if (name := field_in(texts, wanted)) is not None:
+        return f"the field {name}", fields_of(lines, name)
     for number, text in start:
         rows = [(delimiter, next(csv.reader([text[:100_000]], delimiter=delimiter), [])) for delimiter in DELIMITERS]
         for delimiter, names in sorted(rows, key=lambda row: -len(row[1])):
@@ -109,6 +105,16 @@ def keys_in(
     if is_table:
         return "one key on each line", cells_of(lines, 0, [""], ",", 0)
     return "one key on each line", ((number, text) for number, text in lines if text.strip())
+
+
+def field_in(texts: Sequence[str], wanted: str) -> str | None:
+    """The name of the field with the keys, if the lines are JSON and have one."""
+    if re.match(r'\s*\[\s*[{"]', "".join(texts[:2])):
+        raise BadLine(1, "is an array of JSON; put each record on a line of its own, as jq -c '.[]' does")
+    for text in (text for text in texts if text.lstrip().startswith("{")):
+        with suppress(ValueError, RecursionError, StopIteration):
+            return str(next(name for name in json.loads(text) if plain_name(name) == wanted))
+    return None
 
 
 def fields_of(lines: Numbered, name: str) -> Iterator[tuple[int, str]]:
