@@ -52,7 +52,10 @@ class Point(NamedTuple):
 
 
 class Fault(NamedTuple):
-    """What happens at a request. `error` is the name of the error that it gets, and `until` ends a hold."""
+    """What happens at a request. `error` is the name of the error that it gets.
+
+    A hold ends when the request `until` is done. A kill may wait for it, too, which decides a race.
+    """
 
     action: Action
     at: Point
@@ -81,6 +84,20 @@ def simpler(scenario: Scenario) -> Iterator[Scenario]:
             yield *scenario[:place], fault._replace(at=Point(fault.at.api, 1)), *scenario[place + 1 :]
         elif fault.action != "hold" and len(scenario) > 1 + any(it.action == "hold" for it in scenario):
             yield *scenario[:place], *scenario[place + 1 :]
+
+
+def in_the_order_of(requests: Sequence[Point], scenario: Scenario) -> Scenario:
+    """The same scenario, in which a kill before a write waits for the commit that came before it in some run.
+
+    A client that commits in the background may send the two in either order.
+    """
+
+    def ordered(fault: Fault) -> Fault:
+        if fault.action != "kill before" or fault.at.api not in WRITES or fault.until or fault.at not in requests:
+            return fault
+        return fault._replace(until=after(requests[::-1], fault.at, COMMITS))
+
+    return tuple(map(ordered, scenario))
 
 
 def plan(requests: Sequence[Point], joins: str | None, *, is_thorough: bool = False) -> list[Scenario]:

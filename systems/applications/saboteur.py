@@ -42,7 +42,7 @@ class Saboteur:
         self.resumed: dict[int, int] = {}
         """The offset from which each partition of the input was fetched first, since this was cleared."""
         self._counts = Counter[str]()
-        self._done: dict[Point | None, asyncio.Event] = defaultdict(asyncio.Event)
+        self._done: dict[Point, asyncio.Event] = defaultdict(asyncio.Event)
         self._last_commit = ""
 
     def note(self, text: str) -> None:
@@ -100,6 +100,7 @@ class Saboteur:
         """Do what a fault does before the broker gets its request."""
         if fault.action in ("kill after", "lose answer"):
             return
+        await self.wait_for(fault.until if fault.action == "kill before" else None, self.hold_seconds)
         self.happen(fault)
         if fault.action == "kill before":
             self.kill(instance)
@@ -123,13 +124,18 @@ class Saboteur:
         else:
             await self.hold(fault)
 
+    async def wait_for(self, point: Point | None, seconds: float) -> None:
+        """Wait until a request is done, if one is named, but not for longer than some time."""
+        if point is not None:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._done[point].wait(), seconds)
+
     async def hold(self, fault: Fault) -> None:
         """Wait for another request. It never comes if the application waits for this one."""
         self.holds += 1
         is_rival_awaited = any(other.action == "add instance" for other in self.scenario)
         try:
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._done[fault.until].wait(), self.hold_seconds + 2 * is_rival_awaited)
+            await self.wait_for(fault.until, self.hold_seconds + 2 * is_rival_awaited)
         finally:
             self.holds -= 1
             self.fault_at = self.active_at = self.clock()

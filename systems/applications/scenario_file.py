@@ -87,6 +87,6 @@ def fault_of(saved: SavedFault) -> Fault:
             raise UserError(f"the request {point.api!r} must be one of {', '.join(REFUSALS)}")
     if saved.action in ("refuse", "fail after"):
         error_code(saved.error)
-    if (saved.action == "hold") != (until is not None):
-        raise UserError(f"the fault at {at}: a hold needs `until`, and no other fault has it")
+    if saved.action != "kill before" and (saved.action == "hold") != (until is not None):
+        raise UserError(f"the fault at {at}: a hold needs `until`, a kill before may have it, and no other fault")
     return Fault(saved.action, at, saved.error, until)

@@ -15,7 +15,7 @@ from typing import Final
 
 from logproof.checkers.verdict import UserError, VerdictName
 from logproof.systems.applications.application import Application, Task
-from logproof.systems.applications.faults import Scenario, kind_of, plan, simpler
+from logproof.systems.applications.faults import Scenario, in_the_order_of, kind_of, plan, simpler
 from logproof.systems.applications.process import require_program
 from logproof.systems.applications.trial import Outcome, Pace, run_trial
 
@@ -149,6 +149,7 @@ class Searcher:
         search, kind = self.search, suspect.breach.kind
         self.options.progress(f"repeating and shortening a scenario in which messages are {kind}")
         scenario = tuple(fault for fault in suspect.scenario if fault in suspect.happened or fault.action == "hold")
+        scenario = in_the_order_of([point for _, point in suspect.requests], scenario)
         again = await self.repeats_of(scenario, kind)
         while self.options.scenarios is None and (smaller := list(simpler(scenario))):
             tried = await asyncio.gather(*(self.repeats_of(one, kind) for one in smaller))

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from datetime import timedelta  # noqa: TID251 - it reads no clock
 from functools import cache
 from io import BytesIO
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, cast
 
 from logproof.checkers.verdict import UserError
 
@@ -68,9 +68,13 @@ def decode_request(header: Header, frame: bytes) -> tuple[str, Fields]:
 
 
 def plain(value: Any) -> Any:
-    """An entity of kio, or a part of one, as dicts, lists and numbers."""
+    """An entity of kio, or a part of one, as dicts, lists and numbers. Raises Malformed."""
     if dataclasses.is_dataclass(value):
-        return {field.name: plain(getattr(value, field.name)) for field in dataclasses.fields(value)}
+        layout = layout_of(cast("type", type(value)))
+        for field in layout:
+            if not field.is_nullable and getattr(value, field.name) is None:  # kio reads any array as null
+                raise Malformed(f"{field.name} of {type(value).__name__} is null, which it can't be")
+        return {field.name: plain(getattr(value, field.name)) for field in layout}
     if isinstance(value, tuple):
         return [plain(item) for item in value]
     return value // MILLISECOND if isinstance(value, timedelta) else value
@@ -93,6 +97,7 @@ class Field(NamedTuple):
     nested: type | None
     is_array: bool
     has_default: bool
+    is_nullable: bool
 
 
 @cache
@@ -105,7 +110,8 @@ def layout_of(schema: type) -> tuple[Field, ...]:
         nested = next((part for part in parts if isinstance(part, type) and dataclasses.is_dataclass(part)), None)
         is_array = any(typing.get_origin(option) is tuple for option in options)
         kind = field.metadata.get("kafka_type", "")
-        found.append(Field(field.name, kind, nested, is_array, field.default is not dataclasses.MISSING))
+        has_default = field.default is not dataclasses.MISSING
+        found.append(Field(field.name, kind, nested, is_array, has_default, type(None) in options))
     return tuple(found)
 
 

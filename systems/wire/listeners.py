@@ -23,6 +23,8 @@ from logproof.systems.wire.codec import ErrorCode, Fields, Malformed, decode_req
 
 FRAME_BYTES_MAX: Final = 100 << 20
 """Apache Kafka's default of socket.request.max.bytes."""
+ACCEPTING_TURNS: Final = 3
+"""So many turns of the event loop pass until a connection that was accepted has its task."""
 PORT_MAX: Final = 65_533
 TLS_HANDSHAKE: Final = b"\x16\x03"
 
@@ -82,8 +84,12 @@ class Listeners:
     async def close(self) -> None:
         """Stop listening, and close all connections."""
         for server in self._servers:
+            for listener in server.sockets:
+                self.site.cluster.loop.remove_reader(listener.fileno())
+        for _ in range(ACCEPTING_TURNS):  # asyncio leaks a connection whose server is closed while it is being accepted
+            await asyncio.sleep(0)
+        for server in self._servers:
             server.close()
-        await asyncio.sleep(0)  # connections that were just accepted get their tasks
         self.drop_connections()
         await asyncio.gather(*self._connections, return_exceptions=True)
 

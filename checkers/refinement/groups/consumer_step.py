@@ -147,5 +147,6 @@ def judge_commit(group: Snapshot, member: int, epoch: int, partitions: Partition
     """Judge that a commit was accepted. Raises Refused or TooLarge."""
     states = Translation(group, Step("", (member,), owned=partitions), group)
     s, may_commit = states.state_of(group), states.instance.rebind(coordinator.may_commit)
+    epoch = epoch or 1  # to the spec, 0 is no epoch; but a static member that is back has had its partitions since 0
     if not all(may_commit(s, states.ids[member], epoch, states.partitions[p]) for p in partitions_of(partitions)):
         raise Refused(f"a commit is accepted from a member that has not had its partitions since epoch {epoch}")

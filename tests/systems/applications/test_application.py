@@ -7,7 +7,7 @@ import pytest
 
 from logproof.cli.main import main
 from logproof.systems.applications.application import Message, Task, identity_of, messages_of, read_values
-from logproof.systems.applications.faults import Point, plan
+from logproof.systems.applications.faults import Fault, Point, in_the_order_of, plan
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario
 
 MESSAGES = tuple(Message(key, name, name) for key, name in zip("kkjk", "abcd", strict=True))
@@ -43,6 +43,14 @@ def test_records_are_read_as_people_save_them(tmp_path, encoding):
         ('{"id": "é"}', "é", 0),
         ('{"id": 2}', "2", 1),
     ]
+
+
+def test_a_kill_before_a_write_waits_for_the_commit_that_came_first(tmp_path):
+    kills = tuple(Fault("kill before", Point("Produce", number)) for number in (1, 3))
+    ordered = in_the_order_of(REQUESTS, kills)
+    assert [fault.until for fault in ordered] == [None, Point("OffsetCommit", 2)]
+    save_scenario(tmp_path / "saved.json", Task("in", ("out",), ("order",), MESSAGES), ordered)
+    assert load_scenario(tmp_path / "saved.json")[1] == ordered
 
 
 def test_every_planned_scenario_can_be_saved(tmp_path):

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import signal
+import socket
 import subprocess
 import sys
 from contextlib import suppress
@@ -145,3 +146,27 @@ def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
 def test_serve_refuses_bad_arguments(arguments, message, capsys):
     assert main(["serve", *arguments]) == 2
     assert message in capsys.readouterr().err
+
+
+def test_an_array_that_is_null_against_the_protocol_is_malformed():
+    frame = frame_of("ListOffsets", 1, {"topics": [{"name": "t", "partitions": []}]})
+    _, complaints = asyncio.run(answers_to([frame[:-4] + b"\xff" * 4]))
+    assert "partitions of ListOffsetsTopic is null" in complaints[0]
+
+
+def test_no_connection_leaks_that_comes_while_the_listeners_close():
+    async def close_after(turns):
+        control = Control()
+        listeners = Listeners(control.new_site())
+        await listeners.open()
+        with socket.create_connection(listeners.site.addresses[0], timeout=5) as client:
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            await listeners.close()
+            await asyncio.sleep(0)
+            with suppress(ConnectionResetError):
+                assert client.recv(1) == b""
+        control.cluster.close()
+
+    for turns in range(5):
+        asyncio.run(close_after(turns))
