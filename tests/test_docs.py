@@ -1,8 +1,7 @@
-"""What docs/ says is true: its spec holds and shows its bug as drawn, and its table of known bugs is the gallery."""
+"""What docs/ says is true: its examples run, its drawings are what the commands print, and its links lead somewhere."""
 
 from __future__ import annotations
 
-import json
 import re
 from pathlib import Path
 
@@ -19,10 +18,6 @@ from tests.command_line import logproof
 
 DOCS = Path(__file__).parent.parent / "docs"
 GALLERY = DOCS.parent / "reports" / "gallery"
-BUG = re.compile(
-    r"^\| `(?P<variant>\w+)`(?: \((?P<spec>\w+)\))? \|[^|]*\| (?P<property>(?:refines )?\w+)[^|]*\| (?P<steps>\d+)",
-    re.MULTILINE,
-)
 DRAWING = re.compile(r"```text\nlogproof replay (\S+)\n.*?```", re.DOTALL)
 PAGES_WITH_DRAWINGS = sorted(page for page in DOCS.rglob("*.md") if DRAWING.search(page.read_text(encoding="utf-8")))
 
@@ -71,19 +66,6 @@ def table_of(name: str) -> str:
     return "\n".join(line.rstrip() for line in drawing.splitlines() if "│" in line or "┼" in line)
 
 
-def test_the_table_of_known_bugs_is_the_gallery() -> None:
-    rows = {
-        (row["spec"] or "replication", row["variant"], row["property"]): int(row["steps"])
-        for row in BUG.finditer((DOCS / "known-bugs.md").read_text(encoding="utf-8"))
-    }
-    gallery = {}
-    for file in GALLERY.glob("*.json"):
-        found = json.loads(file.read_text(encoding="utf-8"))
-        gallery[found["subject"], found["variant"], found["property"]] = len(found["steps"])
-    assert {bug: gallery.get(bug) for bug in rows} == rows
-    assert {bug[:2] for bug in gallery if bug[2].isidentifier()} - {bug[:2] for bug in rows} == set()
-
-
 def test_the_history_that_lost_a_message_is_judged_as_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = (DOCS / "histories.md").read_text(encoding="utf-8")
     events = re.findall(r"^ {4}(\{\"process\": .*\})$", text, re.MULTILINE)
@@ -92,3 +74,13 @@ def test_the_history_that_lost_a_message_is_judged_as_shown(tmp_path: Path, monk
     code, lines = logproof("check", "history.jsonl")
     assert (code, len(events)) == (1, 4)
     assert "\n".join(f"    {line}".rstrip() for line in lines) in text
+
+
+def test_links_and_paths_lead_somewhere():
+    root, wrong = DOCS.parent, []
+    for page in (root / "README.md", root / "CHANGELOG.md", *DOCS.rglob("*.md")):
+        text = re.sub(r"(?s)```.*?```", "", page.read_text(encoding="utf-8"))
+        places = [page.parent / link for link in re.findall(r"\]\((?!\w+:)([^)#]+)[^)]*\)", text)]
+        paths = re.findall(r"`((?:checkers|docs|logproof|model|reports|specs|systems|tests|tools)/[a-z_/.-]*)`", text)
+        wrong += [f"{page.name}: {place}" for place in (*places, *map(root.joinpath, paths)) if not place.exists()]
+    assert wrong == []

@@ -86,7 +86,7 @@ def find_bug(mutant: str) -> Outcome:
     """Repeat the run that is kept of a known bug, in which a judge must find it."""
     wrong = replay_known(mutant)
     if wrong is None:
-        return Outcome("holds", "", f"{mutant} must be found in the run that is kept of it", caught=mutant)
+        return Outcome("holds", "", f"{mutant} must be found in its saved run", caught=mutant)
     return Outcome("violated", f"caught: {wrong.step or wrong.problem}", caught=mutant)
 
 

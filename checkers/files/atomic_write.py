@@ -36,7 +36,7 @@ def refuse_unwritable(path: Path | None) -> None:
         return
     with explained_errors(path):
         if not path.parent.is_dir():
-            raise FileNotFoundError(None, f"there is no folder {path.parent}")
+            raise FileNotFoundError(None, f"there is no directory {path.parent}")
         if is_replaceable(path):
             with temporary_file(temporary_beside(path.resolve())) as temporary:
                 temporary.touch(exist_ok=False)

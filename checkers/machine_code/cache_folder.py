@@ -56,7 +56,7 @@ def cache_folder() -> Path:
     found = folder.lstat()
     if not S_ISDIR(found.st_mode) or found.st_uid != os.getuid() or found.st_mode & 0o022:
         raise UserError(
-            f"{folder}: belongs to others or can be written by them, so code kept there can't be trusted: "
-            "set LOGPROOF_CACHE to a folder of your own"
+            f"{folder}: belongs to others or can be written by them, so code cached there can't be trusted: "
+            "set LOGPROOF_CACHE to a directory of your own"
         )
     return folder

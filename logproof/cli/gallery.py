@@ -10,25 +10,30 @@ from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.quantity import quantity
 from logproof.reports.gallery import FOLDER
-
-EXAMPLES = """\
-examples:
-  logproof gallery                       the names, for `logproof replay NAME`
-  logproof gallery --html pages          a page for each, and pages/index.html
-"""
+from logproof.specs.catalogue import find_spec
+from logproof.specs.language.instance import variants
 
 
 def add(parser: ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.epilog = EXAMPLES
-    parser.add_argument("--html", type=Path, metavar="FOLDER", help="write a page for each, and an index")
+    parser.add_argument(
+        "--long", action="store_true", help="also say what each version does wrong, and in how many steps"
+    )
+    parser.add_argument("--html", type=Path, metavar="DIRECTORY", help="write a page for each, and an index")
+
+
+def describe(name: str) -> str:
+    """A counterexample in two lines."""
+    found = load(FOLDER / f"{name}.json")
+    version = " ".join(variants(find_spec(found.subject))[found.variant].doc.split())
+    return f"{name}: {quantity(found.depth, 'step')}{'' if found.loop is None else ', and a loop'}\n    {version}"
 
 
 def run(arguments: Namespace) -> int:
     """List the counterexamples, or write their pages."""
     names = sorted(path.stem for path in FOLDER.glob("*.json"))
     if arguments.html is None:
-        print("\n".join(names))
+        print("\n".join(map(describe, names) if arguments.long else names))
         return 0
     from logproof.reports.pages.counterexample import counterexample_page, index_page  # noqa: PLC0415 - few need pages
 

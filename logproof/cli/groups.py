@@ -40,7 +40,11 @@ EXAMPLES = 3
 def add(parser: ArgumentParser) -> None:
     """Declare the arguments."""
     parser.add_argument(
-        "folder", nargs="?", type=Path, help="the folder of a partition of __consumer_offsets, or a copy of it"
+        "folder",
+        nargs="?",
+        type=Path,
+        metavar="DIRECTORY",
+        help="that of a partition of __consumer_offsets, or a copy of it",
     )
     parser.add_argument("--seed", type=int, default=0, metavar="N", help="the first random seed (0)")
     parser.add_argument("--seeds", type=int, default=SEEDS, metavar="N", help=f"run N seeds ({SEEDS})")
@@ -92,7 +96,7 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
                 yield f"    see: logproof findings {finding}"
         yield f"without {quantity(len(contents.unreadable), 'group')}, it can be loaded:"
     elif cut is not None:
-        yield "no verdict: if a broker was still writing that batch, copy the folder again"
+        yield "no verdict: if a broker was still writing that batch, copy the directory again"
         yield f"Apache Kafka {VERSION} can load the records before it:"
     else:
         yield f"Apache Kafka {VERSION} can load it:"

@@ -49,7 +49,7 @@ jobs:
         with:
           path: .logproof
           key: logproof-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v7  # the histories and files that failed tests keep
+      - uses: actions/upload-artifact@v7  # the histories and files that failed tests save
         if: failure()
         with:
           name: logproof
@@ -61,7 +61,12 @@ jobs:
 def add(parser: ArgumentParser) -> None:
     """Declare the arguments."""
     parser.add_argument(
-        "folder", nargs="?", type=Path, default=FOLDER, help=f"the folder for the example ({FOLDER.as_posix()})"
+        "folder",
+        nargs="?",
+        type=Path,
+        default=FOLDER,
+        metavar="DIRECTORY",
+        help=f"where the example goes ({FOLDER.as_posix()})",
     )
     parser.add_argument("--app", action="store_true", help="write tests for an application that uses Kafka instead")
 
@@ -80,7 +85,7 @@ def run(arguments: Namespace) -> int:
     there = [path.as_posix() for path in files if path.exists()]
     if there:
         raise UserError(
-            f"{', '.join(there)}: would be replaced; remove what is no longer needed, or name another folder"
+            f"{', '.join(there)}: would be replaced; remove what is no longer needed, or name another directory"
         )
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -72,7 +72,7 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
         "simulate replication --set replicas=5 --seed 7",
     ),
     "replay": ("replay lost.json",),
-    "gallery": ("gallery",),
+    "gallery": ("gallery --long", "gallery --html pages"),
     "check": (
         "check history.jsonl",
         "check producer.jsonl consumer.jsonl",

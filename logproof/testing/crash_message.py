@@ -35,7 +35,7 @@ def draw_crash(program: RecordedProgram, crash: Crash) -> Iterator[str]:
 def format_change(change: Change) -> str:
     """A change in words."""
     path, *rest = change.arguments
-    name = str(path) or "the folder"
+    name = str(path) or "the directory"
     match change.method, rest:
         case "write", [position, bytes(data)]:
             return f"write {quantity(len(data), 'byte')} at {position!s} to {name}: {format_bytes(data)}"

@@ -24,7 +24,7 @@ from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinato
 RECORDS_AT_ONCE = 5_000
 NO_PRODUCER = -1
 ENDS: Mapping[int, str] = {ControlType.COMMIT: "commit", ControlType.ABORT: "abort"}
-COPY_AGAIN = "copy the folder again"
+COPY_AGAIN = "copy the directory again"
 
 
 class StoredRecord(NamedTuple):
@@ -119,12 +119,12 @@ def read_log(folder: Path) -> StoredLog:
 def segments_in(folder: Path) -> list[Path]:
     """The segments of a log in their order. Raises UserError if there are none, or if some are being replaced."""
     if not folder.is_dir():
-        raise UserError(f"{folder}: there is no such folder; choose one like __consumer_offsets-7 of a broker")
+        raise UserError(f"{folder}: there is no such directory; choose one like __consumer_offsets-7 of a broker")
     if swapped := sorted(folder.glob("*.log.swap")):
         raise UserError(f"{swapped[0]}: the cleaner was replacing segments by this one; {COPY_AGAIN}")
     segments = sorted((path for path in folder.glob("*.log") if path.stem.isdecimal()), key=lambda path: int(path.stem))
     if not segments:
-        raise UserError(f"{folder}: has no segments of a log; choose a folder like __consumer_offsets-7 of a broker")
+        raise UserError(f"{folder}: has no segments of a log; choose a directory like __consumer_offsets-7 of a broker")
     return segments
 
 
@@ -179,7 +179,7 @@ def refuse_other_topic(path: Path, record: StoredRecord) -> None:
     except CorruptBatch:
         raise UserError(
             f"{path}: the key at offset {record.offset} is {record.key!r}, which names no group; "
-            "choose a folder like __consumer_offsets-7 of a broker"
+            "choose a directory like __consumer_offsets-7 of a broker"
         ) from None
 
 

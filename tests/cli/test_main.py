@@ -267,7 +267,7 @@ def test_an_error_in_a_custom_spec_is_reported_with_its_line(
         (("replication", "--set", f"replicas={'9' * 5000}"), "--set replicas=999"),
         ((f"{'a' * 300}.py:SPEC",), "aaa"),
         (("replication", "--save", "."), ".: can't be written: it is a directory"),
-        ((*BROKEN[1:], "--save", "no/where"), "no/where: can't be written: there is no folder no"),
+        ((*BROKEN[1:], "--save", "no/where"), "no/where: can't be written: there is no directory no"),
     ],
 )
 def test_input_that_cannot_be_used_exits_with_2_and_a_line_that_says_why(

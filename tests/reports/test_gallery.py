@@ -10,6 +10,7 @@ from logproof.checkers.evidence.model_checking import ExpectedViolation, expecte
 from logproof.reports.counterexample import draw
 from logproof.reports.gallery import FOLDER, path_of
 from logproof.specs.catalogue import all_specs
+from tests.command_line import logproof
 
 EXPECTED = [expected for spec in all_specs() for expected in expected_violations(spec)]
 
@@ -27,3 +28,9 @@ def test_committed_counterexample_replays_at_the_shortest_depth(expected: Expect
 
 def test_gallery_holds_nothing_else() -> None:
     assert {path_of(expected) for expected in EXPECTED} == set(FOLDER.glob("*.json"))
+
+
+def test_the_long_list_says_what_each_version_does_wrong():
+    code, lines = logproof("gallery", "--long")
+    place = lines.index("replication-kip_101_lookup-follower_prefix: 10 steps")
+    assert (code, "KIP-279" in lines[place + 1]) == (0, True)

@@ -69,7 +69,7 @@ class Checkpoint:
         self.unvalidated_depth: int | None = None
         """The depth of a checkpoint of version 1, until the search has found its states again."""
         if not path.parent.is_dir():
-            raise UserError(f"--checkpoint {path}: the folder {path.parent} does not exist")
+            raise UserError(f"--checkpoint {path}: the directory {path.parent} does not exist")
         refuse_unwritable(path)
         if not is_replaceable(path):
             raise UserError(f"--checkpoint {path}: must be a file; this is a directory or a device")

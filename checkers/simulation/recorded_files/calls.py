@@ -174,7 +174,7 @@ class RecordedCalls:
         with self.lock:
             place, to = self.folder.path_of(src, src_dir_fd), self.folder.path_of(dst, dst_dir_fd)
             if (place is None) != (to is None):
-                text = f"the simulated disk is the folder {self.folder.root}, and files can't be moved to or from it"
+                text = f"the simulated disk is the directory {self.folder.root}, and files can't be moved to or from it"
                 caller = getattr(inspect.currentframe(), "f_back", None)
                 if caller is None or caller.f_code is not shutil.move.__code__:  # its copy survives no crash better
                     self.folder.refuse(f"the program renames {os.fsdecode(src)}, but {text}. {DETOUR}")

@@ -9,10 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from logproof.checkers.simulation.choices import Choices
 from logproof.checkers.simulation.world.links import SHAPES
+
+if TYPE_CHECKING:  # the list of recipes starts without numpy
+    from logproof.checkers.simulation.choices import Choices
 
 EVENTS: Final = 2000
 """So many events a run has under its faults, unless it is told otherwise."""

@@ -7,9 +7,11 @@ Left out: links that lose only some messages while a partition lasts.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from logproof.checkers.simulation.choices import Choices
+if TYPE_CHECKING:  # the list of recipes starts without numpy
+    from logproof.checkers.simulation.choices import Choices
+
 
 Links = frozenset[tuple[int, int]]
 """Each link is a sender and a receiver, so a link can be cut in one direction only."""

@@ -41,7 +41,7 @@ def add_cluster(parser: ArgumentParser) -> None:
     )  # fmt: skip
     group.add_argument(
         "--schedule", choices=("random", "counterexample", "cover"), default="random",
-        help="where the events come from: chance, counterexamples of the spec, or a cover of its state graph (random)",
+        help="where the events come from: random, counterexamples of the spec, or a cover of its state graph (random)",
     )  # fmt: skip
 
 

@@ -70,7 +70,7 @@ def test_offsets_that_go_back_are_refused(tmp_path: Path) -> None:
 def test_a_copy_with_a_segment_that_is_being_swapped_in_is_refused(tmp_path: Path) -> None:
     (tmp_path / f"{0:020}.log.swap").write_bytes(batch(0))
     with pytest.raises(
-        UserError, match=r"\.swap: the cleaner was replacing segments by this one; copy the folder again"
+        UserError, match=r"\.swap: the cleaner was replacing segments by this one; copy the directory again"
     ):
         read_log(write(tmp_path, at1=batch(1)))
 
@@ -91,7 +91,7 @@ def test_another_folder_is_refused(tmp_path: Path) -> None:
     (tmp_path / "server.log").write_text("a log of another kind")
     with pytest.raises(UserError, match="has no segments of a log"):
         read_log(tmp_path)
-    with pytest.raises(UserError, match=r"server\.log: there is no such folder"):
+    with pytest.raises(UserError, match=r"server\.log: there is no such directory"):
         read_log(tmp_path / "server.log")
 
 

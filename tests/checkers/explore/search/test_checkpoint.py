@@ -339,7 +339,7 @@ def test_a_checkpoint_of_version_1_answers_no_other_question(tmp_path, hash_bits
 
 def test_a_folder_that_does_not_exist_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "gone" / "saved"
-    with pytest.raises(UserError, match=f"--checkpoint {path}: the folder {path.parent} does not exist"):
+    with pytest.raises(UserError, match=f"--checkpoint {path}: the directory {path.parent} does not exist"):
         search(replication(), checkpoint=path)
 
 
