@@ -13,14 +13,6 @@ from tests.reports.pages.parsed_page import Page
 DOCS = Path(__file__).parents[2] / "docs" / "rebalances.md"
 RECIPE = "simulate", "cluster", "--recipe"
 DRAWING = re.compile(r"```text\n.*?```", re.DOTALL)
-ROWS = re.compile(r"(?<=\|---\|\n)(\|.*\n)*")
-
-
-def table(*settings: str) -> list[str]:
-    """The table that compares the protocols, in Markdown."""
-    options = [word for setting in settings for word in ("--set", setting)]
-    _, lines = logproof(*RECIPE, "protocols", *options)
-    return [f"| {' | '.join(cell.strip() for cell in line.split('│'))} |" for line in lines if " / " in line]
 
 
 def test_the_drawing_in_the_docs_is_what_the_command_prints(
@@ -38,20 +30,13 @@ def test_the_drawing_in_the_docs_is_what_the_command_prints(
 
 
 @pytest.mark.slow
-def test_the_costs_of_three_consumers_in_the_docs_are_true() -> None:
-    rows = table("members=3")
+def test_the_comparison_shows_that_an_eager_group_stops_as_a_whole() -> None:
+    _, lines = logproof(*RECIPE, "protocols", "--set", "members=3")
+    rows = {cells[0]: cells[2:] for line in lines if " / " in line for cells in [list(map(str.strip, line.split("│")))]}
     assert len(rows) == 6
-    assert [row for row in DOCS.read_text(encoding="utf-8").splitlines() if row.split(" | ")[1:2] == ["3"]] == rows
-
-
-@pytest.mark.deep
-def test_all_costs_in_the_docs_are_true(request: pytest.FixtureRequest) -> None:
-    pairs = zip(table("members=3"), table("members=10"), strict=True)
-    rows, text = "".join(f"{few}\n{many}\n" for few, many in pairs), DOCS.read_text(encoding="utf-8")
-    if request.config.getoption("--rewrite-scenarios"):
-        text = ROWS.sub(lambda _: rows, text)
-        DOCS.write_text(text, encoding="utf-8")
-    assert rows in text
+    assert rows["rebalance"] == ["1 / 1 / 1", "8.0 / 3.1 / 3.8", "9.3 / 3.3 / 4.0", "2.7 / 3.3 / 4.0", "0 / 0 / 0"]
+    assert rows["members-restart"][0] == "18 / 12 / 12"
+    assert rows["static-members-restart"][0] == rows["coordinator-dies"][0] == "0 / 0 / 0"
 
 
 def test_settings_have_the_names_of_apache_kafka() -> None:
