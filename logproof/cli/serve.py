@@ -87,8 +87,8 @@ async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> None:
         recorder.finish()
         lines.append(f"{len(recorder):,} events are in {arguments.out}" if len(recorder) else "nothing was recorded")
     cluster.close()
-    replication, groups = cluster.judges.steps
-    lines.append(f"the specs allow all steps that they judged: {replication:,} of replication, {groups:,} of groups")
+    judged = ", ".join(f"{count:,} of {kind}" for kind, count in cluster.judges.steps.items())
+    lines.append(f"the specs allow all steps that they have judged: {judged}")
     lines += (f"not judged to the end: {reason}" for reason in cluster.judges.unjudged)
     has_stopped.set()
     await asyncio.sleep(2 * REPORT_SECONDS_MAX)  # the main thread prints the report, and ends the program

@@ -1,32 +1,73 @@
-"""The specs as judges of what the brokers of a live cluster do: replication, and the coordinator's part of groups."""
+"""The specs as judges of what the brokers of a live cluster do: replication, and the decisions of coordinators."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from typing import Final
 
+from msgspec import structs
+
 from logproof.checkers.refinement.cluster_states import PartitionStates
 from logproof.checkers.refinement.groups.coordinator_judge import CoordinatorJudge
-from logproof.checkers.refinement.groups.single_step import SIZES
+from logproof.checkers.refinement.groups.single_step import SIZES, Ids, TooLarge
 from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import Partition
-from logproof.model.protocol import GroupRequest
+from logproof.model.group.partitions import partitions_of
+from logproof.model.protocol import AddPartitionsToTxnRequest, GroupRequest
+from logproof.model.transactions.metadata import TransactionMetadata
+from logproof.model.transactions.observer import Change
+from logproof.model.transactions.observer import Observer as TransactionObserver
+from logproof.model.transactions.settings import TransactionSettings
 
 JOURNAL_MAX: Final = 1 << 20
 """A partition is judged until its journal has so many numbers."""
 
 
-class Judges(Observer):
-    """Has a judge for each partition and for each group."""
+class Decisions(TransactionObserver):
+    """Lets the spec judge each decision of a transaction coordinator."""
 
-    def __init__(self) -> None:
+    def __init__(self, settings: TransactionSettings, wrong: list[str]) -> None:
+        self.settings, self.wrong, self.count, self.was_too_large = settings, wrong, 0, False
+
+    def decide(self, change: Change) -> None:
+        """The spec must decide the same."""
+        try:
+            problem = objection_to(with_first_partitions(change), self.settings.version, self.settings.max_epoch)
+        except TooLarge:
+            self.was_too_large = True
+            return
+        self.count += not problem
+        self.wrong += [f"transactional id {change.transactional_id!r}: {problem}"] if problem else []
+
+
+def with_first_partitions(change: Change) -> Change:
+    """The same decision about partitions from 0 on, as the spec has them. Raises TooLarge."""
+    request, record = change.request, change.decision.record
+    added = request.partition if isinstance(request, AddPartitionsToTxnRequest) else None
+    ids = Ids((*partitions_of(change.old.partitions | (record.partitions if record else 0)), added))
+
+    def renumbered(metadata: TransactionMetadata) -> TransactionMetadata:
+        return structs.replace(metadata, partitions=ids.set_of(partitions_of(metadata.partitions)))
+
+    if isinstance(request, AddPartitionsToTxnRequest):
+        request = structs.replace(request, partition=ids[added])
+    decision = change.decision._replace(record=None if record is None else renumbered(record))
+    return Change(change.transactional_id, renumbered(change.old), request, decision)
+
+
+class Judges(Observer):
+    """Has a judge for each partition, for each group, and for transactions."""
+
+    def __init__(self, transactions: TransactionSettings) -> None:
         self.cluster: Cluster | None = None
         self.partitions: list[tuple[str, SpecJudge]] = []
         self.groups = defaultdict[str, CoordinatorJudge](CoordinatorJudge)
         self.wrong: list[str] = []
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
+        self.decisions = Decisions(transactions, self.wrong)
 
     def create_partition(self, partition: Partition) -> None:
         """Begin a journal."""
@@ -37,6 +78,10 @@ class Judges(Observer):
     def observe_group(self, group_id: str) -> CoordinatorJudge:
         """The judge of a group."""
         return self.groups[group_id]
+
+    def observe_transactions(self) -> Decisions:
+        """The judge of all transaction coordinators."""
+        return self.decisions
 
     def show_group(self, broker: int, request: GroupRequest, *, is_handled: bool) -> None:
         """Show its judge the group that a request is about to reach, or has reached."""
@@ -62,15 +107,20 @@ class Judges(Observer):
             group.wrong.clear()
 
     @property
-    def steps(self) -> tuple[int, int]:
-        """How many steps of replication and of groups were judged."""
-        return sum(it.judgement.steps for _, it in self.partitions), sum(it.steps for it in self.groups.values())
+    def steps(self) -> dict[str, int]:
+        """How many steps of each kind were judged."""
+        return {
+            "replication": sum(judge.judgement.steps for _, judge in self.partitions),
+            "groups": sum(judge.steps for judge in self.groups.values()),
+            "transactions": self.decisions.count,
+        }
 
     @property
     def unjudged(self) -> list[str]:
-        """The partitions and groups of which steps were not judged, and why."""
+        """What has had steps that were not judged, and why."""
         large = (name for name, judge in self.groups.items() if judge.was_too_large)
         return [
             *(f"{name}: {judge.states.stopped}" for name, judge in self.partitions if judge.states.stopped),
             *(f"group {name!r}: it had more than {SIZES[-1]} members or partitions" for name in large),
+            *[f"a transaction with more than {SIZES[-1]} partitions"] * self.decisions.was_too_large,
         ]

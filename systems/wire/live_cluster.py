@@ -49,8 +49,9 @@ class LiveCluster:
     """Three brokers and a controller. It must be created and used on a running event loop."""
 
     def __init__(self, transaction_version: int = 1) -> None:
-        self.loop, self.judges, self.transaction_version = asyncio.get_running_loop(), Judges(), transaction_version
+        self.loop, self.transaction_version = asyncio.get_running_loop(), transaction_version
         self.transactions = TransactionSettings(transaction_version, group=GROUPS)
+        self.judges = Judges(self.transactions)
         self._nodes = Deployment(System(replace(SETTINGS, transactions=self.transactions)), self.judges)
         self.model = self.judges.cluster = self._nodes.cluster
         self.brokers = range(SETTINGS.brokers)

@@ -1,9 +1,10 @@
-"""The specs allow what the coordinator does with any requests, and refuse what it does with a known bug."""
+"""The specs allow what coordinators do with any requests, and refuse what they do with a known bug."""
 
 import asyncio
 import random  # noqa: TID251 - seeded
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -12,6 +13,7 @@ from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.partitions import set_of
+from logproof.model.transactions.settings import TransactionSettings, TransactionSwitches
 from logproof.systems.wire import live_cluster
 from logproof.systems.wire.control import Control
 
@@ -80,7 +82,7 @@ def test_the_specs_allow_all_that_the_coordinator_does(make_request, seeds):
     for seed in seeds:
         judges = asyncio.run(judges_after(make_request, seed))
         assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
-        assert judges.steps[1] > 50
+        assert judges.steps["groups"] > 50
 
 
 def is_caught(make_request):
@@ -109,3 +111,45 @@ def test_a_generation_that_begins_too_early_is_refused(monkeypatch):
     monkeypatch.setattr(Generations, "complete_if_all_joined", ClassicGroup.complete_join)
     monkeypatch.setattr("logproof.checkers.refinement.groups.coordinator_judge.CoordinatorJudge.expel", lambda *_: None)
     assert is_caught(classic_request)
+
+
+async def judges_of_transactions(version, seed):
+    """Producers with one id, old and new, send any requests. Their partitions have numbers that no spec has."""
+    chance, control, producers = random.Random(seed), Control(version), [(-1, -1), (-1, 0), (0, -1), (1 << 62, 32767)]  # noqa: S311
+    await control.start()
+    await control.create_topic("t", 70, 1, {"min.insync.replicas": "1"})
+    for _ in range(80):
+        producer = producers[-1] if chance.random() < 0.6 else chance.choice(producers)
+        add = protocol.AddPartitionsToTxnRequest("x", producer, chance.choice(control.partitions("t")[-3:]))
+        end = protocol.EndTxnRequest("x", producer, chance.random() < 0.5)
+        request = chance.choice(
+            (add, add, end, protocol.InitTransactionsRequest("x", chance.choice((producer, (-1, -1)))))
+        )
+        response = await control.cluster.ask(control.leader(protocol.TRANSACTIONS_TOPIC, 0), request)
+        if not response.error and response.producer_id >= 0:
+            producers.append((response.producer_id, response.producer_epoch))
+        await asyncio.sleep(0.001)
+    with suppress(AssertionError):
+        control.cluster.close()
+    return control.cluster.judges
+
+
+@pytest.mark.parametrize(
+    ("version", "seeds"),
+    [
+        pytest.param(1, range(1), marks=pytest.mark.slow),
+        *(pytest.param(n, range(30), marks=pytest.mark.deep) for n in (1, 2)),
+    ],
+)
+def test_the_spec_allows_all_that_the_transaction_coordinator_decides(version, seeds):
+    for seed in seeds:
+        judges = asyncio.run(judges_of_transactions(version, seed))
+        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
+        assert judges.steps["transactions"] > 50
+
+
+@pytest.mark.slow
+def test_a_known_bug_of_the_transaction_coordinator_is_refused(monkeypatch):
+    with_bug = partial(TransactionSettings, switches=TransactionSwitches(any_epoch_fences=True))
+    monkeypatch.setattr(live_cluster, "TransactionSettings", with_bug)
+    assert any(asyncio.run(judges_of_transactions(1, seed)).wrong for seed in range(10))
