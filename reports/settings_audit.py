@@ -77,7 +77,8 @@ def notes_on(answer: Answer, client: Client | None) -> Iterator[str]:
 
 def survival_of(answer: Answer) -> str:
     """How many brokers and racks may fail."""
-    now = f" ({max(answer.brokers_now, 0)} now)" * (answer.brokers_now < answer.brokers)
+    now = f" ({answer.brokers_now} now)" * (answer.brokers_now < answer.brokers)
+    now = " (refused now)" if answer.brokers_now < 0 else now
     racks = "" if answer.racks is None else f", {quantity(answer.racks, 'rack')}"
     return f"{quantity(answer.brokers, 'broker')}{now}{racks}"
 

@@ -91,7 +91,11 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
         "app --scenario lost.json -- python worker.py",
     ),
     "serve": ("serve --port 9092 --topic orders:3", "serve --out history.jsonl"),
-    "record": ("record cluster --out history.jsonl", "record kafka --out history.jsonl --set acks=all"),
+    "record": (
+        "record cluster --out history.jsonl",
+        "record kafka --out history.jsonl --set acks=all",
+        "record --bootstrap localhost:9092 --duration 20min --out history.jsonl",
+    ),
     "recipes": ("recipes", "recipes acks-1"),
     "systems": ("systems list", "systems install kafka"),
     "groups": ("groups --seeds 300", "groups /var/kafka/__consumer_offsets-13"),

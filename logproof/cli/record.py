@@ -11,12 +11,16 @@ import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from pathlib import Path
 from types import FrameType
 
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.history.formats.json_lines_writer import Recorder
+from logproof.checkers.printable import printable
 from logproof.checkers.verdict import EXIT_CODES, UserError
+from logproof.cli.connection import add_command_config, connection_settings
+from logproof.cli.model.units import positive_seconds
 from logproof.cli.recording import SIMULATION
 from logproof.cli.recording.figures import as_json, as_text
 from logproof.systems.brokers.existing_cluster import Cluster
@@ -24,11 +28,13 @@ from logproof.systems.catalogue import SYSTEMS, find_system
 from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in
 from logproof.systems.system import System
 from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe
-from logproof.systems.workload.record import HEALED, Recording, record
+from logproof.systems.workload.record import HEALED, Duration, Recording, record
 from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
-from logproof.systems.workload.settings import KAFKA_NAMES, check_acks, draw_workload, format_workload
+from logproof.systems.workload.settings import KAFKA_NAMES, LIMITS, Workload, check_acks, draw_workload, format_workload
 
 OPERATIONS = 1_000
+PAUSE_MS_MAX = 200
+"""With --duration, each client pauses for up to so long before an operation."""
 INCOMPLETE = 2
 """The exit code for an incomplete recording, which is not a pass."""
 
@@ -45,6 +51,11 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--client", action="append", default=[], metavar="NAME=VALUE", help="a setting of librdkafka for --bootstrap"
     )
+    add_command_config(parser)
+    parser.add_argument(
+        "--duration", type=positive_seconds, metavar="TIME",
+        help="with --bootstrap: record at a gentle rate for so long, such as 20min; Ctrl-C ends early, with a verdict",
+    )  # fmt: skip
     parser.add_argument(
         "--recipe", metavar="NAME", help=f"answer a question: {', '.join(RECIPES)} (see `logproof recipes`)"
     )
@@ -77,6 +88,7 @@ def run(arguments: Namespace) -> int:
     """
     refuse_unwritable(arguments.out)
     recipe = None if arguments.recipe is None else find_recipe(arguments.recipe)
+    _refuse_misplaced_options(arguments)
     if arguments.operations is None:
         arguments.operations = recipe.operations if recipe else OPERATIONS
     if recipe is not None and arguments.out is None:
@@ -111,6 +123,14 @@ def run(arguments: Namespace) -> int:
     return outcome.code
 
 
+def _refuse_misplaced_options(arguments: Namespace) -> None:
+    """Raise UserError for options that would have no effect."""
+    if arguments.bootstrap is None and (arguments.duration or arguments.command_config):
+        raise UserError("--duration and --command-config can be used only with --bootstrap")
+    if arguments.duration and arguments.operations is not None:
+        raise UserError(f"--operations {arguments.operations}: give either this or --duration")
+
+
 def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
     """Raise UserError if a recipe needs a known bug, and the system can't be given one."""
     if recipe is not None and recipe.mutant is not None and (arguments.system != SIMULATION or arguments.bootstrap):
@@ -127,7 +147,10 @@ def _judge(result: Recording, arguments: Namespace) -> int:
     if not arguments.json:
         seen = "; ".join(dict.fromkeys(text for text in result.faults if text != HEALED))
         print(
-            "", *lines, f"faults seen: {seen or 'none, so this says nothing about what a failure would do'}", sep="\n"
+            "",
+            *lines,
+            f"\n{verdict}; faults seen: {seen or 'none, so this says nothing about what a failure would do'}",
+            sep="\n",
         )
     return EXIT_CODES[verdict]
 
@@ -153,7 +176,7 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
     asked = {**settings, **_defaults_of(system, arguments, asked), **asked}
     if recipe is not None:
         asked["fault_kinds"] = _possible_fault(system, asked)
-    workload = draw_workload(arguments.seed, arguments.operations, asked, system.faults)
+    workload = _workload_of(arguments, asked, system)
     plan = draw_plan(workload)
     if arguments.plan:
         for line in plan_lines(plan):
@@ -167,6 +190,18 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
         print(f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}")
     with interrupt_on_sigterm(), report_errors_in(file) if file else nullcontext():
         return _record(system, plan, arguments)
+
+
+def _workload_of(arguments: Namespace, asked: Mapping[str, object], system: System) -> Workload:
+    """The workload. With --duration, it has more operations than its pauses leave time for."""
+    if not arguments.duration:
+        return draw_workload(arguments.seed, arguments.operations, asked, system.faults)
+    asked = {"pause_milliseconds_max": PAUSE_MS_MAX, **asked}
+    drawn, (_, most) = draw_workload(arguments.seed, 1, asked, system.faults), LIMITS["operations"]
+    per_second = 1.25 * drawn.clients * 2000 / max(drawn.pause_milliseconds_max, 1)
+    if not drawn.pause_milliseconds_max or arguments.duration * per_second > most:
+        raise UserError(f"--duration: needs over {most:,} operations; shorten it, or raise pause_milliseconds_max")
+    return replace(drawn, operations=round(arguments.duration * per_second) + 100 * drawn.clients)
 
 
 def _defaults_of(cluster: System, arguments: Namespace, asked: Mapping[str, object]) -> Mapping[str, object]:
@@ -204,18 +239,21 @@ def _print_figures(result: Recording, arguments: Namespace, more: Mapping[str, o
 def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
     def tell(text: str) -> None:
         if not arguments.json:
-            print(text)
+            print(text, flush=True)
 
-    recorder = Recorder(arguments.out)
+    recorder, duration = Recorder(arguments.out), arguments.duration and Duration(arguments.duration)
     try:
-        with recorder:
-            return record(system, plan, recorder, tell)
+        with recorder, end_on_ctrl_c(duration) if duration else nullcontext():
+            return record(system, plan, recorder, tell, duration)
     except UserError as error:
         raise UserError(f"{error}; {recorder.partial_notice}" if recorder.partial_notice else str(error)) from error
     except BaseException:
         if recorder.partial_notice:
             print(f"logproof: {recorder.partial_notice}", file=sys.stderr)
         raise
+    finally:
+        if isinstance(system, Cluster) and system.left:
+            print(printable(f"logproof: could not remove {', '.join(system.left)}"), file=sys.stderr)
 
 
 def _requested_system(arguments: Namespace) -> tuple[System, Mapping[str, object], Path | None]:
@@ -223,7 +261,8 @@ def _requested_system(arguments: Namespace) -> tuple[System, Mapping[str, object
     if (arguments.system is None) == (arguments.bootstrap is None):
         raise UserError(f"name either a system ({', '.join(SYSTEMS)}, {EXAMPLE}) or --bootstrap HOST:PORT")
     if arguments.bootstrap is not None:
-        return Cluster(arguments.bootstrap, parse_settings("--client", arguments.client)), {}, None
+        settings = connection_settings(arguments.command_config) | parse_settings("--client", arguments.client)
+        return Cluster(arguments.bootstrap, settings), {}, None
     if arguments.client:
         raise UserError("--client can be used only with --bootstrap")
     if names_a_file(arguments.system):
@@ -244,6 +283,22 @@ def parse_settings(option: str, texts: Sequence[str]) -> dict[str, str]:
             raise UserError(f"{option} {text}: must be NAME=VALUE")
         result[name] = value
     return result
+
+
+@contextmanager
+def end_on_ctrl_c(duration: Duration) -> Iterator[None]:
+    """Within this context, the first Ctrl-C only ends the planned operations."""
+
+    def end(_number: int, _frame: FrameType | None) -> None:
+        if duration.enough.is_set():
+            raise KeyboardInterrupt
+        duration.enough.set()
+
+    before = signal.signal(signal.SIGINT, end)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, before)
 
 
 @contextmanager

@@ -12,7 +12,7 @@ from typing import Final
 
 from logproof.checkers.audit.settings.cluster import ClusterFacts, Placement, TopicFacts
 from logproof.systems.kafka_client.features import read_features
-from logproof.systems.kafka_client.library import Endpoint, Foreign, admin_library, connect_admin, library
+from logproof.systems.kafka_client.library import Endpoint, Foreign, admin_library, connect_admin, error_of, library
 
 SECONDS: Final = 20.0
 TOPICS_AT_ONCE: Final = 500
@@ -43,12 +43,6 @@ def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECON
     if features is None:
         unread.append(f"whether it has eligible leader replicas: {problem}")
     return ClusterFacts(racks, topics, features, has_modern_groups(admin, seconds), unread)
-
-
-def error_of(future: Foreign) -> str:
-    """The name of the error with which a request has ended; or nothing."""
-    error = future.exception()
-    return "" if error is None else str(error.args[0].name())
 
 
 def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds: float) -> Iterator[TopicFacts]:

@@ -17,13 +17,12 @@ from logproof.systems.kafka_client.client import connect
 from logproof.systems.kafka_client.library import (
     Endpoint,
     Foreign,
-    admin_client,
+    connect_admin,
     defaults_of,
     library,
     make_topics,
     remove_groups,
     remove_topics,
-    wait_for_brokers,
 )
 from logproof.systems.system import Client, ClientSettings, Topics, format_key
 
@@ -55,6 +54,8 @@ class Cluster:
         self.name = bootstrap
         # Topics of an earlier recording would show values that this one has not sent.
         self._endpoint = Endpoint(bootstrap, settings, f"logproof-{os.urandom(TOKEN_BYTES).hex()}-")
+        self.left: list[str] = []
+        """The groups and topics that could not be removed, each with the reason."""
         self._made: tuple[str, ...] = ()
         self._groups = set[str]()
         self._admin: Foreign = None
@@ -78,12 +79,12 @@ class Cluster:
 
     def notice(self) -> tuple[list[str], bool]:
         """The faults since the last call, and whether the cluster is whole again."""
-        self._admin, before = self._admin or admin_client(self._endpoint), self._layout
+        before = self._layout
         with suppress(library().KafkaException):
-            found = self._admin.list_topics(timeout=1)
-            topics = {
-                name: found.topics[self.prefix + name] for name in self._made if self.prefix + name in found.topics
-            }
+            topics = {}
+            for name in self._made:  # a large cluster should not be asked for all topics again and again
+                found = self._admin.list_topics(self.prefix + name, timeout=1)
+                topics[name] = found.topics[self.prefix + name]
             parts = {format_key(name, n): it for name, topic in topics.items() for n, it in topic.partitions.items()}
             is_in_sync = all(len(it.isrs) == len(it.replicas) for it in parts.values())
             self._layout = now = Layout(
@@ -95,14 +96,13 @@ class Cluster:
 
     def start(self) -> None:
         """Check that the cluster answers."""
-        wait_for_brokers(self._endpoint, 1, ANSWER_SECONDS)
+        self._admin = self._admin or connect_admin(self._endpoint, ANSWER_SECONDS)[0]
 
     def stop(self) -> None:
         """Remove the created topics and groups."""
         made, self._made = self._made, ()
         if made:
-            remove_groups(self._endpoint, sorted(self._groups))
-            remove_topics(self._endpoint, made)
+            self.left = remove_groups(self._endpoint, sorted(self._groups)) + remove_topics(self._endpoint, made)
 
     def prepare(self, topics: Topics) -> None:
         """Create the topics."""

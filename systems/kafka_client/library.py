@@ -196,17 +196,24 @@ def defaults_of(at: Endpoint) -> tuple[int, dict[str, str]]:
         remove_topics(at, [name])
 
 
-def remove_groups(at: Endpoint, names: Sequence[str]) -> None:
-    """Remove groups. Errors are ignored."""
+def remove_groups(at: Endpoint, names: Sequence[str]) -> list[str]:
+    """Remove groups. Returns those that may be left, each with the reason."""
     admin, groups = admin_client(at), [at.prefix + name for name in names]
-    for deletion in admin.delete_consumer_groups(groups, request_timeout=10).values() if groups else ():
-        with suppress(library().KafkaException, TimeoutError):
-            deletion.result(10)
+    return _not_removed(admin.delete_consumer_groups(groups, request_timeout=10) if groups else {})
 
 
-def remove_topics(at: Endpoint, names: Sequence[str]) -> None:
-    """Remove topics. Errors are ignored."""
+def remove_topics(at: Endpoint, names: Sequence[str]) -> list[str]:
+    """Remove topics. Returns those that may be left, each with the reason."""
     admin = admin_client(at)
-    for deletion in admin.delete_topics([at.prefix + name for name in names], request_timeout=10).values():
-        with suppress(library().KafkaException):
-            deletion.result(10)
+    return _not_removed(admin.delete_topics([at.prefix + name for name in names], request_timeout=10))
+
+
+def _not_removed(deletions: Mapping[str, Foreign]) -> list[str]:
+    errors = ((name, error_of(deletion)) for name, deletion in deletions.items())
+    return [f"{name} ({it})" for name, it in errors if it not in ("", "GROUP_ID_NOT_FOUND", "UNKNOWN_TOPIC_OR_PART")]
+
+
+def error_of(future: Foreign) -> str:
+    """Wait for the end of a request that has a time limit. Returns the name of its error, or nothing."""
+    error = future.exception()
+    return "" if error is None else str(error.args[0].name())

@@ -12,7 +12,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import cast
 
@@ -55,15 +55,29 @@ class Recording:
         return not self.behind and not self.gave_up
 
 
-def record(system: System, plan: Plan, recorder: Recorder, tell: Callable[[str], None] = lambda _: None) -> Recording:
+@dataclass(frozen=True, slots=True)
+class Duration:
+    """The planned operations end after so many seconds, or as soon as `enough` is set."""
+
+    seconds: float = float("inf")
+    enough: threading.Event = field(default_factory=threading.Event)
+
+
+def record(
+    system: System,
+    plan: Plan,
+    recorder: Recorder,
+    tell: Callable[[str], None] = lambda _: None,
+    duration: Duration | None = None,
+) -> Recording:
     """Start a system, record a history of it, and stop it. Raises UserError if it can't be started or recorded.
 
     `tell` is called with messages about the progress. After an interrupt, the clients and the system are stopped
     properly, and the exception is passed on.
     """
     started = now()
-    workload = plan.workload
-    session = Session(system, workload, recorder)
+    workload, duration = plan.workload, duration or Duration()
+    session = Session(system, workload, recorder, enough=duration.enough)
     workers = [Worker(number, client, session) for number, client in enumerate(plan.clients)]
     try:
         system.start()
@@ -73,7 +87,9 @@ def record(system: System, plan: Plan, recorder: Recorder, tell: Callable[[str],
         recorder.record(
             Event("info", "workload", "workload", cast("Json", {"system": system.name} | workload.as_json()))
         )
-        faults, missing = _main_phase(session, workers, plan.faults, tell)
+        if hasattr(system, "notice"):
+            tell("recording; cause your faults now")
+        faults, missing = _main_phase(session, workers, plan.faults, tell, now() + duration.seconds)
         if missing:
             recorder.record(Event("info", FAULTS, MISSING_FAULTS, missing))
         tell("final reads")
@@ -129,7 +145,7 @@ def _run_in_threads(session: Session, tasks: Sequence[Callable[[], None]]) -> It
 
 
 def _main_phase(
-    session: Session, workers: Sequence[Worker], faults: Sequence[FaultPlan], tell: Callable[[str], None]
+    session: Session, workers: Sequence[Worker], faults: Sequence[FaultPlan], tell: Callable[[str], None], end: float
 ) -> tuple[list[str], str]:
     """Perform the planned operations, with the faults when they are due.
 
@@ -140,6 +156,8 @@ def _main_phase(
     heal_at: float | None = None
     with _noticing(session, done, tell), _run_in_threads(session, [it.run for it in workers]) as still_running:
         while still_running():
+            if now() >= end:
+                session.enough.set()
             if heal_at is not None and now() >= heal_at:
                 _heal(session, done, tell)
                 heal_at = None

@@ -42,6 +42,8 @@ class Session:
     workload: Workload
     recorder: Recorder
     stop: Flag = field(default_factory=Flag)
+    enough: Flag = field(default_factory=Flag)
+    """Ends the planned operations early. Unlike after `stop`, everything is still read at the end."""
     outcomes: Counter[tuple[str, str]] = field(default_factory=Counter)
     errors: Counter[str] = field(default_factory=Counter)
 
@@ -71,7 +73,7 @@ class Worker:
     def run(self) -> None:
         """Perform the plan. Ends early if the recording is stopped or the system can't be reached for too long."""
         for operation in self._plan.operations:
-            if self._session.stop.wait(operation.pause_milliseconds / 1000):
+            if self._session.stop.wait(operation.pause_milliseconds / 1000) or self._session.enough.is_set():
                 break
             self.operations_begun += 1
             self._run_operation(operation)
