@@ -54,6 +54,7 @@ COSTLY: Final = {
     "cap-settings_give_something_up-nothing_is_cut",
     "durability-chain_agrees_with_the_cluster",
     "durability-chain_agrees_with_the_cluster-last_replica_standing",
+    "durability-chain_agrees_with_weaker_settings",
 }
 """What a quick run leaves out since it takes long, beside what the engines leave out.
 

@@ -19,7 +19,7 @@ BY_DEFAULT = (
     "reference_log-no_codec_beats_entropy", "controllers-every_step_is_one_of_the_spec",
     "clients-batches_are_sent_when_they_are_due", "clients-retries_keep_to_their_times",
     "clients-a_full_buffer_blocks_but_not_for_long", "queues-little_law_holds_on_every_path",
-    "performance-consumers_are_as_fast_as_the_formula", "proof-cap", "proof-logical_clocks",
+    "performance-latencies_are_as_the_formula_says", "proof-cap", "proof-logical_clocks",
     "watched_runs-isr_has_what_leaders_expose", "durability-chain_agrees_with_the_cluster",
 )  # fmt: skip
 """The checks of the default run, each with its quick controls. They are the cheapest that reach every guarantee."""

@@ -15,7 +15,7 @@ from logproof.checkers.runs.experiments.failing_brokers import observe
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast
 
-SCHEMES = (Scheme(2, 1), Scheme(3, 1), Scheme(3, 2))
+USUAL, WEAKER = Scheme(3, 2), (Scheme(2, 1), Scheme(3, 1))
 FAILURES = Failures(
     hours_between_failures=5, hours_to_repair=2, lost_share=0.2, racks=3, hours_between_rack_failures=1e30
 )
@@ -45,18 +45,29 @@ def difference(scheme: Scheme, switches: Switches) -> str:
     return ""
 
 
-def chain_agrees_with_the_cluster() -> TrialResult:
+def compare(*schemes: Scheme) -> TrialResult:
     """How often records are lost, and for how long writes are refused."""
-    problem = next(filter(None, (difference(scheme, NO_BUGS) for scheme in SCHEMES)), "")
-    return TrialResult(f"{len(SCHEMES) * RUNS * CHANGES:,} failures and repairs of brokers in the cluster", problem)
+    problem = next(filter(None, (difference(scheme, NO_BUGS) for scheme in schemes)), "")
+    return TrialResult(f"{len(schemes) * RUNS * CHANGES:,} failures and repairs of brokers in the cluster", problem)
+
+
+def chain_agrees_with_the_cluster() -> TrialResult:
+    """With three replicas, of which two must be in sync."""
+    return compare(USUAL)
+
+
+def chain_agrees_with_weaker_settings() -> TrialResult:
+    """With min.insync.replicas=1."""
+    return compare(*WEAKER)
 
 
 def last_replica_standing() -> TrialResult:
     """Before KIP-966, the last member of the ISR was elected even after it had lost its records."""
-    return TrialResult("3 replicas", difference(SCHEMES[-1], Switches(last_replica_standing=True)))
+    return TrialResult("3 replicas", difference(USUAL, Switches(last_replica_standing=True)))
 
 
 def checks() -> Iterator[Check]:
     """The checks of this module."""
-    for check in trial_checks("REP-10", "M", "durability", chain_agrees_with_the_cluster, last_replica_standing):
-        yield replace(check, evidence=(*check.evidence, *(replace(one, kind="S") for one in check.evidence)))
+    for trial, *bugs in ((chain_agrees_with_the_cluster, last_replica_standing), (chain_agrees_with_weaker_settings,)):
+        for check in trial_checks("REP-10", "M", "durability", trial, *bugs):
+            yield replace(check, evidence=(*check.evidence, *(replace(one, kind="S") for one in check.evidence)))

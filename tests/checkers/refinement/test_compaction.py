@@ -30,6 +30,7 @@ def test_every_step_of_many_walks_is_a_step_of_the_spec(spec: str) -> None:
 
 
 @pytest.mark.parametrize("broken", BROKEN.values(), ids=BROKEN)
+@pytest.mark.slow
 def test_a_cleaner_without_one_of_its_guards_leaves_the_spec(broken: Broken, monkeypatch: pytest.MonkeyPatch) -> None:
     broken.plant(monkeypatch)
     difference = walked(broken.spec, broken.seed).difference

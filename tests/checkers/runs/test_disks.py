@@ -68,6 +68,7 @@ def random_plan(seed: int, mutant: str | None = None, events: int = 500) -> Plan
 
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 2000), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.slow
 def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     seeds: range, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -100,6 +100,7 @@ def chance(calm: set[object]) -> int:
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.slow
 def test_a_fault_happens_and_leads_to_new_situations(kind: str, calm: set[object], chance: int) -> None:
     situations, seen = situations_under(KINDS[kind])
     assert kind in ("slow message", "power failure", "flapping links") or seen[kind] > 4

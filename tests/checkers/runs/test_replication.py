@@ -87,6 +87,7 @@ def test_a_broker_that_must_read_the_whole_metadata_log_is_never_unfenced() -> N
 
 
 @pytest.mark.parametrize("mutant", ACTION_THAT_SHOWS)
+@pytest.mark.slow
 def test_a_known_bug_is_found_at_the_step_that_shows_it(mutant: str) -> None:
     found = replay_known(mutant)
     assert found is not None
@@ -96,6 +97,7 @@ def test_a_known_bug_is_found_at_the_step_that_shows_it(mutant: str) -> None:
 @pytest.mark.parametrize(
     "mutant", ["high_watermark_below_min_isr", "fenced_replica_rejoins_isr", "stale_fetch_response"]
 )
+@pytest.mark.slow
 def test_a_failing_run_is_shrunk_until_none_of_its_events_can_be_left_out(mutant: str) -> None:
     runs = (simulate(seed, Order("replication", bugs_of(mutant), 1000)) for seed in range(100))
     small = shrink(next(result for result in runs if result.wrong and result.plan.settings.cluster.quorum is None))

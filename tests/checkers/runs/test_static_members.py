@@ -30,12 +30,14 @@ def return_without_partitions(group: ConsumerGroup, old: int, new: int) -> None:
 
 
 @pytest.mark.parametrize(("method", "bug"), [("admit", admit_second_process), ("replace", return_without_partitions)])
+@pytest.mark.slow
 def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, method: str, bug: Callable[..., object]) -> None:
     monkeypatch.setattr(ConsumerGroup, method, bug)
     found = (wrong for seed in range(50) if (wrong := simulate(seed, Order("groups")).wrong))
     assert ("spec", "coordinator_replace_member") in ((wrong.judge, wrong.step.partition("(")[0]) for wrong in found)
 
 
+@pytest.mark.slow
 def test_somebody_notices_if_static_members_never_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """One consumer never comes back, and the others wait for its partitions."""
 

@@ -11,6 +11,7 @@ from logproof.checkers.runs.experiments.cut_off import CONFIGURATIONS, PARTITION
 from logproof.model.theory.cap import Replicas, every_run
 
 
+@pytest.mark.slow
 def test_no_protocol_is_available_and_linearizable_without_messages() -> None:
     (proof,) = PROOFS
     assert proof.run(deep=False).is_sound
@@ -34,6 +35,7 @@ def test_the_protocol_that_z3_finds_with_messages_works_in_plain_python() -> Non
 
 
 @pytest.mark.parametrize(("messages", "right"), [(0, (0, 512)), (1, (32, 8192))])
+@pytest.mark.slow
 def test_small_protocols_are_right_only_with_a_message(messages: int, right: tuple[int, int]) -> None:
     assert right == linearizable_protocols(messages)
 

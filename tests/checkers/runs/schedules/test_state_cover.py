@@ -81,6 +81,7 @@ def produce_twice(partition: Partition, *arguments: int) -> bool:
     ],
     ids=["accepts what is refused", "changes while it refuses", "refuses what is allowed", "takes two steps"],
 )
+@pytest.mark.slow
 def test_another_cluster_is_caught(
     monkeypatch: pytest.MonkeyPatch, method: tuple[type, str], broken: object, expected: tuple[str, str, str]
 ) -> None:

@@ -191,6 +191,7 @@ def test_a_member_may_return_after_others_had_its_partitions(*, is_known_by_epoc
 
 @pytest.mark.parametrize("settings", STEPS, ids=lambda settings: settings.protocol.value)
 @given(data=st.data(), stretches=st.lists(st.tuples(st.integers(0, 60), st.integers(0, 60)), max_size=4))
+@pytest.mark.slow
 def test_long_logs_may_be_compacted_again_and_again(
     settings: Settings, data: st.DataObject, stretches: list[tuple[int, int]]
 ) -> None:
