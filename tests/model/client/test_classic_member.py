@@ -218,3 +218,11 @@ def test_a_consumer_whose_instance_id_is_taken_loses_its_partitions_and_ends() -
     consumer.heartbeat(5)
     answer_all(consumer, lambda _: HeartbeatResponse(Error.FENCED_INSTANCE_ID), 5)
     assert (0, True) == (consumer.owned, consumer.is_closed)
+
+
+def test_the_leader_joins_again_when_a_topic_has_grown() -> None:
+    consumer = consumer_with_partitions(protocol=Protocol.COOPERATIVE)
+    consumer.assign((ClaimingMember(0, None, 1, 0b11),))
+    consumer.fetcher.metadata.topics = {"t": (0, 1, 2)}
+    consumer.poll(5)
+    assert [type(request) for request in consumer.requests] == [JoinGroupRequest]

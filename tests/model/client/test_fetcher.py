@@ -8,7 +8,8 @@ import pytest
 
 from logproof.model.client.fetcher import ConsumerSettings, ConsumerSwitches, Fetcher, FetchState, Position
 from logproof.model.client.metadata import ClientMetadata
-from logproof.model.log.records.batch import Batch, encode, set_offset_and_epoch
+from logproof.model.log.records.batch import Batch, Producer, encode, set_offset_and_epoch
+from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     EARLIEST,
@@ -22,6 +23,7 @@ from logproof.model.protocol import (
     Leader,
     OffsetQuery,
 )
+from tests.model.log.logs import marker
 
 FROM_START = ConsumerSettings("earliest")
 
@@ -159,3 +161,22 @@ def test_a_follower_that_can_not_serve_the_position_is_left(
     position = reading_from_a_follower(switches)
     answer(position, Fetched(error))
     assert position.next_query(100) == expected
+
+
+def test_what_the_application_has_not_taken_comes_once_after_a_change_of_the_leader() -> None:
+    position = connected(FROM_START)
+    position.handle_result(position.next_query(0)[1], ABC, 0)
+    assert [record.value for record in position.take(1)] == [b"a"]
+    position.update_leader(Leader(1, 6))
+    assert answer(position, FoundOffset(Error.NONE, 3, 0)) == []
+    assert answer(position, ABC) == [b"b", b"c"]
+
+
+def test_an_abort_hides_no_other_transaction_of_its_producer() -> None:
+    data = b""
+    for offset, end in ((0, ControlType.COMMIT), (2, ControlType.ABORT), (4, ControlType.COMMIT)):
+        records = encode(
+            Batch(offset, [Record(offset, 0, None, b"%d" % offset)], producer=Producer(7, 0, 0), is_transactional=True)
+        )
+        data += records + set_offset_and_epoch(marker(end, 7), offset + 1, 0)
+    assert answer(connected(FROM_START), Fetched(Error.NONE, data, 6, aborted_transactions=((7, 2),))) == [b"0", b"4"]

@@ -36,3 +36,18 @@ def test_a_position_is_committed_until_that_has_succeeded() -> None:
         consumer.handle_response(1, OffsetCommitResponse(error), consumer.now)
     consumer.poll(consumer.commit_ms)
     assert consumer.requests == []
+
+
+def test_a_consumer_that_gets_a_partition_back_does_not_commit_its_old_position() -> None:
+    consumer = consumer_with(0b01)
+    consumer.poll(3)
+    consumer.lose_partitions()
+    consumer.add_partitions(0b01)
+    assert not consumer.commit(0b01)
+
+
+def test_a_consumer_that_asks_for_all_offsets_stays_where_it_is() -> None:
+    consumer = consumer_with(0b01)
+    consumer.awaited[1] = OffsetFetchRequest(0, 1, 0b01)
+    consumer.handle_response(1, OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 2),)), 3)
+    assert consumer.positions[0].offset == 5

@@ -132,6 +132,14 @@ def test_a_lost_batch_is_sent_again_as_the_same_bytes_until_its_time_is_up() -> 
     assert outcomes(producer) == [(0, Outcome.UNKNOWN)]
 
 
+def test_a_batch_that_waits_to_be_sent_again_takes_no_more_records() -> None:
+    producer = connected(replace(SHORT, linger_ms=0))
+    (request,) = send(producer, 0)
+    producer.handle_response(request.number, Produced(Error.NOT_ENOUGH_REPLICAS), 0, 0)
+    sent = send(producer, 1, now=500)
+    assert [[record.value for record in records(it.batch.data)] for it in sent] == [[b"0"], [b"1"]]
+
+
 def test_a_batch_that_was_surely_refused_has_failed() -> None:
     producer = connected(ONE_BY_ONE)
     (request,) = send(producer, 0)

@@ -100,6 +100,7 @@ def test_an_answer_waits_until_the_followers_have_the_records() -> None:
 def test_a_committed_offset_is_told_with_its_leader_epoch_once_the_followers_have_it() -> None:
     cluster = cluster_with_coordinator(Protocol.EAGER)
     ask(cluster, commit(7))
+    replicate(cluster, 1)
     assert ask(cluster, QUESTION) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, NO_OFFSET),))
     replicate(cluster)
     assert ask(cluster, QUESTION) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 7, 3),))

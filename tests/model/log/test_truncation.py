@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from itertools import count
+
 import pytest
 
 from logproof.checkers.simulation.choices import EveryPath, first_alternatives
@@ -40,6 +43,18 @@ def entries(log: PartitionLog) -> list[tuple[int, int]]:
 
 
 # --------------------------------------------------------------------------------------------------------------- epochs
+
+
+def test_a_log_can_be_opened_wherever_a_truncation_was_interrupted() -> None:
+    for operation in count(1):
+        log, disk = make_log(7)
+        log.flush()
+        disk.error_at = disk.operations + operation
+        with suppress(OSError):
+            log.truncate_to(2, 0)
+        assert base_offsets(content(again(disk)))[:2] == [0, 1]
+        if disk.operations < disk.error_at:
+            break
 
 
 def test_a_new_leader_notes_its_epoch_before_it_writes() -> None:

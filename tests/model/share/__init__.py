@@ -1,1 +1,1 @@
-"""Tests of `model/share`."""
+"""Tests of share groups on brokers."""

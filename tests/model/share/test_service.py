@@ -49,6 +49,7 @@ def test_an_acknowledgement_waits_until_it_is_replicated_and_nobody_gets_its_rec
     group.wait(LOCK_MS - 60)
     group.cut((2, 1))
     assert (group.acknowledge(0, (1,)), group.fetch(1)) == (None, (2, 3))
+    assert group.cluster.brokers[2].shares.coordinators[0].take_answers() == []
 
 
 @pytest.mark.parametrize(("has_bug", "acquired"), [(False, (1, 2, 3)), (True, ())])
@@ -80,3 +81,26 @@ def test_a_replaced_leader_confirms_nothing_even_after_a_change_of_the_coordinat
     group.elect(STATE, 2)
     assert group.acknowledge(0, group.fetch(0, 1)) is error
     assert group.fetch(1, 1, broker=1) == (1,)
+
+
+def test_a_record_comes_again_if_its_acknowledgement_is_lost():
+    group = Group()
+    group.cut((0, 2))
+    assert group.acknowledge(0, group.fetch(0, 1)) is Error.COORDINATOR_NOT_AVAILABLE
+    assert group.fetch(1, 1) == (1,)
+
+
+def test_no_member_gets_a_record_above_the_high_watermark():
+    group = Group()
+    group.cut((0, 1))
+    assert (group.produce(), group.fetch(0)) == (None, (1, 2, 3))
+
+
+def test_a_leader_confirms_nothing_that_it_was_asked_before_it_forgot_the_group():
+    """It may have read the group's state again before the acknowledgement was in there."""
+    group = Group()
+    request = ShareAcknowledgeRequest("g", 0, RECORDS, group.fetch(0, 1), ())
+    response = group.send(request)
+    group.cluster.brokers[0].shares.shares.clear()
+    group.wait(30)
+    assert response().error is Error.NOT_LEADER_OR_FOLLOWER

@@ -21,6 +21,7 @@ from logproof.model.protocol import (
     JoinGroupRequest,
     LeaveGroupRequest,
     OffsetCommitRequest,
+    OffsetDeleteRequest,
     PartitionOffset,
     Request,
     RequestId,
@@ -74,7 +75,7 @@ def time_of_removal(coordinator: Coordinator, member: int) -> int:
     """When a coordinator removes a member that sends nothing more."""
     now = 0
     while member in coordinator.groups[""].group.members and now < 100_000:
-        now = coordinator.next_deadline()
+        now = max(coordinator.next_deadline(), now + 1000)
         coordinator.check_time(now)
     return now
 
@@ -210,3 +211,38 @@ def test_the_last_member_to_rejoin_finds_no_place_in_a_full_group() -> None:
     errors = {request_id.correlation_id: answer.error for request_id, answer in coordinator.sent}
     assert errors == dict.fromkeys(range(5), Error.NONE) | {5: Error.GROUP_MAX_SIZE_REACHED}
     assert {0, 2} == set(coordinator.groups[""].group.members)
+
+
+def assignments(coordinator: Coordinator) -> dict[int, int]:
+    return {number: member.assigned for number, member in coordinator.groups[""].group.members.items()}
+
+
+def test_a_new_member_neither_gets_nor_commits_what_another_one_still_has() -> None:
+    coordinator = group_of_one(MemoryLog(), MODERN)
+    send(coordinator, ConsumerGroupHeartbeatRequest(1, None, JOINS, 0), 3000)
+    assert assignments(coordinator) == {0: 0b11, 1: 0}
+    commit = OffsetCommitRequest(1, None, 2, (PartitionOffset(0, 5),))
+    assert send(coordinator, commit, 4000) is Error.STALE_MEMBER_EPOCH
+
+
+def test_a_new_partition_gets_an_owner() -> None:
+    coordinator = group_of_one(MemoryLog(), MODERN)
+    coordinator.metadata.topics["t"] = (0, 1, 2)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, 0, 1, 0b11), 3000)
+    assert assignments(coordinator) == {0: 0b111}
+
+
+def test_a_static_member_that_has_not_left_keeps_its_partitions() -> None:
+    coordinator = group_of_one(MemoryLog(), MODERN)
+    assert send(coordinator, ConsumerGroupHeartbeatRequest(1, 0, JOINS, 0), 3000) is Error.UNRELEASED_INSTANCE_ID
+
+
+def test_the_offsets_of_a_group_with_members_are_not_deleted() -> None:
+    assert send(group_of_one(MemoryLog(), MODERN), OffsetDeleteRequest(0b11), 3000) is Error.GROUP_SUBSCRIBED_TO_TOPIC
+
+
+def test_a_group_keeps_its_offsets_when_it_changes_its_protocol() -> None:
+    coordinator, offsets = coordinator_of(MemoryLog(), CLASSIC, 0), (PartitionOffset(0, 5),)
+    send(coordinator, OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id="other"), 1)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, JOINS, 0, group_id="other"), 2)
+    assert coordinator.groups["other"].offsets.fetch(0b01) == offsets

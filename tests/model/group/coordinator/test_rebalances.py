@@ -8,12 +8,14 @@ import pytest
 from msgspec import structs
 
 from logproof.model.group.coordinator.coordinator import Coordinator
+from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
     NO_GENERATION,
     NO_MEMBER,
     Error,
     HeartbeatRequest,
     JoinGroupRequest,
+    LeaveGroupRequest,
     OffsetCommitRequest,
     PartitionOffset,
     Request,
@@ -166,3 +168,20 @@ def test_only_members_may_commit_unless_the_group_is_empty() -> None:
     assert hear(coordinator, 0, commit) == {NO_MEMBER: OK}
     assert hear(coordinator, 1000, newcomer(0)) == {0: OK}
     assert hear(coordinator, 2000, commit) == {NO_MEMBER: Error.UNKNOWN_MEMBER_ID}
+
+
+def test_nobody_commits_in_a_generation_whose_partitions_are_not_assigned_yet() -> None:
+    assert hear(group_of_two(), 0, OffsetCommitRequest(1, 1, 1, (PartitionOffset(0, 5),))) == {1: REBALANCE}
+
+
+def test_another_member_leads_when_the_leader_is_gone() -> None:
+    coordinator = group_of_two()
+    assert hear(coordinator, 0, LeaveGroupRequest(0), REJOINING[1]) == {0: OK, 1: OK}
+    assert hear(coordinator, 1000, SyncGroupRequest(1, 1, 2, {1: 0b11})) == {1: OK}
+
+
+def test_a_cooperative_member_that_has_given_up_partitions_begins_a_rebalance() -> None:
+    coordinator = coordinator_of(MemoryLog(), replace(CLASSIC, protocol=Protocol.COOPERATIVE), 0)
+    hear(coordinator, 0, newcomer(0), newcomer(1))
+    hear(coordinator, 0, ASSIGNMENT)
+    assert hear(coordinator, 1000, REJOINING[1], HeartbeatRequest(0, 0, 1)) == {0: REBALANCE}

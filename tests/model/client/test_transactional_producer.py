@@ -1,0 +1,86 @@
+"""A transactional producer asks to commit only a whole transaction, and reports only what it knows."""
+
+import pytest
+
+from logproof.model.client.applications import Applications
+from logproof.model.client.network_client import NetworkClient
+from logproof.model.client.processor import Attempt, Processor, Supervisor
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.transactional_producer import Transaction, TransactionalProducer
+from logproof.model.events import NEVER
+from logproof.model.protocol import (
+    EndTxnRequest,
+    Error,
+    FindCoordinatorRequest,
+    FindCoordinatorResponse,
+    FindTransactionCoordinatorRequest,
+    InitTransactionsRequest,
+    Leader,
+    OffsetCommitRequest,
+    OffsetCommitResponse,
+    Produced,
+    ProduceResponse,
+    TransactionalProduceRequest,
+    TransactionResponse,
+)
+from logproof.model.transactions.observer import Observer
+from logproof.model.transactions.settings import TransactionSettings
+
+SETTINGS = TransactionSettings(version=1, request_timeout_ms=100, retry_backoff_ms=1)
+DONE, WRITTEN = TransactionResponse(Error.NONE, 7, 0), ProduceResponse(Error.NONE, (Produced(Error.NONE, 0),))
+COMMIT, ABORT = EndTxnRequest("a", (7, 0), committed=True), EndTxnRequest("a", (7, 0), committed=False)
+
+
+class Conversation:
+    """A producer whose transaction has one record and offsets. It is about to send the record."""
+
+    def __init__(self):
+        self.client, self.now = NetworkClient(200, 1, [], 100, NEVER), 0
+        self.client.metadata.leaders[0] = Leader(0, 0)
+        self.producer = TransactionalProducer("a", SETTINGS, self.client)
+        self.transaction = Transaction(((0, b"v"),), OffsetCommitRequest(0, None, 1, ()))
+        self.answer(DONE)
+        self.producer.begin(self.transaction, self.now)
+        self.answer(DONE)
+        self.answer(DONE)
+
+    def answer(self, response):
+        """Answer the next request, which must be the only one. Returns it."""
+        self.now += 10
+        self.producer.work(self.now)
+        ((number, exchange),) = self.client.exchanges.items()
+        self.client.exchanges.clear()
+        is_search = isinstance(exchange.request, FindCoordinatorRequest | FindTransactionCoordinatorRequest)
+        exchange.done(number, FindCoordinatorResponse(Error.NONE, 0) if is_search else response, self.now)
+        return self.answer(response) if is_search else exchange.request
+
+
+@pytest.mark.parametrize(("error", "end"), [(Error.NONE, COMMIT), (Error.ILLEGAL_GENERATION, ABORT)])
+def test_a_commit_needs_the_records_and_the_offsets(error, end):
+    conversation = Conversation()
+    requests = [conversation.answer(response) for response in (None, WRITTEN, OffsetCommitResponse(error), DONE)]
+    assert [type(request) for request in requests[:2]] == [TransactionalProduceRequest] * 2
+    assert requests[-1] == end
+
+
+def test_a_batch_whose_time_is_up_aborts_its_transaction_and_needs_a_new_epoch():
+    conversation = Conversation()
+    conversation.answer(None)
+    conversation.now += 3 * SETTINGS.request_timeout_ms
+    assert [conversation.answer(DONE) for _ in range(2)] == [ABORT, InitTransactionsRequest("a", (7, 0))]
+
+
+@pytest.mark.parametrize(("lost", "outcome"), [((), Outcome.FAILED), ((None,), Outcome.UNKNOWN)])
+def test_a_refused_commit_may_have_succeeded_if_an_answer_was_lost(lost, outcome):
+    conversation = Conversation()
+    for response in (WRITTEN, OffsetCommitResponse(Error.NONE), *lost, TransactionResponse(Error.PRODUCER_FENCED)):
+        conversation.answer(response)
+    assert conversation.transaction.outcome is outcome
+
+
+@pytest.mark.parametrize("outcome", Outcome)
+def test_a_processor_keeps_its_positions_only_after_a_commit_that_it_knows_of(outcome):
+    processor = Processor(200, "a", Supervisor(SETTINGS, Applications(1, [], print), Observer()), range(9))
+    processor.fetcher.add(0, 5)
+    processor.end(Attempt(0, "a", [], Transaction((), outcome=outcome)), 0)
+    assert bool(processor.fetcher.positions) == (outcome is Outcome.ACKNOWLEDGED)

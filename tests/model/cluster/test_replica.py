@@ -1,0 +1,99 @@
+"""One replica, call by call: its high watermark, its ISR, its truncations, and what it remembers of producers."""
+
+import pytest
+
+from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.messages import DivergingResponse, FetchRequest, FetchResponse
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.settings import Settings
+from logproof.model.controller.metadata import PartitionState
+from logproof.model.log.records.batch import Batch, Producer, encode
+from logproof.model.log.records.control import ControlType
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import NO_EPOCH, Topic
+from tests.model.log.logs import marker
+
+
+def batch(sequence=None, **fields):
+    producer = None if sequence is None else Producer(7, 0, sequence)
+    return encode(Batch(0, [Record(0, 0, b"k", b"v")], producer=producer, **fields))
+
+
+def replica_with(*batches, leader=0, isr=(0, 1, 2), epochs=None, **topic):
+    """The replica of broker 0, which has appended some batches in leader epoch 5, or in the given ones."""
+    state = PartitionState(Topic(**topic), 0, (0, 1, 2), frozenset(isr), leader=leader, leader_epoch=5)
+    replica = Replica(0, 0, state, Settings(), Observer())
+    replica.adopt(state)
+    for offset, data in enumerate(batches):
+        replica.append(EncodedBatch.of(data).at(offset, epochs[offset] if epochs else 5))
+    return replica
+
+
+def hear(leader, follower, offset):
+    leader.handle_fetch(FetchRequest(follower, 5, 0, offset, NO_EPOCH), 0)
+
+
+def test_the_high_watermark_of_a_leader_stays_if_a_follower_has_less():
+    leader = replica_with(batch(), batch())
+    leader.high_watermark = 2
+    hear(leader, 1, 1)
+    assert leader.next_high_watermark() == 2
+
+
+def test_a_follower_joins_the_isr_at_the_high_watermark_and_holds_it_only_until_that_is_refused():
+    leader = replica_with(batch(), batch(), isr=(0, 1))
+    leader.high_watermark = 1
+    hear(leader, 1, 2)
+    hear(leader, 2, 0)
+    assert leader.expand_isr(2) is None
+    hear(leader, 2, 1)
+    assert (leader.expand_isr(2).isr, leader.next_high_watermark()) == ({0, 1, 2}, 1)
+    leader.give_up_isr_change()
+    assert leader.next_high_watermark() == 2
+
+
+def test_the_high_watermark_of_a_follower_is_within_its_log():
+    follower = replica_with(batch(), leader=1)
+    follower.take_response(FetchResponse(follower.fetch(), (), 9, 0))
+    assert follower.high_watermark == 1
+
+
+def test_a_follower_truncates_where_the_leader_ends_an_epoch_and_asks_with_that_epoch():
+    follower = replica_with(batch(), batch(), batch(), leader=1, epochs=(1, 1, 3))
+    follower.take_response(DivergingResponse(follower.fetch(), 1, 1, 0))
+    assert (follower.fetch().offset, follower.fetch().last_epoch) == (1, 1)
+
+
+@pytest.mark.parametrize(("topic", "left"), [({"retention_ms": 10}, [2, 3]), ({"is_compacted": True}, [1, 2, 3])])
+def test_retention_and_compaction_end_at_the_high_watermark(topic, left):
+    replica = replica_with(*[batch()] * 4, **topic)
+    replica.high_watermark = 2
+    replica.clean(100)
+    assert [stored.header.base_offset for stored in replica.log.batches] == left
+
+
+def test_a_batch_that_retention_has_removed_is_still_known_after_a_truncation():
+    replica = replica_with(batch(0), batch(), retention_ms=10)
+    first, replica.high_watermark = replica.log.batches[0].header, 1
+    replica.clean(100)
+    replica.truncate(1)
+    assert replica.producers.find_duplicate(first).first_offset == 0
+
+
+def test_a_truncated_batch_is_no_duplicate_when_the_log_has_grown_again():
+    replica = replica_with(batch(), batch(0))
+    lost = replica.log.batches[1].header
+    replica.producers.take_snapshot(2)
+    replica.truncate(1)
+    replica.append(EncodedBatch.of(batch()).at(1, 5))
+    replica.reload_producers()
+    assert replica.producers.find_duplicate(lost) is None
+
+
+def test_a_transaction_whose_abort_was_truncated_may_be_committed():
+    replica = replica_with(batch(0, is_transactional=True), marker(ControlType.ABORT, 7))
+    assert replica.producers.aborted_between(0, 2) == ((7, 0),)
+    replica.truncate(1)
+    replica.append(EncodedBatch.of(marker(ControlType.COMMIT, 7)).at(1, 5))
+    assert replica.producers.aborted_between(0, 2) == ()
