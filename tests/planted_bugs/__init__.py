@@ -1,0 +1,1 @@
+"""One-statement bugs in `model/`, which measure what the default tests catch."""
