@@ -207,6 +207,24 @@ KNOWN_BUGS = (
         (("replica_reads", "position_not_checked"),),
     ),
     KnownBug(
+        "F03",
+        "A consumer returns to a replica that can't serve it",
+        "A leader has named a follower to read from. The consumer goes on asking it after it has failed, until the "
+        "choice expires.",
+        ("KAFKA-14379",),
+        reason_not_shown="It only delays a consumer, and no spec has the choice of a replica. The reference consumer "
+        "has it as the switch preferred_replica_kept, which random runs hardly ever show.",
+    ),
+    KnownBug(
+        "F04",
+        "Brokers tell consumers an outdated leader epoch",
+        "During a reassignment, the controller sends brokers metadata with an old leader epoch. The leader refuses "
+        "the consumers that name it, and they can't learn the new one.",
+        ("KAFKA-9212",),
+        reason_not_shown="It is a bug of the ZooKeeper controller, which told leaders and metadata caches separately. "
+        "Here both read one metadata log.",
+    ),
+    KnownBug(
         "F05",
         "A leader waits for ever because of a change of the ISR",
         "The ISR has shrunk to the leader, which raises its high watermark only when a follower in sync fetches. Or "
@@ -314,5 +332,13 @@ KNOWN_BUGS = (
         "checkpoint are never compacted.",
         ("KAFKA-3330", "KAFKA-1641"),
         (("compaction", "checkpoint_outlives_the_log"),),
+    ),
+    KnownBug(
+        "C13",
+        "Compaction and retention work on one log at the same time",
+        "The threads of the cleaner and of retention race for the same segments when a topic's cleanup policy changes.",
+        ("KAFKA-7322",),
+        reason_not_shown="It is a race between threads. In the specs and the reference log, a cleaning and a deletion "
+        "never overlap.",
     ),
 )
