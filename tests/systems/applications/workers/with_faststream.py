@@ -7,7 +7,8 @@ import sys
 from faststream import AckPolicy, FastStream
 from faststream.kafka import KafkaBroker
 
-broker = KafkaBroker(os.environ["KAFKA_BOOTSTRAP_SERVERS"].split(","), acks="all", enable_idempotence=True)
+# With idempotence, aiokafka never writes to a partition again after the broker has refused a batch.
+broker = KafkaBroker(os.environ["KAFKA_BOOTSTRAP_SERVERS"].split(","), acks="all")
 policy = {"ack_policy": AckPolicy.NACK_ON_ERROR} if sys.argv[1:] == ["fixed"] else {}
 
 
