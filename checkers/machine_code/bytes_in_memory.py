@@ -32,6 +32,19 @@ def remainders() -> np.ndarray[Any, np.dtype[np.int64]]:
 
 
 REMAINDERS = remainders()
+STRIPE = 256
+"""The instruction takes three cycles, but one can start in each. So three stripes of so many bytes go side by side."""
+
+
+def shifts() -> np.ndarray[Any, np.dtype[np.int64]]:
+    """What each value of each of its four bytes adds to a CRC that goes over a stripe of zeros."""
+    table = np.concatenate([np.arange(256, dtype=np.int64) << 8 * place for place in range(4)])
+    for _ in range(STRIPE):
+        table = REMAINDERS[table & 0xFF] ^ (table >> 8)
+    return table
+
+
+SHIFTS = shifts()
 
 
 def load_big_endian(code: Instructions, data: Value, at: Value, size: Value) -> Value:
@@ -69,9 +82,24 @@ def add_bytes(crc: int, data: Any, at: int, count: int) -> int:
 
 
 @machine_code
+def skip_stripe(crc: int) -> int:
+    """A CRC after a stripe of zeros. As CRCs are linear, that of the real stripe can be added to it."""
+    low = SHIFTS[crc & 0xFF] ^ SHIFTS[256 + (crc >> 8 & 0xFF)]
+    return int(low ^ SHIFTS[512 + (crc >> 16 & 0xFF)] ^ SHIFTS[768 + (crc >> 24)])
+
+
+@machine_code
 def crc32c(data: Any) -> int:
     """The CRC-32C of some bytes."""
     crc, words_end = ALL_BITS, data.shape[0] & ~7
-    for at in range(0, words_end, 8):
+    stripes_end = words_end - words_end % (3 * STRIPE)
+    for start in range(0, stripes_end, 3 * STRIPE):
+        second, third = 0, 0
+        for at in range(start, start + STRIPE, 8):
+            crc = add_word(crc, data, at)
+            second = add_word(second, data, at + STRIPE)
+            third = add_word(third, data, at + 2 * STRIPE)
+        crc = skip_stripe(skip_stripe(crc) ^ second) ^ third
+    for at in range(stripes_end, words_end, 8):
         crc = add_word(crc, data, at)
     return add_bytes(crc, data, words_end, data.shape[0] - words_end) ^ ALL_BITS

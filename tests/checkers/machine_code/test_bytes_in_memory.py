@@ -21,7 +21,7 @@ def test_the_crc_is_that_of_the_library(may_use_instruction, monkeypatch, tmp_pa
     def checksum(data: np.ndarray) -> int:
         return crc32c(data)
 
-    for length in (*range(40), 1_000, 4_099):
+    for length in (*range(40), 767, 768, 769, 1_000, 1_536, 4_099):
         content = np.random.default_rng(length).bytes(length)
         assert checksum(np.frombuffer(content, np.uint8).copy()) == google_crc32c.value(content)
     assert asked
