@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import gc
 import json
+import os
 from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from logproof.checkers.audit.settings.risks import HARMS
@@ -85,9 +89,10 @@ def audit_cluster(arguments: Namespace) -> int:
 
 def audit_directories(arguments: Namespace) -> int:
     """Audit disks."""
-    from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks  # noqa: PLC0415 - --help starts without
-    from logproof.reports import disk_audit  # noqa: PLC0415
-    from logproof.reports.progress import byte_progress  # noqa: PLC0415
+    with quick_imports():
+        from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks  # noqa: PLC0415 - few need them
+        from logproof.reports import disk_audit  # noqa: PLC0415
+        from logproof.reports.progress import byte_progress  # noqa: PLC0415
 
     if arguments.transaction_max_timeout_ms < 1:
         raise UserError(f"--transaction-max-timeout-ms {arguments.transaction_max_timeout_ms}: must be 1 or more")
@@ -98,3 +103,15 @@ def audit_directories(arguments: Namespace) -> int:
     if arguments.html is not None:
         write_atomically(arguments.html, disk_audit.as_page(result).encode())
     return EXIT_CODES[result.verdict]
+
+
+@contextmanager
+def quick_imports() -> Iterator[None]:
+    """Imports take as long as reading a few GB. Garbage collection and BLAS's threads would add half to that."""
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.freeze()
+        gc.enable()

@@ -74,4 +74,5 @@ def test_beside_reading_the_files(benchmark, tmp_path, gigabytes, records):
     finally:
         shutil.rmtree(tmp_path)
     for name, run in runs.items():
-        print(f"\n{gigabytes} GiB, {records} records a batch, {name}: {run} ({run.wall / runs['audit'].wall:.2f})")
+        ratios = f"{runs['audit'].wall / run.wall:.2f} times its time, {runs['audit'].cpu / run.cpu:.2f} times its CPU"
+        print(f"\n{gigabytes} GiB, {records} records a batch, {name}: {run}; the audit takes {ratios}")

@@ -7,7 +7,6 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from logproof.checkers.audit.disks import committed_offsets
 from logproof.checkers.audit.disks.copies import Copy, find_copies
 from logproof.checkers.audit.disks.copy_audit import CopyAudit
 from logproof.checkers.audit.disks.findings import Finding, Findings
@@ -15,6 +14,7 @@ from logproof.checkers.audit.disks.replicas import Comparison
 from logproof.checkers.verdict import VerdictName, worst
 from logproof.model.log.disk.file_names import TopicPartition
 from logproof.model.log.recovery.checkpoints import CLEANER
+from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
 TRANSACTION_TIMEOUT_MS = 15 * 60_000
 """Apache Kafka's default of transaction.max.timeout.ms."""
@@ -117,7 +117,7 @@ def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
 def is_compacted(audit: CopyAudit) -> bool:
     """Whether a copy or its directory shows that its topic is compacted."""
     topic, cleaned = audit.copy.partition.topic, audit.copy.directory.offsets[CLEANER] or ()
-    is_internal = topic in (committed_offsets.TOPIC, "__transaction_state")
+    is_internal = topic in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC)
     return is_internal or audit.shows_compaction or any(partition.topic == topic for partition in cleaned)
 
 
@@ -146,9 +146,11 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
     by_name: dict[TopicPartition, list[CopyAudit]] = defaultdict(list)
     for one in partitions:
         by_name[one.partition] += one.audits
-    for one in (one for one in partitions if one.partition.topic == committed_offsets.TOPIC):
+    for one in (one for one in partitions if one.partition.topic == OFFSETS_TOPIC):
+        from logproof.checkers.audit.disks.committed_offsets import commits_in  # noqa: PLC0415 - it loads slowly
+
         source = max(one.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
-        for commit in committed_offsets.commits_in(source.copy):
+        for commit in commits_in(source.copy):
             logs = by_name.get(commit.partition, [])
             logs = [
                 log

@@ -22,7 +22,6 @@ from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.corruption import CorruptBatch
 from logproof.model.log.records.header import CONTROL_BIT, LENGTH_AT, LENGTH_END, TRANSACTIONAL_BIT
 
-TOPIC: Final = "__consumer_offsets"
 KEY_TYPES: Final = (b"\0\0", b"\0\1")
 """How the key of a committed offset begins."""
 Stored = tuple[bytes | None, Path, int, int]

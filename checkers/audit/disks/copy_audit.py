@@ -96,7 +96,7 @@ class CopyAudit:
     def check_offsets(self, table: Table, base_offset: int) -> Table:
         """Note gaps, report batches that go back, and return the others."""
         self.batches += len(table)
-        self.shows_compaction |= bool(is_rewritten(table).any())
+        self.shows_compaction = self.shows_compaction or bool(is_rewritten(table).any())
         expected = np.concatenate(([self.end], table[:-1, LAST] + 1))
         is_after_break, self.is_after_break = self.is_after_break, False
         if (table[:, BASE] == expected).all() and table[0, BASE] >= base_offset:
@@ -142,6 +142,10 @@ class CopyAudit:
 
     def check_epochs(self, table: Table) -> None:
         """Leader epochs must not go back, and must be those of the checkpoint. The CRC does not cover them."""
+        if (table[:, EPOCH] == self.epoch).all():
+            entries = np.searchsorted(self.epoch_starts[:, 1], table[(0, -1), BASE], side="right") - 1
+            if entries[0] == entries[1] and (entries[0] < 0 or self.epoch_starts[entries[0], 0] == self.epoch):
+                return
         table = table if table[:, EPOCH].min() >= 0 else table[table[:, EPOCH] >= 0]
         if not len(table):
             return

@@ -57,12 +57,10 @@ class Index:
         """Say what is wrong with an entry."""
         self.findings.add(Finding("wrong index", self.path, text, slot * self.size, offset), more)
 
-    def within(self, table: Table) -> tuple[slice, Table]:
-        """The entries for the offsets of some batches, and the row of the batch of each."""
+    def within(self, table: Table, lasts: Table) -> tuple[slice, Table]:
+        """The entries for the offsets of some batches, and the row of the batch of each. `lasts` is their column."""
         first, end = np.searchsorted(self.offsets, (table[0, BASE], table[-1, LAST] + 1))
-        return slice(first, end), table[
-            np.minimum(np.searchsorted(table[:, LAST], self.offsets[first:end]), len(table) - 1)
-        ]
+        return slice(first, end), table[np.minimum(np.searchsorted(lasts, self.offsets[first:end]), len(table) - 1)]
 
     def finish(self, end_offset: int | None, says: str) -> None:
         """Report the entries that no batch has confirmed, up to an offset."""
@@ -104,18 +102,20 @@ class Indexes:
         self.is_start[first:end] = (rows[:, POSITION] == self.positions[first:end]) & (
             rows[:, LAST] <= self.by_offset.offsets[first:end]
         )
-        some, rows = self.by_offset.within(table)
+        lasts = np.ascontiguousarray(table[:, LAST])  # or each search would copy it
+        some, rows = self.by_offset.within(table, lasts)
         self.by_offset.is_right[some] = self.is_start[some] & (rows[:, LAST] == self.by_offset.offsets[some])
-        some, rows = self.by_time.within(table)
+        some, rows = self.by_time.within(table, lasts)
         self.by_time.is_right[some] = rows[:, TIME] == self.by_time.entries["time"][some]
-        some, rows = self.aborted.within(table)
+        some, rows = self.aborted.within(table, lasts)
         entries = self.aborted.entries[some]
-        starts = transaction_starts[np.minimum(np.searchsorted(table[:, LAST], entries["offset"]), len(table) - 1)]
+        starts = transaction_starts[np.minimum(np.searchsorted(lasts, entries["offset"]), len(table) - 1)]
         is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
         self.aborted.is_right[some] = (
             is_marker & (entries["version"] == 0) & ((starts < 0) | (entries["first"] <= starts))
         )
-        aborts = np.flatnonzero((table[:, MARKER] == ControlType.ABORT) & (transaction_starts >= 0))
+        aborts = np.flatnonzero(transaction_starts >= 0)
+        aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
         unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])][:1] if len(aborts) else aborts
         self.unlisted += [(int(table[k, BASE]), int(transaction_starts[k])) for k in unlisted]
 

@@ -64,6 +64,7 @@ class Producers:
 
     def numbers_of(self, ids: Any) -> Any:
         """The row of each producer in `states`."""
+        ids = np.ascontiguousarray(ids)
         numbers = np.searchsorted(self.ids, ids)
         if len(self.ids) and (self.ids[np.minimum(numbers, len(self.ids) - 1)] == ids).all():
             return numbers
@@ -71,7 +72,8 @@ class Producers:
             is_recent = self.states[:, LAST_TIME] > np.median(self.states[:, LAST_TIME])
             kept = is_recent | (self.states[:, OPEN_OFFSET] >= 0)
             self.ids, self.states = self.ids[kept], self.states[kept]
-        known, self.ids = self.ids, np.union1d(self.ids, ids)
+        known, both = self.ids, np.sort(np.concatenate((self.ids, ids)))
+        self.ids = both[np.concatenate(([True], both[1:] != both[:-1]))]  # np.union1d would load numpy.ma
         states, self.states = self.states, np.full((len(self.ids), 7), -1, np.int64)
         self.states[np.searchsorted(self.ids, known)] = states
         return np.searchsorted(self.ids, ids)

@@ -15,7 +15,7 @@ import numpy as np
 
 from logproof.checkers.audit.disks.findings import Finding, Findings
 from logproof.checkers.machine_code.bytes_in_memory import big_endian, crc32c
-from logproof.checkers.machine_code.kernel import machine_code
+from logproof.checkers.machine_code.kernel import machine_code, prepare
 from logproof.model.log.records.header import (
     ATTRIBUTES_AT,
     BATCH_LENGTH_MIN,
@@ -36,7 +36,7 @@ POSITION, BASE, LAST, EPOCH, CRC, ATTRIBUTES, TIME, PRODUCER, PRODUCER_EPOCH, SE
 COLUMNS: Final = 13
 BUFFER_BYTES: Final = 1 << 20
 BATCH_BYTES_MAX: Final = 128 << 20
-TABLE_ROWS: Final = 1 << 13
+TABLE_ROWS: Final = 1 << 15
 SOUND, INCOMPLETE, NO_HEADER, WRONG_CRC = range(4)
 
 
@@ -60,23 +60,29 @@ class SegmentReader:
         self.start = self.filled = 0
         """The position in the file of the buffer, and how much of it is filled."""
         self.next_offset = 0
+        self.table, self.cursor = np.empty((TABLE_ROWS, COLUMNS), np.int64), np.zeros(4, np.int64)
+        self.read_batches = prepare(read_batches, self.buffer, self.cursor, self.table)
 
     def read(self, file: BinaryIO, size: int, base_offset: int) -> Iterator[Table | Break]:
-        """The batches and the breaks in the first `size` bytes of a file, in order. Raises OSError."""
+        """The batches and the breaks in the first `size` bytes of a file, in order. Raises OSError.
+
+        A table is overwritten when the next part is asked for.
+        """
         self.file, self.size, self.start, self.filled = file, size, 0, 0
-        position, rows, table = 0, 0, np.empty((TABLE_ROWS, COLUMNS), np.int64)
+        position, rows, table = 0, 0, self.table
         self.next_offset = base_offset
         while position < size:
             self.cover(position, HEADER_BYTES)
-            used, rows, reason = read_batches(self.view(position), position, table, rows)
-            position += used
+            self.cursor[:] = position, rows, self.start, self.filled
+            reason = self.read_batches()
+            position, rows, _, _ = self.cursor.tolist()
             self.next_offset = int(table[rows - 1, LAST]) + 1 if rows else self.next_offset
             if reason == INCOMPLETE and self.cover_batch(position):
                 continue
             if rows:
                 table[:rows, SEGMENT] = base_offset
                 yield table[:rows]
-                rows, table = 0, np.empty_like(table)
+                rows = 0
             if reason != SOUND and position < size:
                 end = self.next_batch(position + 1)
                 yield Break(position, end, reason, is_last=end == size)
@@ -92,6 +98,7 @@ class SegmentReader:
             return
         if length > len(self.buffer):
             self.buffer = np.empty(length, np.uint8)
+            self.read_batches = prepare(read_batches, self.buffer, self.cursor, self.table)
         known = self.start + self.filled
         wanted = self.buffer[: min(max(length, BUFFER_BYTES), self.size - position)]
         self.file.seek(position)
@@ -207,13 +214,17 @@ def find_header(data: Any, next_offset: int) -> int:
 
 
 @machine_code(thorough=True)
-def read_batches(data: Any, position: int, table: Any, rows: int) -> tuple[int, int, int]:
-    """Add rows to a table until it is full or a batch is not sound. Returns the bytes used, the rows, and why."""
-    at = 0
+def read_batches(buffer: Any, cursor: Any, table: Any) -> int:
+    """Add rows to a table until it is full or a batch is not sound, and return the state of that one.
+
+    `cursor` has the position in the file and the rows, which both go on, and the buffer's position and filled length.
+    """
+    position, rows, reason = cursor[2], cursor[1], SOUND
+    data, at = buffer[0 : cursor[3]], cursor[0] - position
     while rows < table.shape[0]:
         reason = state_of(data, at)
         if reason != SOUND:
-            return at, rows, reason
+            break
         end, row = at + LENGTH_END + big_endian(data, at + LENGTH_AT, 4), table[rows]
         row[POSITION], row[BASE], row[EPOCH] = position + at, big_endian(data, at, 8), big_endian(data, at + 12, 4)
         row[CRC], row[ATTRIBUTES] = big_endian(data, at + 17, 4), big_endian(data, at + 21, 2)
@@ -222,7 +233,8 @@ def read_batches(data: Any, position: int, table: Any, rows: int) -> tuple[int, 
         row[SEQUENCE], row[COUNT] = big_endian(data, at + 53, 4), big_endian(data, at + 57, 4)
         row[MARKER] = control_type(data, at + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
         at, rows = end, rows + 1
-    return at, rows, SOUND
+    cursor[0], cursor[1] = position + at, rows
+    return reason
 
 
 @machine_code
