@@ -79,7 +79,7 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
         "check history.jsonl --fail-on loss --html page.html",
     ),
     "prove": ("prove", "prove log_order", "prove replication --steps 6 --set log_size=1"),
-    "model": ("model cap", "model durability"),
+    "model": ("model durability", "model latency --rate 5000", "model partitions --keys keys.txt", "model cap"),
     "verify": (
         "verify",
         "verify --quick",

@@ -63,6 +63,7 @@ def test_with_the_right_settings_a_failure_does_no_harm(tmp_path):
         ("audit . --client java", "or else a cluster"),
         ("audit --bootstrap 127.0.0.1:1 --fail-on loss", "--fail-on loss: choose from lost, repeated, reordered"),
         ("audit --bootstrap 127.0.0.1:1 --client none.properties", "none.properties: can't be read"),
+        ("audit --bootstrap 127.0.0.1:1 --client sasl.password=hunter2", "sasl.password=...: put the setting into"),
         ("model failure last-replica --replicas 0", "--replicas 0: must be from 1 to 100"),
     ],
 )

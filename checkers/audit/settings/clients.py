@@ -97,6 +97,8 @@ class Client:
 
 def read_client(argument: str) -> Client:
     """The client of an argument FILE, LIBRARY:FILE or LIBRARY. Raises UserError."""
+    if "=" in argument and not Path(argument.rpartition(":")[2]).is_file():
+        raise UserError(f"--client {argument.partition('=')[0]}=...: put the setting into a file, and name the file")
     prefix, colon, rest = argument.partition(":")
     library = OTHER_NAMES.get(prefix, prefix)
     if library in LIBRARIES and not colon:

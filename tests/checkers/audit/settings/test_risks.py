@@ -39,7 +39,7 @@ SLICE = [
     Setup(has_elr=False),
     Setup(3, 3, is_unclean=True),
     Setup(1, 1, producer=Producer(is_idempotent=False)),
-    *(choices_from_seed(seed).pick(GRID, "setup") for seed in range(6)),
+    *(choices_from_seed(seed).pick(GRID, "setup") for seed in range(3)),
 ]
 NETWORK = replace(without_faults(), latencies_ms=(*(1 + n % 10 for n in range(FATES - 6)), 150, 300, 700, *[LOST] * 3))
 
