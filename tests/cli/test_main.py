@@ -263,7 +263,7 @@ def test_an_error_in_a_custom_spec_is_reported_with_its_line(
             "--max-memory 0: write a number of bytes, or one with K, M or G, as in 4G",
         ),
         (("replication", "--max-memory", "4GB"), "--max-memory 4GB: write a number of bytes"),
-        (("replication", "--checkpoint", "no/where"), "--checkpoint no/where: the folder no does not exist"),
+        (("replication", "--checkpoint", "no/where"), "--checkpoint no/where: the directory no does not exist"),
         (("replication", "--set", f"replicas={'9' * 5000}"), "--set replicas=999"),
         ((f"{'a' * 300}.py:SPEC",), "aaa"),
         (("replication", "--save", "."), ".: can't be written: it is a directory"),

@@ -114,7 +114,7 @@ def notes_on(spread: Spread, keys: Keys) -> Iterator[str]:
     if spread.nodes > 1 and len(keys.counts) >= KEYS_FOR_A_TEST * spread.nodes:
         p_value = chi_square_p_value(spread.loads())
         how = "more unevenly than" if p_value < UNLIKELY else "as evenly as"
-        text += f" The keys are spread {how} by chance (p = {p_value:.2g})."
+        text += f" The keys are spread {how} at random (p = {p_value:.2g})."
     yield text
     if keys.without:
         yield f"Not counted: {quantity(keys.without, 'record')} without a key, which may go to any partition."
