@@ -1,9 +1,9 @@
-"""`logproof findings`: lists the bugs that logproof has found in current versions of Apache Kafka, and reproduces them.
+"""`logproof findings`: lists the bugs that logproof has found in current software, and reproduces them.
 
-With `--reproduce`, the scenario of a finding is played on an unmodified cluster on this machine, and the history
+With `--reproduce`, the scenario of a finding is played on the unmodified system on this machine, and the history
 checkers analyse what the clients saw. The exit code is 0 if the expected result was reached: the bug was seen in at
-least one round, or, with `--control`, no round has any fault. Otherwise it is 1, or 2 if rounds without a verdict leave
-this open.
+least one round, or, with `--control` or `--remedy`, every round is clean. Otherwise it is 1, or 2 if rounds without a
+verdict leave this open.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from logproof.specs.findings import FINDINGS, Finding, unlinked
 
 WIDTH_MAX = 100
 VERSION = "4.4.0"
-"""The version in which all findings were seen."""
+"""The version of Apache Kafka with which all its findings were seen."""
 ROUNDS = 3
 
 
@@ -40,25 +40,28 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument("name", nargs="?", help="the name of a finding; without it, all are listed")
     parser.add_argument("--json", action="store_true", help="print JSON")
     parser.add_argument(
-        "--html", type=Path, metavar="FILE", help="write it as a page, with a recording of a real cluster"
+        "--html", type=Path, metavar="FILE", help="write it as a page, with a recording of the real system"
     )
-    parser.add_argument("--reproduce", action="store_true", help="reproduce the bug on a local cluster")
+    parser.add_argument("--reproduce", action="store_true", help="reproduce the bug on this machine")
     parser.add_argument("--kafka", default=VERSION, metavar="V", help=f"the version of Apache Kafka ({VERSION})")
     parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"the number of rounds ({ROUNDS})")
-    parser.add_argument("--control", action="store_true", help="leave out the step that triggers the bug")
+    case = parser.add_mutually_exclusive_group()
+    case.add_argument("--control", action="store_true", help="leave out the step that triggers the bug")
+    case.add_argument("--remedy", action="store_true", help="play all steps with the remedy")
     parser.add_argument("--out", type=Path, metavar="FILE", help="keep the history of each round")
 
 
 def run(arguments: Namespace) -> int:
     """List the findings, describe one, or reproduce it. See the module for the exit codes."""
+    if arguments.remedy and not (arguments.reproduce and arguments.name):
+        raise UserError("--remedy needs --reproduce and the name of a finding")
     if arguments.name is None:
         if arguments.html is not None:
             raise UserError("--html needs the name of a finding")
         if arguments.json:
             print(json.dumps([as_json(finding) for finding in FINDINGS]))
-            return 0
-        for finding in FINDINGS:
-            print("\n".join(summary(finding)))
+        else:
+            print("\n".join(line for finding in FINDINGS for line in summary(finding)))
         return 0
     finding = find(arguments.name)
     for path in (arguments.html, arguments.out):
@@ -113,7 +116,7 @@ def facts(finding: Finding) -> dict[str, str]:
     """The header of a page, by labels."""
     return {
         "Affected": finding.affected,
-        "Needs": finding.needs,
+        "Needs": "".join(f"{name}={value}; " for name, value in finding.settings.items()) + finding.needs,
         "Remedy": finding.remedy,
         "With the remedy": finding.with_remedy or "not tried",
         "How new": finding.novelty,

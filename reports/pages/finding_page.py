@@ -30,7 +30,7 @@ SHOWN_MAX = 45
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """What clients of an unmodified cluster saw."""
+    """What clients of the unmodified system saw."""
 
     about: str
     operations: tuple[tuple[str, str, str, bool], ...]

@@ -7,21 +7,53 @@ Source: WriteTxnMarkers of Apache Kafka's protocol; KIP-1228.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from threading import Event as Flag
 
+from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.systems.findings.stage import CLIENT, NoVerdict, Reproduction, Stage
+from logproof.systems.workload.operations import Outcome, invoke_value, run_send
+from logproof.systems.workload.schedule import Operation
 
 TRANSACTIONS = "__transaction_state"
 WRITE_TXN_MARKERS = 27
 ABORTED, COMMITTED, LATER = 0, 1, 2
 HOLD_SECONDS = 30.0
+MARKER_SECONDS = 3.0
+"""Time enough to write a marker. A broker that refuses one logs nothing to wait for."""
+
+
+class JavaTransactions:
+    """Apache Kafka's own producer, whose transactions have version 2, with `transact` as `RecordedClient` has it."""
+
+    def __init__(self, stage: Stage) -> None:
+        self._recorder = stage.recorder
+        self._producer = stage.java_producer({"transactional.id": stage.topic})
+        self._producer.transaction("begin")  # the coordinator exists after that
+
+    def transact(
+        self, key: str, values: Sequence[int], before_end: Callable[[], None] = lambda: None, *, abort: bool = False
+    ) -> Outcome:
+        """Send values in a transaction, and begin the next one."""
+        operation = Operation("txn", tuple(("send", key, value) for value in values))
+        self._recorder.record(Event("invoke", "producer", "txn", invoke_value(operation, {})))
+        sent = run_send(self._producer, operation)
+        if sent.type != "ok":
+            raise NoVerdict(f"a record was not acknowledged: {sent.error}")
+        before_end()
+        self._producer.transaction("abort" if abort else "commit")
+        outcome = Outcome("fail" if abort else "ok", sent.value)
+        self._recorder.record(Event(outcome.type, "producer", "txn", outcome.value))
+        self._producer.transaction("begin")
+        return outcome
 
 
 def play(stage: Stage) -> None:
-    """One round. In the control, the delayed request never arrives."""
+    """One round. In the control, the delayed request never arrives. The remedy is a client of version 2."""
     zero, one, two = stage.brokers
     stage.create_topic((0, 1, 2))
-    producer = stage.client(replace(CLIENT, transactional=True))
+    producer = JavaTransactions(stage) if stage.has_remedy else stage.client(replace(CLIENT, transactional=True))
     stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), two)
     one.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch")
     begin = zero.log.end()
@@ -34,10 +66,14 @@ def play(stage: Stage) -> None:
 
     def deliver_marker() -> None:
         stage.tell("the marker was sent again, and the next transaction has begun")
-        if not stage.is_control:
-            proxy.deliver()
+        if stage.is_control:
+            return
+        proxy.deliver()
+        if stage.has_remedy:
+            Flag().wait(MARKER_SECONDS)
+        else:
             zero.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
-            stage.tell("the delayed marker arrives, too")
+        stage.tell("the delayed marker arrives, too")
 
     if producer.transact(stage.key, [COMMITTED], deliver_marker).type != "ok":
         raise NoVerdict("the second transaction was not committed")
@@ -48,5 +84,5 @@ def play(stage: Stage) -> None:
 
 
 REPRODUCTION = Reproduction(
-    play, ("lost_write",), settings={"transaction.state.log.num.partitions": "1"}, needs_proxies=True
+    play, ("lost_write",), settings={"transaction.state.log.num.partitions": "1"}, needs_proxies=True, remedy_leaves=()
 )

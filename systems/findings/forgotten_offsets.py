@@ -35,11 +35,11 @@ def prepare(cluster: KafkaCluster) -> None:
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the partition moves only once."""
+    """Play one round. In the control, the partition moves only once. The remedy is auto.offset.reset=earliest."""
     stage.create_topic((0, 1, 2))
     producer = stage.client()
     group = name_in(FAST, f"group-{stage.topic}")
-    consumer = stage.client(replace(CLIENT, group=group, offset_reset="latest"))
+    consumer = stage.client(replace(CLIENT, group=group, offset_reset="earliest" if stage.has_remedy else "latest"))
     producer.send(stage.key, range(50))
     consumer.assign(stage.key, 0)
     if not consumer.poll_until(stage.key, 50, 30) or consumer.commit().type != "ok":
@@ -66,4 +66,5 @@ REPRODUCTION = Reproduction(
     ("poll_skip", "committed_offset_regression"),
     settings={"offsets.topic.num.partitions": str(coordinators.PARTITIONS)},
     prepare=prepare,
+    remedy_leaves=("committed_offset_regression",),
 )

@@ -45,11 +45,13 @@ def change_large_state(cluster: KafkaCluster) -> None:
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the partition moves only once."""
+    """Play one round. In the control, the partition moves only once. The remedy is share.auto.offset.reset=earliest."""
     stage.create_topic((1, 2, 0))
     topic = share_state.topic_id(stage.cluster.endpoint, stage.topic)
     group = next(name for n in count() if partition_of(f"{(name := f'group-{n}')}:{topic}:0") == FAST)
     home, away = stage.brokers[HOME], stage.brokers[AWAY]
+    if stage.has_remedy:
+        stage.begin_at_earliest(group)
     first = stage.begin_share_group(group, home)
     change_large_state(stage.cluster)
     stage.enqueue((*ACCEPTED, *LEFT))
@@ -68,6 +70,8 @@ def play(stage: Stage) -> None:
     found += second.drain(LATER)
     stage.tell(f"a new member was given, in the end, {sorted(found)}")
     coordinators.bring_home(stage.cluster, STATE)
+    if stage.has_remedy and set(found) == {*LEFT, *LATER}:
+        raise NoVerdict("the coordinator has forgotten nothing, so the remedy had nothing to avert")
 
 
 REPRODUCTION = Reproduction(
@@ -75,4 +79,5 @@ REPRODUCTION = Reproduction(
     model=MODEL,
     settings={"share.coordinator.state.topic.num.partitions": str(coordinators.PARTITIONS)},
     prepare=prepare,
+    remedy_leaves=(),
 )

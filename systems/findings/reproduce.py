@@ -21,6 +21,7 @@ from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.findings import (
     deaf_broker,
     delayed_marker,
+    fenced_successor,
     forgotten_offsets,
     forgotten_share_state,
     orphaned_remote_data,
@@ -45,7 +46,7 @@ from logproof.systems.findings.groups import (
     overlooked_rebalance,
     paused_coordinator,
 )
-from logproof.systems.findings.stage import NoVerdict, Reproduction, Stage
+from logproof.systems.findings.stage import Case, NoVerdict, Reproduction, Stage
 from logproof.systems.system import OutcomeUnknown, Refused
 
 REPRODUCTIONS: Mapping[str, Reproduction] = {
@@ -74,6 +75,7 @@ REPRODUCTIONS: Mapping[str, Reproduction] = {
     "outdated-offsets": outdated_offsets.REPRODUCTION,
     "missed-high-watermark": missed_high_watermark.REPRODUCTION,
     "paused-coordinator": paused_coordinator.REPRODUCTION,
+    "fenced-successor": fenced_successor.REPRODUCTION,
 }
 """By the names of `specs.findings`."""
 
@@ -86,21 +88,18 @@ class Round:
     result: CheckResult | None = None
     was_seen: bool = False
     """Whether the history has an anomaly that the finding causes."""
+    is_clean: bool = False
+    """Whether the history has no fault, except for those that a remedy is known to leave."""
     problem: str | None = None
-
-    @property
-    def is_clean(self) -> bool:
-        """Whether the history has no fault at all."""
-        return self.result is not None and self.result.verdict == "holds"
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """The requested version of Apache Kafka, number of rounds and control, and the file for the histories."""
+    """The requested version of Apache Kafka, number of rounds and case, and the file for the histories."""
 
     version: str
     rounds: int
-    is_control: bool
+    case: Case = "bug"
     out: Path | None = None
 
 
@@ -123,9 +122,9 @@ def reproduce(reproduction: Reproduction, request: Request, tell: Callable[[str]
         for number in range(1, request.rounds + 1):
             path = Path(folder) / "history.jsonl" if request.out is None else history_path(request, number)
             with Recorder(path) as recorder:
-                stage = Stage(cluster, f"t{number}", recorder, tell, is_control=request.is_control)
+                stage = Stage(cluster, f"t{number}", recorder, tell, request.case)
                 problem = play(reproduction, stage)
-            yield Round(problem=problem) if problem else check_round(reproduction, path)
+            yield Round(problem=problem) if problem else check_round(reproduction, path, request.case)
 
 
 def history_path(request: Request, number: int) -> Path:
@@ -148,10 +147,20 @@ def play(reproduction: Reproduction, stage: Stage) -> str | None:
     return problem
 
 
-def check_round(reproduction: Reproduction, path: Path) -> Round:
+def check_round(reproduction: Reproduction, path: Path, case: Case = "bug") -> Round:
     """Check the history of a round."""
     history = read_history(path)
     result = check_history(history, CheckOptions(reproduction.model, settings_of(history)))
+    found = set(result.forbidden)
+    if case == "remedy" and reproduction.remedy_leaves:
+        if result.verdict == "holds":
+            return Round(problem="the bug was not triggered, so the remedy had nothing to avert")
+        harm = found.difference(reproduction.remedy_leaves)
+        return Round(
+            history, result, was_seen=not harm.isdisjoint(reproduction.anomalies), is_clean=bool(found) and not harm
+        )
     if reproduction.anomalies:
-        return Round(history, result, was_seen=bool(set(result.forbidden).intersection(reproduction.anomalies)))
-    return Round(history, result, was_seen=any(each.verdict == "violated" for each in result.linearizabilities))
+        was_seen = not found.isdisjoint(reproduction.anomalies)
+    else:
+        was_seen = any(each.verdict == "violated" for each in result.linearizabilities)
+    return Round(history, result, was_seen, is_clean=result.verdict == "holds")

@@ -6,19 +6,24 @@ Source: kafka.cluster.Partition.makeLeader.
 from __future__ import annotations
 
 from concurrent.futures import wait
-from threading import Event
+from threading import Event, Timer
 
 from logproof.systems.findings.stage import NoVerdict, Reproduction, Stage
 
 PARKED_SECONDS = 0.8
 """After this time, the fetches that a broker holds back are answered: those of followers and of metadata wait for 0.5
 s."""
+PAUSE_SECONDS = 1.0
+"""With the remedy, the pause of broker 0 lasts this much longer, whoever waits for it."""
 ANSWER_SECONDS = 20.0
 """The time limit for an acknowledgement that should arrive at once."""
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, broker 0 reads the two elections one by one."""
+    """Play one round. In the control, broker 0 reads the two elections one by one.
+
+    The remedy brings about the same: whoever moves the leaders waits until all brokers name the last one.
+    """
     zero, one, two = stage.brokers
     partition = f"{stage.topic}-0"
     begin = [broker.log.end() for broker in stage.brokers]
@@ -41,13 +46,8 @@ def play(stage: Stage) -> None:
     stage.elect_preferred_leader(two)
     two.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
     stage.tell("broker 0 pauses; broker 1 is elected, and broker 2 truncates record 1")
-    if stage.is_control:
-        zero.resume()
-        zero.log.wait_for(rf"Follower {partition} .*starts at leader epoch 1", begin[0])
-        Event().wait(PARKED_SECONDS)
-        zero.pause()
-        Event().wait(PARKED_SECONDS)
-        stage.tell("control: broker 0 learns of this election before the next one")
+    if stage.is_control or stage.has_remedy:
+        learn_of_election(stage, begin[0])
     stage.reassign((0, 2), two)
     two.log.wait_for(rf"{partition} .*starts at leader epoch 2", begin[2])
     zero.resume()
@@ -65,4 +65,21 @@ def play(stage: Stage) -> None:
     stage.read_everything()
 
 
-REPRODUCTION = Reproduction(play, ("lost_write",))
+def learn_of_election(stage: Stage, since: int) -> None:
+    """Let broker 0 go on until it knows that broker 1 leads, and pause it again."""
+    zero = stage.brokers[0]
+    if stage.has_remedy:
+        Timer(PAUSE_SECONDS, zero.resume).start()
+        for broker in stage.brokers:
+            stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, broker, "the election")
+        stage.tell("remedy: the next election waits until all brokers name broker 1; then broker 0 pauses again")
+    else:
+        zero.resume()
+        zero.log.wait_for(rf"Follower {stage.topic}-0 .*starts at leader epoch 1", since)
+        Event().wait(PARKED_SECONDS)
+        stage.tell("control: broker 0 learns of this election before the next one")
+    zero.pause()
+    Event().wait(PARKED_SECONDS)
+
+
+REPRODUCTION = Reproduction(play, ("lost_write",), remedy_leaves=())

@@ -7,17 +7,23 @@ Source: GroupCoordinatorService.handleTopicsDeletion and KafkaApis.fetchOffsetsF
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import replace
 
 from logproof.systems.findings import coordinators
 from logproof.systems.findings.stage import CLIENT, READ_SECONDS, UNNOTICED_CRASHES, NoVerdict, Reproduction, Stage
 from logproof.systems.kafka_client import requests
+from logproof.systems.kafka_client.client import connect
+from logproof.systems.system import ClientSettings, Refused
 
 OLD, NEW = 50, range(100)
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the group's coordinator is up when the topic is deleted."""
+    """Play one round. In the control, the group's coordinator is up when the topic is deleted.
+
+    The remedy deletes the offset. Brokers refuse that while the topic doesn't exist, which is shown, too.
+    """
     settings = replace(CLIENT, group=f"group-of-{stage.topic}")
     stage.create_topic((0, 1, 2))
     port = stage.brokers[0].port
@@ -31,9 +37,19 @@ def play(stage: Stage) -> None:
     else:
         stage.crash_and_delete_topic(coordinator)
     stage.cluster.wait_until_up()
+    if stage.has_remedy:
+        try:
+            delete_offset(stage, settings.group)
+        except Refused as error:
+            stage.tell(f"without the topic, the offset can't be deleted: {error}")
     coordinators.retry(lambda: stage.create_topic((0, 1, 2)))
     coordinators.retry(lambda: requests.find_coordinator(port, settings.group))
     stage.tell("all brokers are up, and the topic is made again under the same name")
+    if stage.has_remedy:
+        if peek_at_offset(stage, settings) != OLD:
+            raise NoVerdict("the offset has not survived, so the remedy had nothing to avert")
+        coordinators.retry(lambda: delete_offset(stage, settings.group))
+        stage.tell(f"remedy: offset {OLD} has survived, and is deleted before a consumer starts")
 
     producer, consumer = stage.client(), stage.client(settings)
     if producer.send(stage.key, NEW).type != "ok":
@@ -46,4 +62,16 @@ def play(stage: Stage) -> None:
     stage.read_everything()
 
 
-REPRODUCTION = Reproduction(play, settings=UNNOTICED_CRASHES)
+def delete_offset(stage: Stage, group: str) -> None:
+    """Ask the coordinator of a group to delete its offset of the topic."""
+    coordinator = coordinators.retry(lambda: requests.find_coordinator(stage.brokers[0].port, group))
+    requests.delete_offset(stage.brokers[coordinator].port, group, stage.topic)
+
+
+def peek_at_offset(stage: Stage, settings: ClientSettings) -> int | None:
+    """The committed offset of a group, as an administrator sees it. The history doesn't have this."""
+    with closing(connect(stage.cluster.endpoint, settings)) as client:
+        return client.committed_offsets([stage.key])[stage.key]
+
+
+REPRODUCTION = Reproduction(play, settings=UNNOTICED_CRASHES, remedy_leaves=())

@@ -13,11 +13,16 @@ ACCEPT_SECONDS = 60.0
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the group has accepted a record before the others arrive."""
+    """Play one round. In the control, the group has accepted a record before the others arrive.
+
+    The remedy is share.auto.offset.reset=earliest.
+    """
     group = f"group-of-{stage.topic}"
     zero, _, two = stage.brokers
     begin = two.log.end()
     stage.create_topic((0, 1, 2))
+    if stage.has_remedy:
+        stage.begin_at_earliest(group)
     member = stage.begin_share_group(group, zero)
     if stage.is_control:
         stage.enqueue(FIRST)
@@ -36,4 +41,4 @@ def play(stage: Stage) -> None:
     stage.tell(f"the group was given {len(set(found) & set(RECORDS))} of these records, and then new ones")
 
 
-REPRODUCTION = Reproduction(play, model=MODEL)
+REPRODUCTION = Reproduction(play, model=MODEL, remedy_leaves=())

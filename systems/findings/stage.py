@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from threading import Event as Flag
 from threading import Thread
+from typing import Literal
 
 from logproof.checkers.clock import now
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
@@ -27,6 +28,8 @@ from logproof.systems.workload.operations import Outcome, invoke_value, run_send
 from logproof.systems.workload.recorded_client import RecordedClient
 from logproof.systems.workload.schedule import Operation
 
+Case = Literal["bug", "control", "remedy"]
+"""How a story is played: as it is, without the step that triggers the bug, or with the remedy of its page."""
 UNNOTICED_CRASHES: Mapping[str, str] = {"broker.session.timeout.ms": "20000"}
 """The setting with which the crash of a broker leads to elections only after 20 s, and not after 9 s.
 
@@ -78,18 +81,24 @@ class Reproduction:
     """The source of a Java class that the brokers load."""
     prepare: Callable[[KafkaCluster], None] = lambda _: None
     """Prepares a new cluster before the first round."""
+    remedy_leaves: tuple[str, ...] | None = None
+    """The anomalies that remain with the remedy of the finding's page. None if the story can't be played with it.
+
+    A remedy may avert the harm and leave the wrong answer, which then shows that the bug was triggered.
+    """
 
 
 class Stage:
-    """One round with its own topic. With `is_control`, the step that triggers the bug is left out."""
+    """One round with its own topic."""
 
     def __init__(
-        self, cluster: KafkaCluster, topic: str, recorder: Recorder, tell: Callable[[str], None], *, is_control: bool
+        self, cluster: KafkaCluster, topic: str, recorder: Recorder, tell: Callable[[str], None], case: Case = "bug"
     ) -> None:
         self.cluster = cluster
         self.topic = topic
         self.tell = tell
-        self.is_control = is_control
+        self.is_control = case == "control"
+        self.has_remedy = case == "remedy"
         self.recorder = recorder
         self._clients: list[RecordedClient] = []
         self._producers: list[JavaProducer] = []
@@ -216,6 +225,11 @@ class Stage:
         member = ShareMember(self.cluster.endpoint_without(*avoided), group, self.topic, self.recorder)
         self._members.append(member)
         return member
+
+    def begin_at_earliest(self, share_group: str) -> None:
+        """Let a share group without a start offset begin at the first record."""
+        requests.configure_group(self.brokers[0].port, share_group, "share.auto.offset.reset", "earliest")
+        self.tell("remedy: the group has share.auto.offset.reset=earliest")
 
     def begin_share_group(self, group: str, leader: Broker) -> ShareMember:
         """Create the first member of a new share group, and wait until the leader has initialized the group."""

@@ -1,3 +1,4 @@
+import java.util.Map;
 import java.util.Properties;
 import java.util.Scanner;
 import java.util.concurrent.locks.LockSupport;
@@ -10,7 +11,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * Apache Kafka's own producer with its default settings. Reads values from its input, one a line, sends each at once to
  * partition 0 of a topic, and says what became of it: "VALUE offset OFFSET" or "VALUE failed EXCEPTION". Also says how
  * many requests have no answer yet, whenever that changes: "in flight COUNT". Ends with its input. The key of each
- * record is so long that the record fills a batch.
+ * record is so long that the record fills a batch. With a transactional.id, a line may also be "begin", "commit" or
+ * "abort", which is answered with "done".
  *
  * Arguments: bootstrap servers, topic, other settings as NAME=VALUE.
  */
@@ -28,8 +30,18 @@ public class NumberProducer {
         try (Scanner input = new Scanner(System.in);
                 KafkaProducer<String, String> producer = new KafkaProducer<>(settings)) {
             watchRequestsInFlight(producer);
+            if (settings.containsKey("transactional.id")) {
+                producer.initTransactions();
+            }
+            Map<String, Runnable> steps = Map.of("begin", producer::beginTransaction,
+                "commit", producer::commitTransaction, "abort", producer::abortTransaction);
             while (input.hasNextLine()) {
                 String value = input.nextLine();
+                if (steps.containsKey(value)) {
+                    steps.get(value).run();
+                    System.out.println("done");
+                    continue;
+                }
                 producer.send(new ProducerRecord<>(arguments[1], 0, key, value), (metadata, error) ->
                     System.out.println(value + (error == null
                         ? " offset " + metadata.offset()

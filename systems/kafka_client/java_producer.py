@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Literal
 
 from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.faults.process import Service
@@ -47,3 +48,9 @@ class JavaProducer(Service):
             _, outcome, what = line.split(" ", 2)
             results.append(SendResult("ok", int(what)) if outcome == "offset" else SendResult("info", error=what))
         return results
+
+    def transaction(self, step: Literal["begin", "commit", "abort"]) -> None:
+        """Begin or end a transaction, which needs a `transactional.id`. Raises TimeoutError unless that succeeds."""
+        since = self.log.end()
+        self.write_line(step)
+        self.log.wait_for("^done$", since, ANSWER_SECONDS)

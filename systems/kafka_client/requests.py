@@ -24,6 +24,8 @@ CORRELATION_ID_BYTES = 4
 ELECTION_NOT_NEEDED = 84
 METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 3, 8, 9, 10
 CREATE_TOPICS, DELETE_TOPICS, ELECT_LEADERS, ALTER_PARTITION_REASSIGNMENTS = 19, 20, 43, 45
+INCREMENTAL_ALTER_CONFIGS, OFFSET_DELETE = 44, 47
+GROUP_RESOURCE = 32
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,12 +198,25 @@ def commit_offsets(port: int, group: str, topic: str, offsets: Sequence[int], pa
     body = _text(group) + struct.pack(">i", -1) + _text("") + struct.pack(">i", 1) + _text(topic)
     entries = b"".join(struct.pack(">iqh", partition, offset, 0) for offset in offsets)
     answer = ask(port, OFFSET_COMMIT, 5, body + struct.pack(">i", len(offsets)) + entries)
+    _require_all_partitions(answer, f"commit of {group}")
+
+
+def delete_offset(port: int, group: str, topic: str) -> None:
+    """Delete the committed offset of partition 0, as `kafka-consumer-groups.sh --delete-offsets` does."""
+    answer = ask(port, OFFSET_DELETE, 0, _text(group) + struct.pack(">i", 1) + _text(topic) + _ids([0]))
+    require_success(answer.number("h"), f"deletion of the offsets of {group}")
+    _require_all_partitions(answer, f"deletion of the offset of {group} for {topic}")
+
+
+def configure_group(port: int, group: str, name: str, value: str) -> None:
+    """Change a setting of a group, as `kafka-configs.sh --group` does."""
+    change = struct.pack(">i", 1) + _text(name) + b"\0" + _text(value)
+    answer = ask(
+        port, INCREMENTAL_ALTER_CONFIGS, 0, struct.pack(">ib", 1, GROUP_RESOURCE) + _text(group) + change + b"\0"
+    )
     answer.number("i")
-    for _ in range(answer.length()):
-        answer.text()
-        for _ in range(answer.length()):
-            answer.number("i")
-            require_success(answer.number("h"), f"commit of {group}")
+    assert answer.length() == 1
+    require_success(answer.number("h"), f"{name}={value} for {group}")
 
 
 def fetch_all_offsets(port: int, groups: Sequence[str]) -> None:
@@ -216,6 +231,16 @@ def compact_length(count: int) -> bytes:
     while value > 0x7F:
         encoded, value = encoded + bytes([value & 0x7F | 0x80]), value >> 7
     return encoded + bytes([value])
+
+
+def _require_all_partitions(answer: Answer, what: str) -> None:
+    """Read the throttle time and the errors of all partitions. Raises Refused with the first."""
+    answer.number("i")
+    for _ in range(answer.length()):
+        answer.text()
+        for _ in range(answer.length()):
+            answer.number("i")
+            require_success(answer.number("h"), what)
 
 
 def _text(text: str) -> bytes:

@@ -6,12 +6,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 
 from logproof.checkers.clock import now
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.history.history import Json
 from logproof.systems.kafka_client.client import COMMITTED
-from logproof.systems.system import Client, ClientSettings
+from logproof.systems.system import Client, ClientSettings, Isolation
 from logproof.systems.workload.operations import Outcome, invoke_value, perform
 from logproof.systems.workload.schedule import Operation
 
@@ -31,9 +32,10 @@ class RecordedClient:
         self._recorder = recorder
         self._client = connect(settings)
 
-    def reopen(self) -> None:
-        """Close the client and continue with a new one, like an application that restarts."""
+    def reopen(self, isolation: Isolation | None = None) -> None:
+        """Close the client and continue with a new one, like an application that restarts, perhaps at another level."""
         self._client.close()
+        self._settings = replace(self._settings, isolation=isolation or self._settings.isolation)
         self._client = self._connect(self._settings)
 
     def close(self) -> None:

@@ -75,7 +75,7 @@ NO_VERDICT = Round(problem="TimeoutError: nobody was elected")
 def test_the_exit_code_says_whether_a_run_has_shown_what_it_was_to_show(
     rounds: list[Round], code: int, control_code: int
 ) -> None:
-    assert (code, control_code) == (exit_code(rounds, is_control=False), exit_code(rounds, is_control=True))
+    assert (code, control_code) == (exit_code(rounds, expects_clean=False), exit_code(rounds, expects_clean=True))
 
 
 def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -87,7 +87,7 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
     assert "  round 1:\n    SEEN; verdict of the history: violated\n" in text
     assert "\n    lost_write: An acknowledged message was never polled" in text
     assert "  round 2:\n    no verdict: TimeoutError: nobody was elected\n" in text
-    assert text.endswith("seen in 1 of 3 rounds; without any fault: 1; without a verdict: 1")
+    assert text.endswith("seen in 1 of 3 rounds; clean: 1; without a verdict: 1")
 
 
 @pytest.mark.parametrize(
@@ -95,6 +95,8 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
     [
         (("returning-leader", "--reproduce", "--rounds", "0"), "--rounds 0: must be 1 or more"),
         (("returning-leader", "--reproduce", "--kafka", "newest"), "'newest' is not a version of Apache Kafka"),
+        (("returning-leader", "--remedy"), "--remedy needs --reproduce"),
+        (("deaf-broker", "--reproduce", "--remedy"), "the remedy of deaf-broker can't be played"),
     ],
 )
 def test_what_can_not_be_reproduced_is_an_error(

@@ -1,4 +1,4 @@
-"""Reproduces a finding on a cluster on this machine, for `logproof findings NAME --reproduce`."""
+"""Reproduces a finding on this machine, for `logproof findings NAME --reproduce`."""
 
 from __future__ import annotations
 
@@ -10,36 +10,55 @@ from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.cli.record import interrupt_on_sigterm
 from logproof.reports.history_verdict.explanation import explanation
+from logproof.reproductions.catalogue import STORIES
+from logproof.reproductions.story import reproduce_story
 from logproof.specs.findings import Finding
 from logproof.systems.brokers.kafka_cluster import SETTINGS
 from logproof.systems.findings.reproduce import REPRODUCTIONS, Request, Round, reproduce
+from logproof.systems.findings.stage import Case
 
 
 def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
     """Reproduce a finding, and report in how many rounds it was seen. Returns the exit code."""
     if arguments.rounds < 1:
         raise UserError(f"--rounds {arguments.rounds}: must be 1 or more")
-    reproduction = REPRODUCTIONS[finding.name]
-    request = Request(arguments.kafka, arguments.rounds, arguments.control, arguments.out)
-    kind = f"{finding.name}, control" if request.is_control else finding.name
-    print(f"{kind}: Apache Kafka {request.version}, one controller and three brokers")
-    print(f"settings that are not Kafka's defaults: {format_settings({**SETTINGS, **reproduction.settings})}")
+    case: Case = "control" if arguments.control else "remedy" if arguments.remedy else "bug"
+    request = Request(arguments.kafka, arguments.rounds, case, arguments.out)
+    kind = finding.name if case == "bug" else f"{finding.name}, {case}"
+    subject, playing = prepare(finding.name, request)
+    print(f"{kind}: {subject}")
     rounds = []
     with interrupt_on_sigterm():
-        for played in reproduce(reproduction, request, lambda text: print(f"  {text}")):
+        for played in playing:
             rounds.append(played)
             print("\n    ".join([f"  round {len(rounds)}:", *describe_round(played)]))
     seen, clean = sum(each.was_seen for each in rounds), sum(each.is_clean for each in rounds)
     unknown = sum(each.result is None for each in rounds)
-    counts = f"seen in {seen} of {quantity(len(rounds), 'round')}; without any fault: {clean}"
+    counts = f"seen in {seen} of {quantity(len(rounds), 'round')}; clean: {clean}"
     print(f"{kind}: {counts}; without a verdict: {unknown}")
-    return exit_code(rounds, is_control=request.is_control)
+    return exit_code(rounds, expects_clean=case != "bug")
 
 
-def exit_code(rounds: Sequence[Round], *, is_control: bool) -> int:
+def prepare(name: str, request: Request) -> tuple[str, Iterator[Round]]:
+    """What a finding is reproduced on, and the rounds, which are played when they are asked for."""
+
+    def tell(text: str) -> None:
+        print(f"  {text}")
+
+    if name in STORIES:
+        story = STORIES[name]
+        cluster = "" if story.kafka_settings is None else f" with {describe_cluster(request, story.kafka_settings)}"
+        return story.installed() + cluster, reproduce_story(story, request, tell)
+    reproduction = REPRODUCTIONS[name]
+    if request.case == "remedy" and reproduction.remedy_leaves is None:
+        raise UserError(f"the remedy of {name} can't be played; those of all findings that lose records can")
+    return describe_cluster(request, reproduction.settings), reproduce(reproduction, request, tell)
+
+
+def exit_code(rounds: Sequence[Round], *, expects_clean: bool) -> int:
     """0 if the rounds have the expected result, 1 if not, and 2 if rounds without a verdict leave this open."""
-    as_expected = all(each.is_clean for each in rounds) if is_control else any(each.was_seen for each in rounds)
-    refuted = any(each.result is not None and not each.is_clean for each in rounds) if is_control else False
+    as_expected = all(each.is_clean for each in rounds) if expects_clean else any(each.was_seen for each in rounds)
+    refuted = expects_clean and any(each.result is not None and not each.is_clean for each in rounds)
     if as_expected:
         return 0
     return 2 if not refuted and any(each.result is None for each in rounds) else 1
@@ -51,12 +70,18 @@ def describe_round(played: Round) -> Iterator[str]:
         yield f"no verdict: {played.problem}"
         return
     yield f"{'SEEN' if played.was_seen else 'not seen'}; verdict of the history: {played.result.verdict}"
+    if played.is_clean and played.result.forbidden:
+        yield "the remedy has averted the harm, and leaves only this:"
     yield from (f"{name}: {EXPLANATIONS[name]}" for name in played.result.forbidden)
     for model in played.result.linearizabilities:
         if model.verdict == "violated" and not played.result.forbidden:
             yield from "\n".join(explanation(played.history, model, everything=False)).strip().splitlines()
 
 
-def format_settings(settings: Mapping[str, str]) -> str:
-    """Format settings on one line."""
-    return ", ".join(f"{name}={value}" for name, value in settings.items())
+def describe_cluster(request: Request, settings: Mapping[str, str]) -> str:
+    """A cluster of Apache Kafka with additional settings, on two lines."""
+    changed = ", ".join(f"{name}={value}" for name, value in {**SETTINGS, **settings}.items())
+    return (
+        f"Apache Kafka {request.version}, one controller and three brokers\n"
+        f"settings that are not Kafka's defaults: {changed}"
+    )

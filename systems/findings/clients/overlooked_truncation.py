@@ -19,7 +19,10 @@ SETTINGS = {"unclean.leader.election.enable": "true", "min.insync.replicas": "1"
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, broker 0 has no records that broker 1 lacks, so its log is shorter."""
+    """Play one round. In the control, broker 0 has no records that broker 1 lacks, so its log is shorter.
+
+    The remedy starts the consumer again after the second election, from before the first one.
+    """
     zero, one, two = stage.brokers
     stage.create_topic((0, 1), SETTINGS)
     stage.enqueue(BOTH)
@@ -38,10 +41,16 @@ def play(stage: Stage) -> None:
 
     replace_leader(stage, one, zero)
     stage.enqueue(LATER)
-    rest = consumer.read_until(LATER[-1])[len(first) :]
+    stage.tell("broker 1 is down; broker 0 is elected")
+    if stage.has_remedy:
+        consumer.kill()
+        consumer.log.path.unlink()
+        consumer.start()
+        stage.tell("remedy: the consumer starts again at the beginning of the log")
+    rest = consumer.read_until(LATER[-1])[0 if stage.has_remedy else len(first) :]
     record_reads(stage, rest)
     record_end(stage)
-    stage.tell(f"broker 1 is down; broker 0 is elected, and the consumer goes on with {rest}")
+    stage.tell(f"the consumer goes on with {rest}")
 
 
 def replace_leader(stage: Stage, old: Broker, new: Broker) -> None:
@@ -67,4 +76,4 @@ def record_end(stage: Stage) -> None:
     stage.recorder.record(Event("ok", "consumer", "drain", [], fields={"key": stage.key}))
 
 
-REPRODUCTION = Reproduction(play, model=MODEL)
+REPRODUCTION = Reproduction(play, model=MODEL, remedy_leaves=())

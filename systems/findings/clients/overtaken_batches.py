@@ -22,6 +22,7 @@ SETTINGS: Mapping[str, str] = {
     "delivery.timeout.ms": "45000",
 }
 """Shorter times than the defaults of five minutes, 30 s and two minutes, so that a round takes about a minute."""
+REMEDY_IN_FLIGHT = 1
 PRODUCE = 0
 APART_SECONDS = 3.0
 """The time between the oldest batch in flight and the others. The oldest times out so much earlier."""
@@ -30,16 +31,20 @@ ANSWER_SECONDS = 0.7
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the producer sends no more until it has the answers."""
+    """Play one round. In the control, the producer sends no more until it has the answers.
+
+    The remedy is one batch in flight.
+    """
     _, one, two = stage.brokers
     stage.create_topic((0, 1, 2))
     stage.reassign((1, 0, 2), two)
-    producer = stage.java_producer(SETTINGS)
+    in_flight = REMEDY_IN_FLIGHT if stage.has_remedy else len(OLDEST) + len(IN_FLIGHT)
+    producer = stage.java_producer({**SETTINGS, "max.in.flight.requests.per.connection": str(in_flight)})
     if stage.send(producer, FIRST).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
 
-    oldest, others = send_without_answers(stage, producer)
-    stage.tell("the records 1 to 5 are written and replicated, but the answers of broker 0 are lost")
+    oldest, others = send_without_answers(stage, producer, in_flight)
+    stage.tell(f"the records up to {in_flight} are written and replicated, but the answers of broker 0 are lost")
 
     begin = one.log.end()
     stage.elect_preferred_leader(two)
@@ -55,9 +60,12 @@ def play(stage: Stage) -> None:
     stage.read_everything()
 
 
-def send_without_answers(stage: Stage, producer: JavaProducer) -> tuple[Future[Outcome], Future[Outcome]]:
-    """Send five batches, whose answers are lost. Returns the outcomes of the oldest and of the others.
+def send_without_answers(
+    stage: Stage, producer: JavaProducer, in_flight: int
+) -> tuple[Future[Outcome], Future[Outcome]]:
+    """Send five batches. The answers to those in flight are lost.
 
+    Returns the outcomes of the oldest and of the others.
     The producer has just asked for metadata before, so it does not ask on the connection whose answers are lost.
     """
     leader = stage.brokers[0]
@@ -69,11 +77,11 @@ def send_without_answers(stage: Stage, producer: JavaProducer) -> tuple[Future[O
         oldest = stage.in_background(lambda: stage.send(producer, OLDEST, "oldest"))
         Event().wait(APART_SECONDS)
         others = stage.in_background(lambda: stage.send(producer, IN_FLIGHT, "in flight"))
-        replicated = rf"{stage.topic}-0 .*High watermark updated .* to \(offset={IN_FLIGHT.stop},"
+        replicated = rf"{stage.topic}-0 .*High watermark updated .* to \(offset={OLDEST.start + in_flight},"
         leader.log.wait_for(replicated, begin)
     finally:
         stage.cluster.proxies[0].lose_answers(None)
     return oldest, others
 
 
-REPRODUCTION = Reproduction(play, ("duplicate",), needs_proxies=True)
+REPRODUCTION = Reproduction(play, ("duplicate",), needs_proxies=True, remedy_leaves=())

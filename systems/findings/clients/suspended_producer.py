@@ -18,23 +18,29 @@ SUSPENDED_SECONDS = 31.0
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, broker 1 is elected without a restart before."""
+    """Play one round. In the control, broker 1 is elected without a restart before.
+
+    The remedy is one batch in flight.
+    """
     zero, one, two = stage.brokers
     partition = f"{stage.topic}-0"
     stage.create_topic((0, 1, 2))
-    producer = stage.java_producer()
+    in_flight = 1 if stage.has_remedy else len(IN_FLIGHT)
+    producer = stage.java_producer({"max.in.flight.requests.per.connection": str(in_flight)})
     if stage.send(producer, FIRST).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
 
     zero.pause()
-    begin = zero.log.end()
+    begin, sent = zero.log.end(), producer.log.end()
     sending = stage.in_background(lambda: stage.send(producer, IN_FLIGHT))
-    producer.log.wait_for(f"^in flight {len(IN_FLIGHT)}$")
+    producer.log.wait_for(f"^in flight {in_flight}$", sent)
     producer.pause()
     suspended = now()
     zero.resume()
-    zero.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.stop},", begin)
-    stage.tell("five batches are written and replicated; the producer is suspended before it reads the answers")
+    zero.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
+    stage.tell(
+        "all batches in flight are written and replicated; the producer is suspended before it reads the answers"
+    )
 
     if not stage.is_control:
         one.restart()
@@ -53,4 +59,4 @@ def play(stage: Stage) -> None:
     stage.read_everything()
 
 
-REPRODUCTION = Reproduction(play, ("duplicate",))
+REPRODUCTION = Reproduction(play, ("duplicate",), remedy_leaves=())

@@ -22,7 +22,7 @@ READ_SECONDS = 60.0
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the consumer has group.protocol=classic."""
+    """Play one round. In the control, the consumer has group.protocol=classic. The remedy repeats the commit."""
     stage.create_topic((0, 1, 2))
     producer = stage.client()
     protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
@@ -34,7 +34,12 @@ def play(stage: Stage) -> None:
         raise NoVerdict("offset 10 could not be committed")
     stage.tell(f"a consumer with group.protocol={protocol} has read all records, and has committed offset 10")
 
-    Flag().wait(QUIET_SECONDS)
+    Flag().wait(QUIET_SECONDS / 2)
+    if stage.has_remedy:
+        if consumer.commit().type != "ok":
+            raise NoVerdict("offset 10 could not be committed again")
+        stage.tell("remedy: after half of the retention time, the consumer commits the same offset again")
+    Flag().wait(QUIET_SECONDS / 2)
     if consumer.fetch(stage.key) != 10:
         raise NoVerdict("the committed offset was gone before the restart")
     stage.tell(f"no records come for {QUIET_SECONDS:.0f} s; the committed offset is still 10")
@@ -58,4 +63,5 @@ REPRODUCTION = Reproduction(
         "offsets.retention.minutes": str(RETENTION_MINUTES),
         "offsets.retention.check.interval.ms": "1000",
     },
+    remedy_leaves=(),
 )

@@ -15,6 +15,7 @@ from logproof.systems.brokers.kafka_cluster import Broker
 from logproof.systems.findings import coordinators
 from logproof.systems.findings.stage import CLIENT, NoVerdict, Stage
 from logproof.systems.kafka_client import requests
+from logproof.systems.system import Isolation
 from logproof.systems.workload.recorded_client import RecordedClient
 
 OFFSETS = "__consumer_offsets"
@@ -52,9 +53,9 @@ def commit(stage: Stage, consumer: RecordedClient) -> None:
     stage.tell(f"a group has committed offset {COMMITTED}; records {COMMITTED} to {END - 1} wait for it")
 
 
-def restart(stage: Stage, consumer: RecordedClient) -> None:
+def restart(stage: Stage, consumer: RecordedClient, isolation: Isolation | None = None) -> None:
     """Start the consumer again, which begins at its committed offset, and let it read to the end."""
-    consumer.reopen()
+    consumer.reopen(isolation)
     offset = consumer.fetch(stage.key)
     consumer.assign(stage.key)
     stage.tell(f"the consumer starts again; the coordinator says that the group has committed {offset}")

@@ -48,7 +48,10 @@ def prepare(cluster: KafkaCluster) -> None:
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the high watermark moves when the coordinator is active."""
+    """Play one round. In the control, the high watermark moves when the coordinator is active.
+
+    The remedy is a commit of another group, once a consumer has been refused.
+    """
     zero, one, _ = stage.brokers
     proxy = stage.cluster.proxies[one.number]
     consumer = last_commit.prepare_group(stage)
@@ -77,6 +80,11 @@ def play(stage: Stage) -> None:
     default = stage.client(replace(CLIENT, group=f"group-of-{stage.topic}", timeout_seconds=ANSWER_SECONDS))
     outcome = default.run(Operation("fetch", keys=(stage.key,)))
     stage.tell(f"a consumer with default settings asks for the committed offset: {outcome.error or outcome.value}")
+    if stage.has_remedy:
+        if outcome.type == "ok":
+            raise NoVerdict("the coordinator has missed nothing, so the remedy had nothing to avert")
+        requests.commit_offsets(one.port, FILLER, FILLER, [0])
+        stage.tell("remedy: another group of the same partition commits")
     last_commit.restart(stage, consumer)
     last_commit.read_more(stage, consumer)
 
@@ -105,4 +113,5 @@ REPRODUCTION = Reproduction(
     settings={"offsets.topic.num.partitions": "1"},
     needs_proxies=True,
     prepare=prepare,
+    remedy_leaves=(),
 )

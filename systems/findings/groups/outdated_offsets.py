@@ -7,6 +7,8 @@ Source: CoordinatorLoaderImpl and GroupCoordinatorService.fetchOffsets of Apache
 
 from __future__ import annotations
 
+from threading import Timer
+
 from logproof.systems.findings import coordinators
 from logproof.systems.findings.groups import last_commit
 from logproof.systems.findings.groups.last_commit import OFFSETS
@@ -14,10 +16,15 @@ from logproof.systems.findings.stage import UNNOTICED_CRASHES, Reproduction, Sta
 from logproof.systems.kafka_client import requests
 
 MOVE_SECONDS = 60.0
+PAUSE_SECONDS = 3.0
+"""With the remedy, the consumer waits for the follower, which goes on after this time."""
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, no broker pauses, and the consumer starts when the high watermark has moved."""
+    """Play one round. In the control, no broker pauses, and the consumer starts when the high watermark has moved.
+
+    The remedy is a consumer that asks for stable offsets. The old one only asks, which shows the wrong answer.
+    """
     zero, one, two = stage.brokers
     consumer = last_commit.prepare_group(stage, two)
     begin = one.log.end()
@@ -31,7 +38,12 @@ def play(stage: Stage) -> None:
         stage.tell("another broker is the coordinator now, and both followers have copied its log")
     else:
         stage.tell("a follower pauses; another broker is elected, and is the coordinator now")
-    last_commit.restart(stage, consumer)
+    if stage.has_remedy:
+        consumer.reopen()
+        stage.tell(f"a client that doesn't ask for stable offsets is told {consumer.fetch(stage.key)}")
+        Timer(PAUSE_SECONDS, two.resume).start()
+        stage.tell("remedy: the consumer has isolation.level=read_committed")
+    last_commit.restart(stage, consumer, "read_committed" if stage.has_remedy else None)
     two.resume()
     last_commit.read_more(stage, consumer)
 
@@ -40,4 +52,5 @@ REPRODUCTION = Reproduction(
     play,
     ("poll_skip", "committed_offset_regression"),
     settings={"offsets.topic.num.partitions": "1", **UNNOTICED_CRASHES},
+    remedy_leaves=("committed_offset_regression",),
 )

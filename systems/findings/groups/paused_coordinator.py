@@ -22,7 +22,10 @@ SEND_SECONDS = 1.0
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the consumers are new, so they look for the coordinator first."""
+    """Play one round. In the control, the consumers are new, so they look for the coordinator first.
+
+    The remedy is that the one that reads subscribes. The other one only asks, which shows the wrong answer.
+    """
     zero, one, two = stage.brokers
     group = f"group-of-{stage.topic}"
     stage.create_topic((1, 2, 0))
@@ -47,7 +50,11 @@ def play(stage: Stage) -> None:
     if stage.is_control:
         asking, starting = stage.client(settings, zero), stage.client(settings, zero)
     answer = stage.in_background(lambda: asking.run(Operation("fetch", keys=(stage.key,))))
-    starting.assign(stage.key)
+    if stage.has_remedy:
+        starting.subscribe(stage.key)
+        stage.tell("remedy: the consumer that takes over subscribes")
+    else:
+        starting.assign(stage.key)
     Flag().wait(SEND_SECONDS)
     zero.resume()
     stage.tell(f"the old coordinator goes on; a consumer that has asked meanwhile is told {answer.result().value}")
@@ -64,5 +71,8 @@ def read_first(stage: Stage, consumer: RecordedClient) -> None:
 
 
 REPRODUCTION = Reproduction(
-    play, ("poll_skip", "committed_offset_regression"), settings={"offsets.topic.num.partitions": "1"}
+    play,
+    ("poll_skip", "committed_offset_regression"),
+    settings={"offsets.topic.num.partitions": "1"},
+    remedy_leaves=("committed_offset_regression",),
 )

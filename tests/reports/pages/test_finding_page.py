@@ -10,7 +10,7 @@ from logproof.specs.findings import FINDINGS
 from tests.command_line import logproof
 from tests.reports.pages.parsed_page import Page
 
-WITHOUT_SPEC = {"deaf-broker", "early-upgrade", "orphaned-remote-data"}
+WITHOUT_SPEC = {finding.name for finding in FINDINGS if finding.spec is None}
 
 
 @pytest.mark.parametrize("name", [finding.name for finding in FINDINGS])
@@ -21,7 +21,9 @@ def test_a_finding_has_a_page(name: str, tmp_path: Path) -> None:
     page = Page(file.read_text(encoding="utf-8"))
     headings = {text for tag, text in page.texts if tag == "h2"}
     assert headings == {
-        "On an unmodified cluster",
+        "On the unmodified system",
         *(() if name in WITHOUT_SPEC else ("In the spec, with Kafka's rule",)),
     }
     assert any(attributes.get("class") == "wrong" for _, attributes in page.elements)
+    assert {text for tag, text in page.texts if tag == "h3"} >= {"Cause", "Proposed change"}
+    assert not any(attributes.get("href", "").endswith(".md") for _, attributes in page.elements)

@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.verdict import UserError
+from logproof.reproductions.catalogue import STORIES
 from logproof.specs.findings import FINDINGS
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.brokers.kafka_install import installed_jars, java
@@ -21,18 +23,40 @@ from logproof.systems.findings.groups.forgotten_owner import record_owners
 from logproof.systems.findings.reproduce import REPRODUCTIONS, Request, check_round, history_path, play, reproduce
 from logproof.systems.findings.stage import NoVerdict, Reproduction, Stage
 from logproof.systems.workload.operations import Outcome
+from tests.checkers.history.test_recordings import FOLDER as RECORDINGS
 
 VERSION = "4.4.0"
 
 
 def test_every_finding_can_be_reproduced() -> None:
-    assert {finding.name for finding in FINDINGS} == set(REPRODUCTIONS)
+    assert {finding.name for finding in FINDINGS} == {*REPRODUCTIONS, *STORIES}
+
+
+def test_the_remedies_of_all_findings_that_lose_records_were_tried_and_can_be_played():
+    losing = [finding for finding in FINDINGS if finding.loses_records]
+    playable = {*STORIES, *(name for name, one in REPRODUCTIONS.items() if one.remedy_leaves is not None)}
+    assert [one.name for one in losing if not one.with_remedy or one.name not in playable] == []
+
+
+@pytest.mark.parametrize(
+    ("file", "outcome"),
+    [
+        (FOLDER / "findings/forgotten_offsets.jsonl.zst", (True, False, False)),  # it skips records, too
+        (FOLDER / "findings/rewound_offsets.jsonl.zst", (False, True, False)),  # only the offset is wrong
+        (FOLDER / "findings/returning_leader.jsonl.zst", (False, False, False)),
+        (FOLDER / "findings/reused_topic_name.jsonl.zst", (False, False, False)),  # a violation without an anomaly
+        (RECORDINGS / "reads_from_the_start_again.jsonl", (False, False, True)),
+    ],
+)
+def test_a_remedy_must_leave_the_wrong_answer_and_nothing_else(file, outcome):
+    found = check_round(REPRODUCTIONS["forgotten-offsets"], file, "remedy")
+    assert (found.was_seen, found.is_clean, found.problem is not None) == outcome
 
 
 def test_several_rounds_have_a_history_each() -> None:
     out = Path("folder/a.jsonl.zst")
-    assert Path("folder/a.jsonl.zst") == history_path(Request(VERSION, 1, is_control=False, out=out), 1)
-    assert Path("folder/a-2.jsonl.zst") == history_path(Request(VERSION, 3, is_control=False, out=out), 2)
+    assert Path("folder/a.jsonl.zst") == history_path(Request(VERSION, 1, out=out), 1)
+    assert Path("folder/a-2.jsonl.zst") == history_path(Request(VERSION, 3, out=out), 2)
 
 
 def test_a_group_belongs_to_the_partition_that_kafka_computes() -> None:
@@ -50,14 +74,14 @@ def wait_in_vain(stage: Stage) -> None:
 def test_a_round_in_which_something_does_not_happen_has_no_verdict(tmp_path: Path) -> None:
     cluster = KafkaCluster(VERSION)
     with Recorder(tmp_path / "h") as recorder:
-        stage = Stage(cluster, "t1", recorder, print, is_control=False)
+        stage = Stage(cluster, "t1", recorder, print)
         assert "TimeoutError: node-0.log: no line with 'Leader' in 60 s" == play(Reproduction(wait_in_vain), stage)
 
 
 @pytest.mark.parametrize(("value", "was_seen"), [(0, True), (2, False)])
 def test_a_change_without_effect_is_seen(tmp_path: Path, value: int, was_seen: bool) -> None:  # noqa: FBT001 - a case
     with Recorder(tmp_path / "h") as recorder:
-        stage = Stage(KafkaCluster(VERSION), "t1", recorder, print, is_control=False)
+        stage = Stage(KafkaCluster(VERSION), "t1", recorder, print)
         stage.write("controller", "leader", 0)
         stage.write("controller", "leader", 2)
         assert value == stage.read("broker 0", "leader", lambda: value)
@@ -68,7 +92,7 @@ def test_a_change_without_effect_is_seen(tmp_path: Path, value: int, was_seen: b
 @pytest.mark.parametrize(("read", "was_seen"), [((0, 1, 2), False), ((0, 2), True), ((0, 1, 0, 1, 2), False)])
 def test_a_record_that_a_consumer_skips_is_seen(tmp_path: Path, read: tuple[int, ...], was_seen: bool) -> None:  # noqa: FBT001 - a case
     with Recorder(tmp_path / "h") as recorder:
-        stage = Stage(KafkaCluster(VERSION), "t1", recorder, print, is_control=False)
+        stage = Stage(KafkaCluster(VERSION), "t1", recorder, print)
         for value in range(3):
             for kind in ("invoke", "ok"):
                 recorder.record(Event(kind, "producer", "enqueue", value, fields={"key": stage.key}))
@@ -134,7 +158,7 @@ def test_a_topic_must_be_deleted_before_anybody_replaces_the_crashed_broker(
 
     monkeypatch.setattr(cluster, "delete_topic", delete)
     with Recorder(tmp_path / "h") as recorder:
-        stage = Stage(cluster, "t1", recorder, print, is_control=False)
+        stage = Stage(cluster, "t1", recorder, print)
         with pytest.raises(NoVerdict, match="only after an election") if "Leader" in message else nullcontext():
             stage.crash_and_delete_topic(brokers[0])  # type: ignore[arg-type]
     assert [True, False, False] == [broker.is_killed for broker in brokers]
@@ -142,14 +166,17 @@ def test_a_topic_must_be_deleted_before_anybody_replaces_the_crashed_broker(
 
 @pytest.mark.real
 @pytest.mark.parametrize("name", REPRODUCTIONS)
-def test_a_finding_is_seen_and_its_control_is_clean(name: str) -> None:
+def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(name: str) -> None:
     pytest.importorskip("confluent_kafka")
     try:
         installed_jars(VERSION), java()
     except UserError as error:
         pytest.skip(str(error))
     heard: list[str] = []
-    found = reproduce(REPRODUCTIONS[name], Request(VERSION, 3, is_control=False), heard.append)
+    found = reproduce(REPRODUCTIONS[name], Request(VERSION, 3), heard.append)
     assert [True] * 3 == [each.was_seen for each in found], heard
-    controls = list(reproduce(REPRODUCTIONS[name], Request(VERSION, 1, is_control=True), heard.append))
+    controls = list(reproduce(REPRODUCTIONS[name], Request(VERSION, 1, "control"), heard.append))
     assert [True] == [each.is_clean for each in controls], heard
+    if REPRODUCTIONS[name].remedy_leaves is not None:
+        remedied = reproduce(REPRODUCTIONS[name], Request(VERSION, 1, "remedy"), heard.append)
+        assert [True] == [each.is_clean for each in remedied], heard

@@ -1,0 +1,1 @@
+"""The findings outside Apache Kafka's own code, shown as a user would test them: with the calls of `history`."""

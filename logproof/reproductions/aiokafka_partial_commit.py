@@ -1,0 +1,98 @@
+"""The finding `aiokafka-partial-commit`: a transaction is committed although a broker has refused one of its records.
+
+The history describes the topic as a queue. A record is in it when its transaction was committed.
+
+Source: SendProduceReqHandler and MessageAccumulator.flush_for_commit of aiokafka.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import ExitStack
+from functools import partial
+from importlib import import_module
+from typing import Any
+
+from logproof.reproductions.story import Story, Trial, installed_package
+from logproof.systems.findings.stage import NoVerdict
+from logproof.systems.kafka_client import requests
+
+TRANSACTIONS = ((0, 1), (2, 3), (4, 5))
+"""Even values go to partition 0, odd ones to partition 1."""
+LARGE, BYTES_MAX = 3, 1_000
+"""The value whose record is too large for the topic."""
+READ_SECONDS = 60.0
+
+
+def play(trial: Trial) -> None:
+    """Play one round. In the control, no record is too large. The remedy awaits every delivery before the commit."""
+    assert trial.cluster is not None
+    topic = trial.directory.name
+    requests.create_topic(trial.cluster.brokers[0].port, topic, [(0, 1, 2)] * 2, {"max.message.bytes": str(BYTES_MAX)})
+    for broker in trial.cluster.brokers:
+        trial.cluster.wait_for_isr((topic, 1), 3, broker)
+    try:
+        asyncio.run(write_and_read(trial, trial.cluster.endpoint.bootstrap))
+    except import_module("aiokafka.errors").KafkaError as error:
+        raise NoVerdict(repr(error)) from error
+
+
+async def write_and_read(trial: Trial, servers: str) -> None:
+    """Run the transactions, with a new producer after one has failed, and read what is committed."""
+    aiokafka, topic = import_module("aiokafka"), trial.directory.name
+    left = list(TRANSACTIONS)
+    while left:
+        async with aiokafka.AIOKafkaProducer(bootstrap_servers=servers, transactional_id=topic) as producer:
+            while left and await transact(trial, producer, left.pop(0)):
+                pass
+    settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
+    async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=servers, **settings) as consumer:
+        with trial.history.call("drain", topic, client="consumer") as call:
+            call.ok(found := await read_all(trial, servers, consumer))
+    trial.tell(f"a consumer with read_committed reads {sorted(found)}")
+
+
+async def transact(trial: Trial, producer: Any, values: Sequence[int]) -> bool:
+    """Send values in a transaction, as aiokafka's documentation does. Returns whether it was committed."""
+    topic = trial.directory.name
+    with ExitStack() as stack:
+        calls = [stack.enter_context(trial.history.call("enqueue", topic, one, client="producer")) for one in values]
+        try:
+            async with producer.transaction():
+                sent = [await producer.send(topic, payload(trial, one), partition=one % 2) for one in values]
+                if trial.case == "remedy":
+                    await asyncio.gather(*sent)
+        except import_module("aiokafka.errors").MessageSizeTooLargeError as error:
+            for call in calls:
+                call.fail(error)
+            trial.tell(f"the transaction with {values} is aborted: {type(error).__name__}")
+            return False
+    errors = [type(delivery.exception()).__name__ for delivery in sent if delivery.exception()]
+    trial.tell(f"the transaction with {values} is committed" + "".join(f"; a send has failed: {one}" for one in errors))
+    return True
+
+
+def payload(trial: Trial, value: int) -> bytes:
+    """The digits of a value, padded if it is the large one."""
+    return str(value).ljust(2 * BYTES_MAX if value == LARGE and trial.case != "control" else 0).encode()
+
+
+async def read_all(trial: Trial, servers: str, consumer: Any) -> list[int]:
+    """Write a last record to both partitions, outside of transactions, and return the values before those."""
+    async with import_module("aiokafka").AIOKafkaProducer(bootstrap_servers=servers) as producer:
+        for partition in (0, 1):
+            await producer.send_and_wait(trial.directory.name, b"end", partition=partition)
+    payloads: list[bytes] = []
+    async with asyncio.timeout(READ_SECONDS):
+        while payloads.count(b"end") < 2:
+            payloads.append((await consumer.getone()).value)
+    return [int(one) for one in payloads if one != b"end"]
+
+
+STORY = Story(
+    play,
+    "at-least-once-queue",
+    partial(installed_package, "aiokafka", "0.15.0"),
+    kafka_settings={"transaction.state.log.num.partitions": "1"},
+)

@@ -1,0 +1,23 @@
+"""The stories, by the names of their findings."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from logproof.reproductions import (
+    aiokafka_partial_commit,
+    kafka_python_transactions,
+    kafka_python_unfinished_join,
+    nats_revived_messages,
+    persist_queue_unfinished_item,
+)
+from logproof.reproductions.story import Story
+
+STORIES: Mapping[str, Story] = {
+    "aiokafka-partial-commit": aiokafka_partial_commit.STORY,
+    "kafka-python-aborted-offsets": kafka_python_transactions.ABORTED_OFFSETS,
+    "kafka-python-unfenced-commit": kafka_python_transactions.UNFENCED_COMMIT,
+    "kafka-python-unfinished-join": kafka_python_unfinished_join.STORY,
+    "nats-revived-messages": nats_revived_messages.STORY,
+    "persist-queue-unfinished-item": persist_queue_unfinished_item.STORY,
+}

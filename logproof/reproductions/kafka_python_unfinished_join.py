@@ -1,0 +1,86 @@
+"""The finding `kafka-python-unfinished-join`: a consumer never finishes a rebalance that outlasts its `poll`.
+
+The history describes the topic as a queue, from which the consumer takes the records.
+
+Source: BaseCoordinator.join_group_async and ConsumerCoordinator.need_rejoin of kafka-python.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import closing
+from functools import partial
+from importlib import import_module
+from threading import Event
+from typing import Any
+
+from logproof.checkers.clock import now
+from logproof.reproductions.story import Story, Trial, installed_package
+from logproof.systems.findings.stage import NoVerdict
+from logproof.systems.kafka_client import requests
+
+WATCH_SECONDS = 55.0
+"""Longer than the consumer's session, which lasts 45 s."""
+LONG_MILLISECONDS = 20_000
+WORK_SECONDS = 0.02
+"""The time between two polls."""
+
+
+def play(trial: Trial) -> None:
+    """Play one round. In the control, a poll outlasts the rebalance. The remedy iterates over the consumer."""
+    assert trial.cluster is not None
+    kafka, topic, broker = import_module("kafka"), trial.directory.name, trial.cluster.brokers[0]
+    servers = {"bootstrap_servers": trial.cluster.endpoint.bootstrap.split(",")}
+    requests.create_topic(broker.port, topic, [(0, 1, 2)])
+    consumer = kafka.KafkaConsumer(
+        topic,
+        **servers,
+        group_id=topic,
+        auto_offset_reset="earliest",
+        metadata_max_age_ms=2_000,  # it notices the partition after seconds instead of five minutes
+        consumer_timeout_ms=WATCH_SECONDS * 1000,
+    )
+    with closing(consumer), closing(kafka.KafkaAdminClient(**servers)) as admin:
+        send(trial, partition=0, value=0)
+        if not read(trial, consumer, {0}, LONG_MILLISECONDS):
+            raise NoVerdict("the consumer has not joined its group")
+        admin.create_partitions({topic: 2})
+        for each in trial.cluster.brokers:
+            trial.cluster.wait_for_isr((topic, 1), 3, each)
+        send(trial, partition=1, value=1)
+        trial.tell("a consumer reads the topic; a partition is added, and gets a record")
+        timeout_ms = {"bug": 0, "control": LONG_MILLISECONDS, "remedy": None}[trial.case]
+        is_read = read(trial, consumer, {1}, timeout_ms)
+        with trial.history.call("drain", topic, client="consumer") as call:
+            call.ok([])
+        how = "iterating" if timeout_ms is None else f"with poll(timeout_ms={timeout_ms})"
+        members = len(admin.describe_groups([topic])[topic]["members"])
+        outcome = "reads it" if is_read else f"does not read it in {WATCH_SECONDS:.0f} s"
+        trial.tell(f"{how}, the consumer {outcome}; members of its group: {members}")
+
+
+def send(trial: Trial, partition: int, value: int) -> None:
+    """Send a record with a new producer, which knows all partitions."""
+    assert trial.cluster is not None
+    producer = import_module("kafka").KafkaProducer(bootstrap_servers=trial.cluster.endpoint.bootstrap.split(","))
+    with closing(producer), trial.history.call("enqueue", trial.directory.name, value, client="producer"):
+        producer.send(trial.directory.name, str(value).encode(), partition=partition).get()
+
+
+def read(trial: Trial, consumer: Any, wanted: Collection[int], timeout_ms: int | None) -> bool:
+    """Poll, or iterate if there is no timeout. Returns whether the values came within `WATCH_SECONDS`."""
+    missing, end = set(wanted), now() + WATCH_SECONDS
+    while missing and now() < end:
+        if timeout_ms is None:
+            records = [record for record in (next(consumer, None),) if record is not None]
+        else:
+            records = [record for batch in consumer.poll(timeout_ms).values() for record in batch]
+        for record in records:
+            with trial.history.call("dequeue", record.topic, client="consumer") as call:
+                call.ok(int(record.value))
+            missing.discard(int(record.value))
+        Event().wait(WORK_SECONDS)
+    return not missing
+
+
+STORY = Story(play, "at-least-once-queue", partial(installed_package, "kafka-python", "3.0.13"), kafka_settings={})

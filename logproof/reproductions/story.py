@@ -1,0 +1,70 @@
+"""What the story of a finding outside Apache Kafka gets, and how its rounds are played and judged."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import nullcontext
+from dataclasses import dataclass
+from importlib import metadata
+from pathlib import Path
+
+from logproof.checkers.history.detect import read_history
+from logproof.checkers.verdict import UserError
+from logproof.systems.brokers.kafka_cluster import KafkaCluster
+from logproof.systems.findings.reproduce import Request, Round, history_path
+from logproof.systems.findings.stage import Case, NoVerdict
+from logproof.systems.system import Refused
+from logproof.testing.recorded_history import RecordedHistory
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """One round."""
+
+    history: RecordedHistory
+    directory: Path
+    """New for each round. Its name also serves as the name of topics and groups."""
+    case: Case
+    tell: Callable[[str], None]
+    cluster: KafkaCluster | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Story:
+    """How to reproduce a finding. It was seen if the history violates `model`."""
+
+    play: Callable[[Trial], None]
+    model: str
+    installed: Callable[[], str]
+    """Names the software under test with its version. Raises UserError if it is missing."""
+    kafka_settings: Mapping[str, str] | None = None
+    """Additional settings of the brokers, if the story needs a cluster of Apache Kafka."""
+
+
+def installed_package(name: str, seen_with: str) -> str:
+    """A package with its version. Raises UserError if it is not installed."""
+    try:
+        return f"{name} {metadata.version(name)}"
+    except metadata.PackageNotFoundError:
+        raise UserError(f"{name} is not installed: pip install {name}=={seen_with}") from None
+
+
+def reproduce_story(story: Story, request: Request, tell: Callable[[str], None]) -> Iterator[Round]:
+    """Play the rounds, and yield their results."""
+    kafka = nullcontext() if story.kafka_settings is None else KafkaCluster(request.version, story.kafka_settings)
+    with tempfile.TemporaryDirectory() as parent, kafka as cluster:
+        for number in range(1, request.rounds + 1):
+            directory = Path(parent, f"t{number}")
+            directory.mkdir()
+            path = directory / "history.jsonl" if request.out is None else history_path(request, number)
+            history = RecordedHistory(path)
+            try:
+                story.play(Trial(history, directory, request.case, tell, cluster))
+                result = history.check(story.model)
+            except (NoVerdict, Refused, OSError) as error:
+                yield Round(problem=f"{type(error).__name__}: {error}")
+                continue
+            finally:
+                history.close(keep=True)
+            yield Round(read_history(path), result, result.verdict == "violated", is_clean=result.verdict == "holds")
