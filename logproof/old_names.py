@@ -149,6 +149,7 @@ MOVED: Final[Mapping[str, str]] = {
     "reports.cli.history_verdict": "reports.history_verdict",
     "reports.cli": "cli",
     "reports.testing": "testing",
+    "specs.finding": "specs.findings",
 }
 """Modules and packages that have moved within `logproof`. The first entry that fits counts."""
 PROPERTIES: Final[Mapping[str, str]] = {

@@ -149,7 +149,7 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
         yield from ("", "Unknown")
         yield from (line for text in unknowns for line in indented(printable(text), 2, width))
     if result.findings:
-        yield from ("", "Bugs of Apache Kafka that can break these answers or affect consumers: logproof findings NAME")
+        yield from ("", "Known bugs that can break these answers or affect consumers: logproof findings NAME")
         for feature, names in result.findings.items():
             yield from indented(f"{feature}: {', '.join(names)}", 2, width)
 

@@ -31,10 +31,14 @@ class Usage(NamedTuple):
         """Whether some partition has followers."""
         return any(len(it.replicas) > 1 for topic in self.cluster.topics for it in topic.partitions)
 
-    def has_java_producer(self, in_flight: int) -> bool:
-        """Whether an idempotent producer of Apache Kafka allows at least so many requests in flight."""
-        java = (it for it in self.clients if it.library.startswith("java") and it.in_flight >= in_flight)
+    def has_java_producer(self) -> bool:
+        """Whether an idempotent producer of Apache Kafka allows several requests in flight."""
+        java = (it for it in self.clients if it.library.startswith("java") and it.in_flight > 1)
         return any(it.producer is not None and it.producer.is_idempotent for it in java)
+
+    def clients_of(self, library: str) -> list[Client]:
+        """Those that use a library."""
+        return [client for client in self.clients if client.library == library]
 
     def has_old_transactions(self) -> bool:
         """Whether transactions have version 1, because of the cluster or of a library."""
@@ -64,13 +68,22 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "replicated topics": (Usage.is_replicated, ("returning-leader", "deaf-broker")),
     "unclean elections": (lambda it: it.has_setting("unclean.leader.election.enable"), ("overlooked-truncation",)),
     "Java's idempotent producer with several requests in flight": (
-        lambda it: it.has_java_producer(2), ("suspended-producer",),
-    ),
-    "Java's idempotent producer with more than two requests in flight": (
-        lambda it: it.has_java_producer(3), ("overtaken-batches",),
+        Usage.has_java_producer, ("suspended-producer", "overtaken-batches"),
     ),
     "transactions": (Usage.has_transactions, ("missed-marker",)),
-    "transactions of version 1": (Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker")),
+    "transactions of version 1": (
+        Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker", "fenced-successor"),
+    ),
+    "transactions of aiokafka": (
+        lambda it: any(one.is_transactional for one in it.clients_of("aiokafka")), ("aiokafka-partial-commit",),
+    ),
+    "transactions of kafka-python": (
+        lambda it: any(one.is_transactional for one in it.clients_of("kafka-python")),
+        ("kafka-python-aborted-offsets", "kafka-python-unfenced-commit"),
+    ),
+    "consumers of kafka-python": (
+        lambda it: it.has_groups() and bool(it.clients_of("kafka-python")), ("kafka-python-unfinished-join",),
+    ),
     "committed offsets": (
         Usage.has_groups,
         ("forgotten-offsets", "outdated-offsets", "paused-coordinator", "missed-high-watermark", "reused-topic-name"),

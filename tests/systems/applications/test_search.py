@@ -79,6 +79,27 @@ def test_no_corrected_twin_is_accused(name):
     assert found.ran.total() > 20
 
 
+@pytest.mark.deep
+@pytest.mark.parametrize(
+    ("name", "verdict"),
+    [
+        *((f"confluent_{how} {it}", "holds") for how in ("commits", "transacts") for it in ("classic", "consumer")),
+        ("kafka_python_commits", "holds"),
+        ("kafka_python_transacts exits", "holds"),
+        ("kafka_python_transacts aborts", "violated"),  # logproof findings kafka-python-aborted-offsets
+        ("aiokafka_commits", "holds"),
+        ("aiokafka_transacts awaited", "holds"),
+        ("aiokafka_transacts unawaited", "violated"),  # logproof findings aiokafka-partial-commit
+    ],
+)
+def test_correct_applications_show_only_the_known_bugs_of_their_libraries(name, verdict):
+    promise = "exactly-once" if "transacts" in name else "at-least-once"
+    task = Task("in", ("out",), (promise,), messages_of(default_values(), None, None))
+    application = Application((sys.executable, str(WORKERS / "correct.py"), *name.split()))
+    found = search_application(application, task, SearchOptions())
+    assert found.verdict == verdict, "\n".join(lines_of(found))
+
+
 def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr("logproof.systems.applications.search.REPEATS", 0)
     saved, page = tmp_path / "lost.json", tmp_path / "page.html"

@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.audit.settings.audit import audit_settings
 from logproof.checkers.audit.settings.clients import client_of
 from logproof.checkers.audit.settings.cluster import ELR_FEATURE, ClusterFacts, Placement, TopicFacts
-from logproof.checkers.audit.settings.exposure import CONDITIONS
+from logproof.checkers.audit.settings.exposure import CONDITIONS, findings_for
 from logproof.checkers.audit.settings.properties import parse_properties
 from logproof.reports.settings_audit import as_json, as_page, lines_of
 from logproof.specs.findings import FINDINGS
@@ -106,8 +106,15 @@ def test_a_finding_applies_only_with_its_feature(facts, text, name):
     assert names(cluster(topic("t", (0,))), "transactional.id=\nmax.in.flight.requests.per.connection=1") == []
 
 
-def test_the_findings_that_it_names_exist():
-    assert {name for _, names in CONDITIONS.values() for name in names} <= {finding.name for finding in FINDINGS}
+def test_it_knows_the_feature_of_every_finding_in_kafka_and_its_clients():
+    named = {name for _, names in CONDITIONS.values() for name in names}
+    assert named == {finding.name for finding in FINDINGS if "kafka" in finding.system.lower()}
+
+
+def test_it_names_the_findings_of_a_library_only_for_its_users():
+    client = client_of("mine", "aiokafka", {"transactional_id": "x"})
+    assert "transactions of aiokafka" in findings_for(cluster(topic("t")), [client])
+    assert "transactions of aiokafka" not in findings_for(cluster(topic("__transaction_state")), [JAVA])
 
 
 def test_names_from_a_cluster_stay_text():
