@@ -112,7 +112,7 @@ def test_it_knows_the_feature_of_every_finding_in_kafka_and_its_clients():
 
 
 def test_it_names_the_findings_of_a_library_only_for_its_users():
-    client = client_of("mine", "aiokafka", {"transactional_id": "x"})
+    client = client_of("mine", "aiokafka", parse_properties("transactional_id=x", "mine"))
     assert "transactions of aiokafka" in findings_for(cluster(topic("t")), [client])
     assert "transactions of aiokafka" not in findings_for(cluster(topic("__transaction_state")), [JAVA])
 
