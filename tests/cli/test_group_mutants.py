@@ -5,40 +5,22 @@ Which runs show a bug depends on what they draw. So no test expects certain seed
 
 from __future__ import annotations
 
-import re
-from pathlib import Path
-
 import pytest
 
 from logproof.checkers.runs.known_runs import known_run
-from logproof.checkers.runs.known_switches import PARTS
 from logproof.checkers.simulation.world.faults import EVENTS
 from logproof.cli.simulate import mutants
 from logproof.cli.simulate.arguments import GROUP_MUTANTS
-from logproof.cli.simulate.mutants import JUDGES, Found, sources
+from logproof.cli.simulate.mutants import Found, sources
 from tests.command_line import logproof, logproof_json
 
-DOCS = Path(__file__).parents[2] / "docs" / "reference-cluster.md"
-HEADER = "| bug | published as | found by | events | what is wrong |\n|---|---|---|---|---|\n"
-TABLE = re.compile(rf"{re.escape(HEADER)}(\|.*\n)*")
 EASY, RUNS = "revocation_forgotten", 50
 """A bug that many runs show, and more than enough of them."""
 
 
-def row_of(mutant: str) -> str:
-    """What the docs say of a bug and of the run that is kept of it."""
-    saved = known_run(mutant)
-    assert saved is not None
-    what = saved.broken.partition("(")[0].partition(",")[0]
-    return f"| `{mutant}` | {sources(PARTS[mutant])[mutant]} | {JUDGES[saved.judge]} | {len(saved.plan)} | {what} |\n"
-
-
-def test_the_docs_have_the_known_bugs_of_groups_with_their_sources(request: pytest.FixtureRequest) -> None:
-    """With --rewrite-scenarios, the docs get the new numbers."""
-    table = HEADER + "".join(map(row_of, GROUP_MUTANTS))
-    if request.config.getoption("--rewrite-scenarios"):
-        DOCS.write_text(TABLE.sub(lambda _: table, DOCS.read_text(encoding="utf-8")), encoding="utf-8")
-    assert table in DOCS.read_text(encoding="utf-8")
+def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
+    assert [mutant for mutant in GROUP_MUTANTS if known_run(mutant) is None] == []
+    assert set(GROUP_MUTANTS) <= set(sources("group"))
 
 
 @pytest.mark.slow

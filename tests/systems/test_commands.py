@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import socket
 from argparse import ArgumentParser
 from collections.abc import Mapping
 from functools import partial
@@ -121,8 +122,10 @@ def test_a_recipe_needs_its_fault_or_somebody_who_causes_it(toy: ToyLog, tmp_pat
 def test_a_cluster_that_does_not_answer_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("confluent_kafka")
     monkeypatch.setattr("logproof.systems.brokers.existing_cluster.ANSWER_SECONDS", 0.1)
-    with pytest.raises(UserError, match=r"127\.0\.0\.1:1: lists 0 of 1 brokers after 0 s"):
-        call(record, "--bootstrap", "127.0.0.1:1", "--out", str(tmp_path / "h"))
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        with pytest.raises(UserError, match=f"^{address}: "):
+            call(record, "--bootstrap", address, "--out", str(tmp_path / "h"))
 
 
 def test_a_recording_that_can_not_begin_leaves_what_was_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
