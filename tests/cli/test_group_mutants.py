@@ -8,6 +8,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.runs.known_runs import known_run
+from logproof.checkers.runs.known_switches import PARTS
 from logproof.checkers.simulation.world.faults import EVENTS
 from logproof.cli.simulate import mutants
 from logproof.cli.simulate.arguments import GROUP_MUTANTS
@@ -20,7 +21,7 @@ EASY, RUNS = "revocation_forgotten", 50
 
 def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
     assert [mutant for mutant in GROUP_MUTANTS if known_run(mutant) is None] == []
-    assert set(GROUP_MUTANTS) <= set(sources("group"))
+    assert all(mutant in sources(PARTS[mutant]) for mutant in GROUP_MUTANTS)
 
 
 @pytest.mark.slow
