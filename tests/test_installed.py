@@ -98,6 +98,7 @@ def use(python: Path | str, project: Path) -> None:
     assert "holds: within_limit" in run(project, Path(python).with_name("logproof"), "explore", "specs/counter.py:SPEC")
 
 
+@pytest.mark.slow
 def test_a_project_with_packages_of_the_same_names_uses_logproof(project: Path) -> None:
     use(sys.executable, project)
 

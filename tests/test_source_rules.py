@@ -8,6 +8,9 @@ from functools import cache
 from pathlib import Path
 from typing import cast
 
+import pytest
+
+pytestmark = pytest.mark.slow  # like the linters
 ROOT = Path(__file__).parents[1]
 PACKAGES = ("logproof", "reports", "systems", "checkers", "specs", "model")
 FUNCTION_LINES_MAX = 45

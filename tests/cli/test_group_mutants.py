@@ -19,6 +19,7 @@ EASY, RUNS = "revocation_forgotten", 50
 """A bug that many runs show, and more than enough of them."""
 
 
+@pytest.mark.slow
 def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
     assert [mutant for mutant in GROUP_MUTANTS if known_run(mutant) is None] == []
     assert all(mutant in sources(PARTS[mutant]) for mutant in GROUP_MUTANTS)

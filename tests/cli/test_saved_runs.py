@@ -62,6 +62,7 @@ def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, c
     assert (found, run["property"] in lines[0]) == (code, True)
 
 
+@pytest.mark.slow
 def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
     del run["trace"]["steps"][-1]

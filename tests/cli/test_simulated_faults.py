@@ -10,6 +10,7 @@ from tests.command_line import logproof, logproof_json
 COMMAND = "simulate", "cluster", "--events", 300
 
 
+@pytest.mark.slow
 def test_runs_that_go_wrong_in_the_same_way_are_one_group() -> None:
     code, found = logproof_json(
         "simulate", "cluster", "--seeds", 12, "--mutant", "stale_fetch_response", "--keep-going"

@@ -151,6 +151,7 @@ def test_members_of_an_int_enum_are_numbers(tmp_path):
 
 
 @pytest.mark.parametrize("step", ["s.n = 1", pytest.param("s.holders = insert(0, c)", marks=pytest.mark.deep)])
+@pytest.mark.slow
 def test_a_state_may_have_hundreds_of_words(tmp_path, step):
     instance = instance_of(tmp_path, step, field="wide = Array(Int(0, 1 << 60), 210)")
     result = explore(instance, SearchOptions(workers=1, symmetric="insert" in step))

@@ -100,6 +100,7 @@ def test_correct_applications_show_only_the_known_bugs_of_their_libraries(name, 
     assert found.verdict == verdict, "\n".join(lines_of(found))
 
 
+@pytest.mark.slow
 def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr("logproof.systems.applications.search.REPEATS", 0)
     saved, page = tmp_path / "lost.json", tmp_path / "page.html"
