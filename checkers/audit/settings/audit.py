@@ -67,7 +67,7 @@ class SettingsAudit:
     unknown: Mapping[str, Sequence[str]]
     """The topics without an answer, by the reason."""
     findings: Mapping[str, Sequence[str]]
-    """The names of the bugs of Apache Kafka that apply, by the reason."""
+    """The names of the findings that apply, by the reason."""
     fail_on: Collection[Harm]
 
     def topics_where(self, harm: Harm, answer: str = "yes") -> set[str]:
