@@ -14,7 +14,8 @@ import os
 import signal
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 
 from logproof.checkers.files.atomic_write import remove_unfinished
 
@@ -32,6 +33,21 @@ _REPORTS: list[Callable[[], str]] = []
 def on_interrupt(report: Callable[[], str]) -> None:
     """Set the function whose result is printed if Ctrl-C ends the command. It replaces the previous one."""
     _REPORTS.append(report)
+
+
+@contextmanager
+def on_sigterm(handle: Callable[[int], None]) -> Iterator[None]:
+    """Within this context, SIGTERM calls a function with its number."""
+    before = signal.signal(signal.SIGTERM, lambda number, _: handle(number))
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)
+
+
+def interrupt_on_sigterm() -> AbstractContextManager[None]:
+    """Within this context, SIGTERM raises KeyboardInterrupt. This is for commands that must stop their systems."""
+    return on_sigterm(lambda number: signal.default_int_handler(number, None))
 
 
 class _Call(threading.Thread):
@@ -57,16 +73,14 @@ def run_interruptibly(command: Callable[[], int]) -> int:
     """
     threading.stack_size(STACK_BYTES)
     call = _Call(command)
-    before = signal.signal(signal.SIGTERM, lambda number, _: end_program(number))
-    try:
-        call.start()
-        threading.stack_size(0)
-        while call.is_alive():
-            call.join(SIGNAL_CHECK_SECONDS)
-    except KeyboardInterrupt:
-        end_program(signal.SIGINT)
-    finally:
-        signal.signal(signal.SIGTERM, before)
+    with on_sigterm(end_program):
+        try:
+            call.start()
+            threading.stack_size(0)
+            while call.is_alive():
+                call.join(SIGNAL_CHECK_SECONDS)
+        except KeyboardInterrupt:
+            end_program(signal.SIGINT)
     if call.error is not None:
         raise call.error
     assert isinstance(call.result, int)

@@ -20,6 +20,7 @@ from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.printable import printable
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.connection import add_command_config, connection_settings
+from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.model.units import positive_seconds
 from logproof.cli.recording import SIMULATION
 from logproof.cli.recording.figures import as_json, as_text
@@ -299,17 +300,3 @@ def end_on_ctrl_c(duration: Duration) -> Iterator[None]:
         yield
     finally:
         signal.signal(signal.SIGINT, before)
-
-
-@contextmanager
-def interrupt_on_sigterm() -> Iterator[None]:
-    """Within this context, SIGTERM acts like Ctrl-C, so that all processes of the system are stopped."""
-
-    def interrupt(_number: int, _frame: FrameType | None) -> None:
-        raise KeyboardInterrupt
-
-    before = signal.signal(signal.SIGTERM, interrupt)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGTERM, before)

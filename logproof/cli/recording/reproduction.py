@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
-from logproof.cli.record import interrupt_on_sigterm
+from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.reproductions.catalogue import STORIES
 from logproof.reproductions.story import reproduce_story
