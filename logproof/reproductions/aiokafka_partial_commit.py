@@ -16,7 +16,6 @@ from typing import Any
 
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.findings.stage import NoVerdict
-from logproof.systems.kafka_client import requests
 
 TRANSACTIONS = ((0, 1), (2, 3), (4, 5))
 """Even values go to partition 0, odd ones to partition 1."""
@@ -27,29 +26,25 @@ READ_SECONDS = 60.0
 
 def play(trial: Trial) -> None:
     """Play one round. In the control, no record is too large. The remedy awaits every delivery before the commit."""
-    assert trial.cluster is not None
-    topic = trial.directory.name
-    requests.create_topic(trial.cluster.brokers[0].port, topic, [(0, 1, 2)] * 2, {"max.message.bytes": str(BYTES_MAX)})
-    for broker in trial.cluster.brokers:
-        trial.cluster.wait_for_isr((topic, 1), 3, broker)
+    trial.create_topic(trial.directory.name, 2, {"max.message.bytes": str(BYTES_MAX)})
     try:
-        asyncio.run(write_and_read(trial, trial.cluster.endpoint.bootstrap))
+        asyncio.run(write_and_read(trial))
     except import_module("aiokafka.errors").KafkaError as error:
         raise NoVerdict(repr(error)) from error
 
 
-async def write_and_read(trial: Trial, servers: str) -> None:
+async def write_and_read(trial: Trial) -> None:
     """Run the transactions, with a new producer after one has failed, and read what is committed."""
     aiokafka, topic = import_module("aiokafka"), trial.directory.name
     left = list(TRANSACTIONS)
     while left:
-        async with aiokafka.AIOKafkaProducer(bootstrap_servers=servers, transactional_id=topic) as producer:
+        async with aiokafka.AIOKafkaProducer(bootstrap_servers=trial.servers, transactional_id=topic) as producer:
             while left and await transact(trial, producer, left.pop(0)):
                 pass
     settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
-    async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=servers, **settings) as consumer:
+    async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=trial.servers, **settings) as consumer:
         with trial.history.call("drain", topic, client="consumer") as call:
-            call.ok(found := await read_all(trial, servers, consumer))
+            call.ok(found := await read_all(trial, consumer))
     trial.tell(f"a consumer with read_committed reads {sorted(found)}")
 
 
@@ -78,9 +73,9 @@ def payload(trial: Trial, value: int) -> bytes:
     return str(value).ljust(2 * BYTES_MAX if value == LARGE and trial.case != "control" else 0).encode()
 
 
-async def read_all(trial: Trial, servers: str, consumer: Any) -> list[int]:
+async def read_all(trial: Trial, consumer: Any) -> list[int]:
     """Write a last record to both partitions, outside of transactions, and return the values before those."""
-    async with import_module("aiokafka").AIOKafkaProducer(bootstrap_servers=servers) as producer:
+    async with import_module("aiokafka").AIOKafkaProducer(bootstrap_servers=trial.servers) as producer:
         for partition in (0, 1):
             await producer.send_and_wait(trial.directory.name, b"end", partition=partition)
     payloads: list[bytes] = []

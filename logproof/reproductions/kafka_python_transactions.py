@@ -17,7 +17,6 @@ from typing import Any
 from logproof.checkers.clock import now
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.findings.stage import NoVerdict
-from logproof.systems.kafka_client import requests
 
 POLL_INTERVAL_SECONDS = 5
 """In place of five minutes. A consumer that has not polled for so long leaves its group."""
@@ -33,7 +32,7 @@ class Worker:
         self._producer = self._new_producer()
         self.consumer = self._kafka.KafkaConsumer(
             topic(trial, "in"),
-            **servers(trial),
+            bootstrap_servers=trial.servers,
             group_id=trial.directory.name,
             auto_offset_reset="earliest",
             enable_auto_commit=False,
@@ -42,7 +41,9 @@ class Worker:
         )
 
     def _new_producer(self) -> Any:
-        producer = self._kafka.KafkaProducer(**servers(self._trial), transactional_id=topic(self._trial, self._name))
+        producer = self._kafka.KafkaProducer(
+            bootstrap_servers=self._trial.servers, transactional_id=topic(self._trial, self._name)
+        )
         producer.init_transactions()
         return producer
 
@@ -133,24 +134,15 @@ def topic(trial: Trial, name: str) -> str:
     return f"{trial.directory.name}-{name}"
 
 
-def servers(trial: Trial) -> dict[str, list[str]]:
-    """The setting with which clients find the cluster."""
-    assert trial.cluster is not None
-    return {"bootstrap_servers": trial.cluster.endpoint.bootstrap.split(",")}
-
-
 def create_topics(trial: Trial) -> None:
     """Create the input with two partitions, and the output with one."""
-    assert trial.cluster is not None
-    for name, partitions in (("in", 2), ("out", 1)):
-        requests.create_topic(trial.cluster.brokers[0].port, topic(trial, name), [(0, 1, 2)] * partitions)
-        for broker in trial.cluster.brokers:
-            trial.cluster.wait_for_isr((topic(trial, name), partitions - 1), 3, broker)
+    trial.create_topic(topic(trial, "in"), 2)
+    trial.create_topic(topic(trial, "out"), 1)
 
 
 def send(trial: Trial, value: int, partition: int) -> None:
     """Write a value to the input."""
-    producer = import_module("kafka").KafkaProducer(**servers(trial))
+    producer = import_module("kafka").KafkaProducer(bootstrap_servers=trial.servers)
     with closing(producer), trial.history.call("enqueue", "pipeline", value, client="producer"):
         producer.send(topic(trial, "in"), str(value).encode(), partition=partition).get()
 
@@ -158,11 +150,11 @@ def send(trial: Trial, value: int, partition: int) -> None:
 def read_output(trial: Trial) -> None:
     """Write a last record to the output, outside of transactions, and read all that is committed before it."""
     kafka, found = import_module("kafka"), []
-    with closing(kafka.KafkaProducer(**servers(trial))) as producer:
+    with closing(kafka.KafkaProducer(bootstrap_servers=trial.servers)) as producer:
         producer.send(topic(trial, "out"), b"end").get()
     settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
     reader = kafka.KafkaConsumer(
-        topic(trial, "out"), **servers(trial), **settings, consumer_timeout_ms=READ_SECONDS * 1000
+        topic(trial, "out"), bootstrap_servers=trial.servers, **settings, consumer_timeout_ms=READ_SECONDS * 1000
     )
     with closing(reader), trial.history.call("drain", "pipeline", client="reader") as call:
         for record in reader:

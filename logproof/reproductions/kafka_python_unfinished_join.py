@@ -30,7 +30,7 @@ def play(trial: Trial) -> None:
     """Play one round. In the control, a poll outlasts the rebalance. The remedy iterates over the consumer."""
     assert trial.cluster is not None
     kafka, topic, broker = import_module("kafka"), trial.directory.name, trial.cluster.brokers[0]
-    servers = {"bootstrap_servers": trial.cluster.endpoint.bootstrap.split(",")}
+    servers = {"bootstrap_servers": trial.servers}
     requests.create_topic(broker.port, topic, [(0, 1, 2)])
     consumer = kafka.KafkaConsumer(
         topic,
@@ -61,8 +61,7 @@ def play(trial: Trial) -> None:
 
 def send(trial: Trial, partition: int, value: int) -> None:
     """Send a record with a new producer, which knows all partitions."""
-    assert trial.cluster is not None
-    producer = import_module("kafka").KafkaProducer(bootstrap_servers=trial.cluster.endpoint.bootstrap.split(","))
+    producer = import_module("kafka").KafkaProducer(bootstrap_servers=trial.servers)
     with closing(producer), trial.history.call("enqueue", trial.directory.name, value, client="producer"):
         producer.send(trial.directory.name, str(value).encode(), partition=partition).get()
 

@@ -11,9 +11,10 @@ from pathlib import Path
 
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.verdict import UserError
-from logproof.systems.brokers.kafka_cluster import KafkaCluster
+from logproof.systems.brokers.kafka_cluster import BROKERS, KafkaCluster
 from logproof.systems.findings.reproduce import Request, Round, history_path
 from logproof.systems.findings.stage import Case, NoVerdict
+from logproof.systems.kafka_client import requests
 from logproof.systems.system import Refused
 from logproof.testing.recorded_history import RecordedHistory
 
@@ -28,6 +29,19 @@ class Trial:
     case: Case
     tell: Callable[[str], None]
     cluster: KafkaCluster | None = None
+
+    @property
+    def servers(self) -> list[str]:
+        """The bootstrap servers of the cluster."""
+        assert self.cluster is not None
+        return self.cluster.endpoint.bootstrap.split(",")
+
+    def create_topic(self, name: str, partitions: int, settings: Mapping[str, str] | None = None) -> None:
+        """Create a topic on all brokers, and wait until each knows that they are in sync."""
+        assert self.cluster is not None
+        requests.create_topic(self.cluster.brokers[0].port, name, [BROKERS] * partitions, settings)
+        for broker in self.cluster.brokers:
+            self.cluster.wait_for_isr((name, partitions - 1), len(BROKERS), broker)
 
 
 @dataclass(frozen=True, slots=True)
