@@ -276,6 +276,8 @@ def places_of(name: str) -> list[str]:
 
 def moved_to(name: str) -> str | None:
     """Today's name of a module of `logproof` that has moved."""
+    if not name.startswith("logproof."):  # every import of a program is asked about
+        return None
     for old, new in MOVED.items():
         if f"{name}.".startswith(f"logproof.{old}."):
             return name.replace(old, new, 1)
