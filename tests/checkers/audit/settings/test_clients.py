@@ -54,7 +54,7 @@ def text_of(settings):
     return "".join(f"{name}={value}\n" for name, value in settings.items())
 
 
-def said(library, settings):
+def acks_and_idempotence(library, settings):
     """The acks and the idempotence; None if the producer does not start."""
     try:
         producer = client_of("f", library, parse_properties(text_of(settings), "f")).producer
@@ -126,7 +126,7 @@ def test_aiokafka_agrees():
     for settings in map(in_python, COMBINATIONS):
         is_overridden = "transactional_id" in settings and settings.get("enable_idempotence") is False
         if not is_overridden and not {"retries", "max_in_flight_requests_per_connection"} & set(settings):
-            assert said("aiokafka", settings) == asyncio.run(ask(settings)), settings
+            assert acks_and_idempotence("aiokafka", settings) == asyncio.run(ask(settings)), settings
 
 
 @pytest.mark.deep
@@ -134,7 +134,7 @@ def test_kafka_python_agrees(kafka_cluster):
     combinations = list(map(in_python, COMBINATIONS))
     command = [sys.executable, "-c", CREATE, kafka_cluster.bootstrap_servers, json.dumps(combinations)]
     lines = subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()  # noqa: S603
-    assert [str(said("kafka-python", settings)) for settings in combinations] == lines
+    assert [str(acks_and_idempotence("kafka-python", settings)) for settings in combinations] == lines
 
 
 def test_librdkafka_refuses_the_same():
@@ -142,9 +142,9 @@ def test_librdkafka_refuses_the_same():
         try:
             confluent_kafka.Producer(settings | {"log_level": 0})
         except confluent_kafka.KafkaException:
-            assert said("librdkafka", settings) is None, settings
+            assert acks_and_idempotence("librdkafka", settings) is None, settings
         else:
-            assert said("librdkafka", settings) is not None, settings
+            assert acks_and_idempotence("librdkafka", settings) is not None, settings
 
 
 @pytest.mark.deep
@@ -167,7 +167,7 @@ def test_java_agrees(tmp_path):
     command = [java(), "-cp", f"{installed_jars()}/*", "Configure.java", *map(text_of, COMBINATIONS)]
     lines = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout.splitlines()  # noqa: S603
     for settings, line in zip(COMBINATIONS, lines, strict=True):
-        found = said("java", settings)
+        found = acks_and_idempotence("java", settings)
         is_too_many = settings.get("max.in.flight.requests.per.connection") == 6  # Kafka 3 starts without idempotence
         if not (is_too_many and line == "refused" and found and not found[1]):
             assert line == ("refused" if found is None else f"{found[0]} {found[1]}".lower()), settings
