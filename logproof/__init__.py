@@ -23,8 +23,10 @@ from typing import TYPE_CHECKING
 from logproof import old_names
 
 old_names.install()
-if not Path(__file__).with_name("specs").joinpath("__init__.py").exists():
-    __path__.append(str(Path(__file__).parents[1]))  # in a checkout, the subpackages are beside this folder
+_FOLDER = Path(__file__).resolve().parent
+if _FOLDER.with_name("tools").joinpath("editable", "logproof.py").exists():
+    # In a checkout, the parts are beside this folder. They come first, so that no traceback leads through a link.
+    __path__[:] = [str(_FOLDER.parent), str(_FOLDER)]
 
 if TYPE_CHECKING:
     from logproof.api import check_history, explore, replay

@@ -185,6 +185,33 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
 
 
 @pytest.mark.release
+def test_an_editable_install_works_where_links_cannot_be_made(sources: Path, python: Path, project: Path) -> None:
+    run(sources, "git", "clone", "repository", "unlinked")
+    run(project, python, "-m", "pip", "install", "-e", sources / "unlinked")
+    links = [path for path in (sources / "unlinked").rglob("*") if path.is_symlink()]
+    assert len(links) == len(PACKAGES)
+    for link in links:
+        link.unlink()
+    use(python, project)
+
+
+@pytest.mark.release
+def test_a_wheel_is_the_same_after_an_editable_install(sources: Path, python: Path, project: Path) -> None:
+    run(sources, "git", "clone", "repository", "linked")
+    run(project, python, "-m", "pip", "install", "-e", sources / "linked")
+    run(sources, sys.executable, "-m", "build", "--wheel", "--outdir", "again", "linked")
+    first, again = (next(sources.glob(f"{folder}/*.whl")) for folder in ("dist", "again"))
+    with zipfile.ZipFile(first) as one, zipfile.ZipFile(again) as other:
+        assert sorted(one.namelist()) == sorted(other.namelist())
+
+
+@pytest.mark.release
+def test_the_mypy_of_a_project_sees_the_types_of_an_editable_install(project: Path) -> None:
+    (project / "typed.py").write_text("from logproof.model.events import snake_case\n\nreveal_type(snake_case)\n")
+    assert "def (name: " in run(project, sys.executable, "-m", "mypy", "typed.py")
+
+
+@pytest.mark.release
 def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
     (wheel,) = sources.glob("dist/*.whl")
     with zipfile.ZipFile(wheel) as archive:

@@ -14,10 +14,14 @@ ROOT = Path(__file__).parents[1]
 def files_of_the_tree() -> tuple[Path, ...]:
     """All files and links, but not those of git, of virtual environments, or in folders that .gitignore names."""
     ignored = [".git", *(line.rstrip("/") for line in (ROOT / ".gitignore").read_text(encoding="utf-8").split())]
+
+    def is_ignored(path: Path) -> bool:
+        return f"/{path.relative_to(ROOT)}" in ignored or any(fnmatch(path.name, pattern) for pattern in ignored)
+
     found = []
     for parent, folders, files in os.walk(ROOT):
         for names in folders, files:
-            names[:] = [name for name in names if not any(fnmatch(name, pattern) for pattern in ignored)]
+            names[:] = [name for name in names if not is_ignored(Path(parent, name))]
         folders[:] = [name for name in folders if not Path(parent, name, "pyvenv.cfg").exists()]
         found += [Path(parent, name) for name in files]
         found += [path for name in folders if (path := Path(parent, name)).is_symlink()]

@@ -1,4 +1,4 @@
-"""What an editable install puts on Python's path: it replaces itself with the package `logproof` of this checkout.
+"""Stands in for the link `logproof` where that can't be made: it replaces itself with the package of this checkout.
 
 The root of the checkout must stay off the path, where its `model/` and `specs/` would hide those of the user.
 """
