@@ -58,7 +58,7 @@ MODULES: Final[Mapping[str, str]] = {
     "model.group.uniform_mixed": "group.assignors.uniform_heterogeneous",
     "model.log.batch": "log.records.batch",
     "model.log.binary_search": "log.indexes.binary_search",
-    "model.log.checkpoints": "log.recovery.checkpoints",
+    "model.log.checkpoints": "log.disk.checkpoints",
     "model.log.cleaned_transactions": "log.compaction.transactions",
     "model.log.cleaner": "log.compaction.cleaner",
     "model.log.compaction": "log.compaction.retention_rules",

@@ -1,4 +1,4 @@
-"""A cluster with its clients, as one system that a scheduler drives. Clients reach brokers only through their doors.
+"""A cluster with its clients, as one system that a scheduler drives. Clients reach brokers only by requests.
 
 Left out: answers about membership of a coordinator that was replaced and does not know it, which are lost here.
 """
@@ -9,15 +9,15 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from msgspec.structs import astuple
-
 from logproof.model.client import events
 from logproof.model.client.applications import Applications, Consumer, Membership, Operator, Sender
 from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.handlers import CLIENT_HANDLERS
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.processor import Processor, Reader, Supervisor
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.client.share_consumer import TOPIC, ShareConsumer, Shared
+from logproof.model.cluster.assumptions import may_answer, may_arrive_late
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.settings import Settings
@@ -37,7 +37,6 @@ from logproof.model.protocol import (
     TxnOffsetCommitRequest,
 )
 from logproof.model.share.settings import ShareSettings
-from logproof.model.transactions.assumptions import may_answer, may_arrive_late
 from logproof.model.transactions.settings import TransactionSettings
 
 MEMBER_IDS: Final = 1 << 40
@@ -153,15 +152,15 @@ class Deployment:
         elif isinstance(event, events.HandleRequest):
             is_possible = self.handle_request(self.clients[event.client], event.correlation_id, event.broker, now)
         else:
-            is_possible = bool(getattr(self.clients[event.client], event.method)(*astuple(event)[1:], now))
-            if cluster.around.failed:
+            is_possible = CLIENT_HANDLERS[type(event)](self.clients[event.client], event, now)
+            if cluster.context.failed:
                 cluster.stop_failed_brokers()
         if cluster.answers:
             self.send_answers()
         return is_possible
 
     def handle_request(self, client: NetworkClient, correlation_id: int, broker: int, now: int) -> bool:
-        """Take a request to the door of a broker, after the earlier ones of its connection."""
+        """Take a request to a broker, after the earlier ones of its connection."""
         last = client.exchanges.get(correlation_id)
         if last is None or last.has_arrived:
             return False

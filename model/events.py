@@ -1,9 +1,9 @@
 """What happens in a simulated system, and what follows from it.
 
 An event is a record with named fields: `AnswerFetch(partition=0, follower=2)` is the arrival of broker 2's fetch at
-the leader of partition 0. A system carries out an event with the method of the same name, `answer_fetch`, which gets
-the fields and then the time. It tells what follows: messages that are now on their way, and timers that now run. A
-scheduler decides when these happen, or that a message is lost.
+the leader of partition 0. A system carries out an event with the handler that its table of `Handlers` has for it, as a
+rule the method of the same name, `answer_fetch`. It tells what follows: messages that are now on their way, and timers
+that now run. A scheduler decides when these happen, or that a message is lost.
 
 An event names a message and never holds one. So a list of events is small, and parts of it can be left out.
 
@@ -15,7 +15,8 @@ Source: the `Ready` value of etcd's raft, which lists effects as data.
 from __future__ import annotations
 
 import re
-from typing import Annotated, ClassVar, Final, Protocol
+from collections.abc import Callable
+from typing import Annotated, Any, ClassVar, Final, Protocol, TypeVar
 
 from msgspec import Meta, Struct
 from msgspec.structs import asdict
@@ -59,6 +60,18 @@ class Event(Struct, frozen=True, gc=False, tag=snake_case, tag_field="event", fo
 
 TimedEvent = tuple[Event, int]
 """An event, and the time in ms by the clock of the node at which it happens."""
+
+
+Owner = TypeVar("Owner")
+Kind = TypeVar("Kind", bound=Event)
+
+
+class Handlers(dict[type[Event], Callable[[Owner, Any, int], bool]]):
+    """How something carries out each type of event. A handler gets the time last, and returns whether it could."""
+
+    def on(self, kind: type[Kind], handler: Callable[[Owner, Kind, int], bool]) -> None:
+        """Add the handler of a type."""
+        self[kind] = handler
 
 
 class Message(Struct, frozen=True, gc=False):

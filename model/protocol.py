@@ -1,4 +1,4 @@
-"""Kafka's protocol: the requests that a broker takes at its door, its responses, and their error codes.
+"""Kafka's protocol: the requests that a broker takes, its responses, and their error codes.
 
 Names are Kafka's, and batches are bytes. What Kafka names by a UUID or a string is a number here:
 
@@ -19,9 +19,9 @@ from typing import Final, NamedTuple
 
 from msgspec import Struct
 
-from logproof.model.group.partitions import PartitionSet
-
 PartitionId = int
+PartitionSet = int
+"""Bit p stands for partition p; see `group.partitions`."""
 
 ACKS_ALL: Final = -1
 NO_OFFSET: Final = -1

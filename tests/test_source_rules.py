@@ -29,6 +29,9 @@ LOADERS_OF_CODE = {"pickle", "marshal", "shelve", "dill"}
 RUNNERS_OF_CODE = {"eval", "exec", "compile", "__import__"}
 RUN_SPECS = {"checkers/explore/translation/source.py", "checkers/explore/translation/overflow.py"}
 """The modules that compile functions of a spec, which Python has run already."""
+LOOK_UP_BY_NAME = {"getattr", "setattr", "attrgetter", "methodcaller"}
+CHECK_THEIR_FIELDS = {"model/log/config.py", "model/theory/capacity.py", "model/theory/durability.py"}
+"""The modules of the model that go over the numbers in their own settings."""
 
 
 @cache
@@ -88,6 +91,17 @@ def test_clocks_chance_and_code_are_left_to_the_modules_that_own_them() -> None:
         if path not in RUN_SPECS or name not in {"exec", "compile"}
     ]
     assert wrong + running == [], "\n".join(wrong + running)
+
+
+def test_the_model_calls_nothing_that_it_has_looked_up_by_name() -> None:
+    """Neither mypy nor an editor can follow that. Events and requests have tables of handlers."""
+    wrong = [
+        f"{path} calls {name}"
+        for path, nodes in sources().items()
+        for name in LOOK_UP_BY_NAME.intersection(called(nodes))
+        if path.startswith("model/") and path not in CHECK_THEIR_FIELDS
+    ]
+    assert wrong == [], "\n".join(wrong)
 
 
 def test_modules_say_what_they_are_and_functions_stay_short() -> None:

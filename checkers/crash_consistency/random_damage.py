@@ -26,11 +26,11 @@ from logproof.checkers.crash_consistency.workload import Writer
 from logproof.checkers.simulation.choices import Choices, choices_from_seed
 from logproof.checkers.simulation.disk.disk import Crashed, Image, SimulatedDisk
 from logproof.checkers.simulation.disk.medium import Medium
+from logproof.model.log.disk.checkpoints import LOG_START
 from logproof.model.log.disk.file_names import LOG
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import CorruptBatch, check_batch, peek_header
 from logproof.model.log.records.header import LENGTH_AT, LENGTH_END, MAGIC_AT
-from logproof.model.log.recovery.checkpoints import LOG_START
 
 STEPS_MAX = 12
 STRETCH_BYTES_MAX = 40

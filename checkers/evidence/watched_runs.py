@@ -17,10 +17,9 @@ from logproof.checkers.simulation.world.faults import draw_faults
 from logproof.checkers.simulation.world.world import World
 from logproof.model.client.events import DeleteTopic
 from logproof.model.client.group_member import GroupMember
-from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.observer import GroupObserver, Observer
 from logproof.model.controller.metadata import Metadata
 from logproof.model.deployment import Deployment
-from logproof.model.group.observer import Observer as GroupObserver
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (

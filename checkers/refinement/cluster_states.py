@@ -15,12 +15,12 @@ from typing import Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.spec_judge import Journal
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.messages import DivergingResponse, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
-from logproof.model.cluster.observer import PartitionObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import Metadata
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import NO_EPOCH, Error
 from logproof.specs.kraft_replication import state, unclean_election
 from logproof.specs.language import NONE

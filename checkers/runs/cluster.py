@@ -29,17 +29,16 @@ from logproof.checkers.simulation.world.world import World
 from logproof.model.client.applications import Polled
 from logproof.model.client.events import Vanish
 from logproof.model.cluster.cluster import Cluster
-from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.controller_quorum import ControllerQuorum
+from logproof.model.cluster.observer import GroupObserver, TransactionObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
-from logproof.model.controller.quorum import ControllerQuorum
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CONTROLLER
 from logproof.model.group.coordinator.coordinator import Group
-from logproof.model.group.observer import Observer as GroupObserver
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logproof.model.quorum.observer import Observer as QuorumObserver
-from logproof.model.transactions.observer import Observer as TransactionObserver
 
 HEALING_EVENTS, HEALING_EVENTS_PER_PARTITION = 15_000, 3_000
 JUDGED_APART: Final = TRANSACTIONS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC

@@ -115,7 +115,7 @@ class ClusterUsers:
             return client_events.Send(
                 choices.pick(idle, "producer"), choices.between(1, RECORDS_AT_ONCE_MAX, "records"), topic.name, key
             )
-        if self.cluster.around.values >= RECORDS * len(self.cluster.partitions):
+        if self.cluster.context.values >= RECORDS * len(self.cluster.partitions):
             return None
         partition = choices.pick(self.cluster.metadata.topics.get(topic.name, (-1,)), "partition")
         replicas = self.cluster.partitions[partition].replicas.values() if partition >= 0 else ()
@@ -249,9 +249,13 @@ class GroupUsers:
         """Compact the log of groups at a broker, or nothing. Often the broker is just loading it."""
         cluster, choices = self.system.cluster, self.choices
         logs = cluster.metadata.topics.get(OFFSETS_TOPIC, ())
-        offices = ((it.number, index, office) for it in cluster.brokers for index, office in it.groups.offices.items())
+        contexts = (
+            (it.number, index, context) for it in cluster.brokers for index, context in it.groups.contexts.items()
+        )
         loading = [
-            events.CleanLog(n, logs[index]) for n, index, office in offices if logs and not office.coordinator.is_loaded
+            events.CleanLog(n, logs[index])
+            for n, index, context in contexts
+            if logs and not context.coordinator.is_loaded
         ]
         if loading and choices.flag("compaction while a coordinator loads the log"):
             return choices.pick(loading, "loading broker")

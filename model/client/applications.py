@@ -20,15 +20,14 @@ from msgspec import structs
 from logproof.model.client import events
 from logproof.model.client.backoff import DRAWS
 from logproof.model.client.classic_member import ClassicMember
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher, Position, ReadRequest
-from logproof.model.client.group_member import GroupMember, Identity
-from logproof.model.client.modern_member import ModernMember
+from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.producer import NO_ID, Producer
 from logproof.model.client.producer_batch import Delivery, Outcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.events import NEVER, Effect, Timer
-from logproof.model.group.observer import Observer
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.record import Record
@@ -188,7 +187,7 @@ class Membership(NamedTuple):
     """The group of a consumer, who watches it, and the member ids that only this consumer uses."""
 
     settings: GroupSettings
-    observer: Observer
+    observer: MemberObserver
     ids: range
 
 
@@ -249,7 +248,7 @@ class Consumer(NetworkClient):
 
     def start(self, group: Membership, ids: range) -> None:
         """Begin to poll and to send heartbeats, as a member that has yet to join."""
-        kind = ModernMember if group.settings.protocol is Protocol.CONSUMER else ClassicMember
+        kind = ConsumerProtocolMember if group.settings.protocol is Protocol.CONSUMER else ClassicMember
         identity = Identity(self.number, ids, self.settings.group_instance_id)
         self.member = kind(identity, group.settings, group.observer, self.fetcher)
         group.observer.start(self.member)

@@ -13,10 +13,9 @@ from enum import Enum, auto
 from typing import Final
 
 from logproof.model.client.fetcher import Fetcher
-from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity, MemberObserver
 from logproof.model.group.assignors.by_sets import Topics, assign, run_assignor, subscribed
 from logproof.model.group.assignors.sticky import assign_sticky_by_belief
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import (
@@ -41,6 +40,8 @@ from logproof.model.protocol import (
 REFUSALS: Final = frozenset({Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION})
 """After these errors, the consumer has lost its partitions, and joins anew."""
 
+OF_MEMBERS: Final = JoinGroupRequest, SyncGroupRequest, HeartbeatRequest, LeaveGroupRequest
+
 
 class Stage(Enum):
     """How far a consumer is. See AbstractCoordinator.MemberState."""
@@ -61,7 +62,7 @@ class Stage(Enum):
 class ClassicMember(GroupMember):
     """One consumer."""
 
-    def __init__(self, identity: Identity, settings: Settings, observer: Observer, fetcher: Fetcher) -> None:
+    def __init__(self, identity: Identity, settings: Settings, observer: MemberObserver, fetcher: Fetcher) -> None:
         """Create a consumer that is not in the group yet."""
         super().__init__(identity, settings, observer, fetcher)
         self.stage = Stage.ABSENT
@@ -206,7 +207,7 @@ class ClassicMember(GroupMember):
     def handle_group_response(self, request: Request, response: Response) -> None:
         """Take the response to a request of the group's protocol."""
         if response.error is Error.FENCED_INSTANCE_ID:
-            if getattr(request, "member_id", None) == self.member_id:
+            if isinstance(request, OF_MEMBERS) and request.member_id == self.member_id:
                 self.lose_partitions()
                 self.end_membership()
         elif isinstance(response, JoinGroupResponse) and self.stage is Stage.JOINING:

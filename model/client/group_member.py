@@ -2,7 +2,7 @@
 
 An application polls, processes the records that it got, and polls again. So whatever an earlier poll returned has been
 processed when the next one begins, and may be committed. How the consumer gets and loses partitions is up to the
-protocol of its group; see `classic_member` and `modern_member`.
+protocol of its group; see `classic_member` and `consumer_protocol_member`.
 
 Every method is one event. What the consumer sends is in `requests` afterwards. The caller removes it.
 
@@ -16,7 +16,6 @@ from abc import ABC, abstractmethod
 from typing import Final, NamedTuple
 
 from logproof.model.client.fetcher import Fetcher, Records
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import (
@@ -31,6 +30,7 @@ from logproof.model.protocol import (
     OffsetFetchResponse,
     PartitionOffset,
     Request,
+    RequestId,
     Response,
 )
 
@@ -51,10 +51,62 @@ class Identity(NamedTuple):
     instance: int | None
 
 
+class MemberObserver:
+    """Is told what the consumers of a group and their applications do, in its order. This one ignores it."""
+
+    def start(self, consumer: GroupMember) -> None:
+        """The process of a consumer has begun."""
+
+    def poll(self, consumer: GroupMember, records: list[Records]) -> None:
+        """An application has received records, and has processed those of its last poll."""
+
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer owns more partitions."""
+
+    def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer is about to give up partitions, whose offsets it has tried to commit."""
+
+    def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer owns some partitions no longer."""
+
+    def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer has heard that others may own its partitions."""
+
+    def join(self, consumer: GroupMember) -> None:
+        """A consumer of a classic group begins to join."""
+
+    def take_generation(self, consumer: GroupMember) -> None:
+        """A consumer of a classic group is in a new generation."""
+
+    def lose_membership(self, consumer: GroupMember) -> None:
+        """A consumer of a classic group has heard that it is not in the present generation."""
+
+    def leave(self, consumer: GroupMember) -> None:
+        """A consumer has left the group, or its process has ended."""
+
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
+        """A consumer has sent a request."""
+
+    def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
+        """A consumer has dealt with a response, or has given up waiting for it."""
+
+    def ask_former_coordinator(self, request_id: RequestId) -> None:
+        """A request has reached a coordinator that has been replaced, and does not know it.
+
+        It can't commit anything, but it answers whoever asks for offsets.
+        """
+
+    def ask_in_vain(self, request: Request) -> None:
+        """A request that its consumer has given up is about to reach a coordinator. It is no commit."""
+
+    def stop(self, consumer: GroupMember) -> None:
+        """The process of a consumer has ended."""
+
+
 class GroupMember(ABC):
     """What consumers have in common, whatever the protocol of their group."""
 
-    def __init__(self, identity: Identity, settings: Settings, observer: Observer, fetcher: Fetcher) -> None:
+    def __init__(self, identity: Identity, settings: Settings, observer: MemberObserver, fetcher: Fetcher) -> None:
         """Create a consumer that is not in the group yet."""
         self.client, self.spare_ids, self.instance = identity
         self.settings, self.observer, self.fetcher = settings, observer, fetcher

@@ -10,18 +10,18 @@ Left out: state, and more than one input topic.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from logproof.model.client import events
 from logproof.model.client.applications import Applications, Consumer, Membership, Polled
-from logproof.model.client.fetcher import ConsumerSettings, ReadRequest, Records
+from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, ReadRequest, Records
+from logproof.model.client.group_member import MemberObserver
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.events import NEVER, Timer
-from logproof.model.group.observer import Observer as GroupObserver
-from logproof.model.protocol import OUTPUT_TOPIC, OffsetCommitRequest, Response
-from logproof.model.transactions.observer import Observer
+from logproof.model.protocol import OUTPUT_TOPIC, OffsetCommitRequest, PartitionId, Response
 from logproof.model.transactions.settings import TransactionSettings
 
 
@@ -33,6 +33,16 @@ class Attempt:
     transactional_id: str
     inputs: list[Records]
     transaction: Transaction
+
+
+class ProcessorObserver:
+    """Is told what processors and their reader learn. This one ignores it."""
+
+    def end(self, attempt: Attempt) -> None:
+        """A processor has learnt what has become of its transaction, or never will."""
+
+    def read(self, partition: PartitionId, records: Sequence[ConsumedRecord]) -> None:
+        """The read-committed consumer has handed records to its application."""
 
 
 class Told(NamedTuple):
@@ -52,7 +62,7 @@ class Supervisor:
 
     settings: TransactionSettings
     shared: Applications
-    observer: Observer
+    observer: ProcessorObserver
     meant: dict[str, int] = field(default_factory=dict)
     """The client that is meant to have each transactional id."""
     attempts: list[Attempt] = field(default_factory=list)
@@ -100,7 +110,7 @@ class Processor(Consumer):
 
     def __init__(self, number: int, transactional_id: str, supervisor: Supervisor, member_ids: range) -> None:
         """The first one with a transactional id is meant to have it."""
-        group = Membership(supervisor.settings.group, GroupObserver(), member_ids)
+        group = Membership(supervisor.settings.group, MemberObserver(), member_ids)
         super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
         self.transactional_id, self.supervisor = transactional_id, supervisor
         self.producer = TransactionalProducer(transactional_id, supervisor.settings, self)

@@ -22,8 +22,8 @@ from logproof.model.client.partitioner import StickyBytes, partition_of
 from logproof.model.client.producer_batch import Delivery, Outcome, ProducerBatch, size_of
 from logproof.model.client.sequences import Sequences
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.events import NEVER
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_HINT, NO_LEADER, Error, Leader, PartitionId, Produced
 

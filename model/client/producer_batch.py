@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.log.records.batch import Batch, Producer, encode, set_producer
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.header import HEADER_BYTES, read_header
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_OFFSET, Error

@@ -1,7 +1,7 @@
-"""A broker: its replicas of many partitions, its group coordinators, and the door through which clients reach them.
+"""A broker: its replicas of many partitions, its coordinators, and the handlers of requests.
 
-`Broker.handle` is the door. A request goes in with its id. Its response comes out in `answers`, at once or, if the
-request is parked, in a later event. A broker that stops forgets the requests that wait.
+A request goes into `Broker.handle` with its id. Its response comes out in `answers`, at once or, if the request is
+parked, in a later event. A broker that stops forgets the requests that wait.
 
 Source: kafka.server.BrokerServer, KafkaApis, ReplicaManager (applyDelta) and ForwardingManager of Apache Kafka.
 Left out: the time that a restart takes; blocks of producer ids, since each broker has ids of its own.
@@ -16,12 +16,15 @@ from typing import Any, Final
 
 from logproof.model.cluster import events
 from logproof.model.cluster.group_service import GroupService
-from logproof.model.cluster.partition import Partition, Surroundings
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.partition import ClusterContext, Partition
 from logproof.model.cluster.record_service import RecordService
 from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.share_service import ShareService
 from logproof.model.cluster.storage import Storage
+from logproof.model.cluster.transaction_service import TransactionService
 from logproof.model.controller.metadata import Metadata, Records
-from logproof.model.events import NOBODY, Message, Timer
+from logproof.model.events import NOBODY, Handlers, Message, Timer
 from logproof.model.protocol import (
     GROUP_RESPONSES,
     OFFSETS_TOPIC,
@@ -49,8 +52,6 @@ from logproof.model.protocol import (
     TopicsRequest,
     TopicsResponse,
 )
-from logproof.model.share.service import ShareService
-from logproof.model.transactions.service import TransactionService
 
 FORWARDING_SESSIONS: Final = 2
 """A broker waits for the controller's answer to a forwarded request for so many session timeouts."""
@@ -68,10 +69,12 @@ class Forwarded:
 class Broker:
     """One broker. The methods that take `now` last are those of the `BrokerEvent`s."""
 
-    def __init__(self, number: int, around: Surroundings, storage: Storage, answers: list[Answer]) -> None:
+    def __init__(
+        self, number: int, context: ClusterContext, observer: Observer, storage: Storage, answers: list[Answer]
+    ) -> None:
         """Create a broker, which does nothing until it is started."""
-        self.number, self.around, self.storage, self.answers = number, around, storage, answers
-        self.settings, self.effects = around.settings, around.effects
+        self.number, self.context, self.storage, self.answers = number, context, storage, answers
+        self.settings, self.effects, self.observer = context.settings, context.effects, observer
         self.metadata = Metadata([])
         self.metadata_offset = 0
         """How many batches of the metadata log it has read."""
@@ -85,7 +88,7 @@ class Broker:
         self.shares = None if self.settings.share is None else ShareService(self, self.settings.share)
         self.stop()
 
-    # -- the door
+    # -- requests
 
     def handle(self, request_id: RequestId, request: Request, now: int) -> None:
         """Take a request of a client. A broker that has stopped never answers."""
@@ -96,7 +99,7 @@ class Broker:
         """Send a response."""
         self.answers.append(Answer(self.number, request_id, response))
 
-    def tell_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
+    def handle_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
         """Tell what the broker has read of topics and brokers."""
         if self.described is None:
             states, topics = self.metadata.partitions, list[TopicMetadata]()
@@ -120,7 +123,7 @@ class Broker:
         """Send a request on to the controller, unless it is on its way already."""
         if request_id not in self.forwarded:
             self.forwarded[request_id] = Forwarded(request)
-            controller, end = self.around.controllers[self.number], events.AnswerForwarded(self.number, *request_id)
+            controller, end = self.context.controllers[self.number], events.AnswerForwarded(self.number, *request_id)
             arrival = events.Forward(self.number, *request_id, controller)
             self.effects.append(Message(self.number, controller, arrival, end))
             self.effects.append(Timer(self.number, FORWARDING_SESSIONS * self.settings.broker_session_timeout_ms, end))
@@ -151,7 +154,7 @@ class Broker:
         for number in deleted:
             self.remove_replica(number, now)
         for number in touched:
-            state, partition = self.metadata.partitions.get(number), self.around.partitions.get(number)
+            state, partition = self.metadata.partitions.get(number), self.context.partitions.get(number)
             if state is not None and partition is not None and self.number in state.replicas:
                 replica = self.add_replica(partition)
                 partition.read_metadata(self.number, state, now)
@@ -172,7 +175,7 @@ class Broker:
         """The replica of a partition. Its log is created if the broker does not have it yet."""
         if partition.id not in self.replicas:
             replica = self.replicas[partition.id] = partition.replicas[self.number]
-            replica.log.on_failure = partial(self.around.failed.append, self.number)
+            replica.log.on_failure = partial(self.context.failed.append, self.number)
             self.storage.create(partition.id, replica.state, replica.log)
         return self.replicas[partition.id]
 
@@ -227,7 +230,7 @@ class Broker:
         self.forwarded: dict[RequestId, Forwarded] = {}
         self.records, self.groups = RecordService(self), GroupService(self)
         self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
-            MetadataRequest: self.tell_metadata,
+            MetadataRequest: self.handle_metadata,
             InitProducerIdRequest: self.init_producer_id,
             ProduceRequest: self.records.produce,
             FetchRequest: self.records.fetch,
@@ -250,7 +253,7 @@ class Broker:
         self.epoch = metadata.broker_epochs[self.number]
         for number in [number for number in self.replicas if number not in metadata.partitions]:
             self.remove_replica(number, 0)
-        partitions = [self.around.partitions[number] for number, _ in metadata.partitions_at(self.number)]
+        partitions = [self.context.partitions[number] for number, _ in metadata.partitions_at(self.number)]
         for partition in partitions:
             self.add_replica(partition)
         self.effects.append(Timer(self.number, 0, events.SendHeartbeat(self.number)))
@@ -272,3 +275,14 @@ class Broker:
             replica.broker_epoch = self.epoch
             partition.start_anew(self.number)
             (partition.observer.restart if loss is None else partition.observer.restart_uncleanly)(self.number)
+
+
+BROKER_HANDLERS: Final = Handlers[Broker]()
+BROKER_HANDLERS.on(events.ExpireRequests, lambda it, _, now: it.expire_requests(now))
+BROKER_HANDLERS.on(events.CheckLogs, lambda it, _, now: it.check_logs(now))
+BROKER_HANDLERS.on(events.CleanLog, lambda it, e, now: it.clean_log(e.partition, now))
+BROKER_HANDLERS.on(events.FailDisk, lambda it, e, now: it.fail_disk(e.fault, now))
+BROKER_HANDLERS.on(events.AnswerForwarded, lambda it, e, now: it.answer_forwarded(e.client, e.correlation_id, now))
+BROKER_HANDLERS.on(events.LoadGroups, lambda it, e, now: it.groups.load_groups(e.index, e.epoch, now))
+BROKER_HANDLERS.on(events.UpdateHighWatermark, lambda it, e, now: it.groups.update_high_watermark(e.index, now))
+BROKER_HANDLERS.on(events.CheckGroups, lambda it, e, now: it.groups.check_groups(e.index, now))

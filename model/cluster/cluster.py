@@ -1,7 +1,7 @@
 """The cluster: brokers, and controllers with one metadata log for all topics.
 
 `perform` carries out an event if it is possible, and returns whether it was. So parts of a run can be repeated, which
-is needed for shrinking. `handle` takes the request of a client to the door of a broker. The caller is responsible for
+is needed for shrinking. `handle` takes the request of a client to a broker. The caller is responsible for
 randomness, time and faults; `effects` tells it what is on its way, and `answers` what brokers have answered.
 
 An active controller decides, and a change takes effect when it is committed. Brokers read of it later.
@@ -15,21 +15,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-
-from msgspec.structs import astuple
+from typing import Final
 
 from logproof.model.cluster import events
-from logproof.model.cluster.broker import Broker
-from logproof.model.cluster.events import BrokerEvent, CoordinatorEvent, PartitionEvent
+from logproof.model.cluster.broker import BROKER_HANDLERS, Broker
+from logproof.model.cluster.controller import Controller
+from logproof.model.cluster.controller_quorum import ControllerQuorum, Controllers, SoleController
+from logproof.model.cluster.events import BrokerEvent, PartitionEvent
 from logproof.model.cluster.group_service import partition_of_group
-from logproof.model.cluster.observer import Observer, PartitionObserver
-from logproof.model.cluster.partition import Partition, Surroundings
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.partition import PARTITION_HANDLERS, ClusterContext, Partition
+from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
-from logproof.model.controller.decisions import Controller
 from logproof.model.controller.metadata import Metadata, PartitionRecord, Records
-from logproof.model.controller.quorum import ControllerQuorum, Controllers, SoleController
-from logproof.model.events import CONTROLLER, Effect, Event, Message, Timer
+from logproof.model.events import CONTROLLER, Effect, Event, Handlers, Message, Timer
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.protocol import (
     Answer,
@@ -55,15 +55,17 @@ class Cluster:
         self.effects: list[Effect] = []
         self.answers: list[Answer] = []
         """The responses that have left the brokers. The caller removes what it has read."""
-        self.around = Surroundings(settings, self.observer, self.effects)
-        self.partitions = self.around.partitions
+        self.context = ClusterContext(settings, self.observer, self.effects)
+        self.partitions = self.context.partitions
         self.metadata = Metadata([0] * settings.brokers)
         """What is committed."""
         self.log: list[Records] = []
         """The committed batches of the metadata log, without those of the first topics."""
         self.sent_offsets = [0] * settings.brokers
         """For each broker, up to where it was sent the metadata log."""
-        self.brokers = [Broker(number, self.around, storage(), self.answers) for number in range(settings.brokers)]
+        self.brokers = [
+            Broker(number, self.context, self.observer, storage(), self.answers) for number in range(settings.brokers)
+        ]
         for topic in (*settings.topics, *([settings.offsets_topic] if settings.groups else [])):
             records = Controller(self.metadata, seed=settings.seed).create_topic(topic)
             if isinstance(records, Error):
@@ -77,37 +79,34 @@ class Cluster:
         else:
             watcher = self.observer.observe_quorum()
             self.controllers = ControllerQuorum(settings, self.metadata, self.commit, self.effects, watcher)
-            self.around.controllers = self.controllers.addresses
+            self.context.controllers = self.controllers.addresses
         for broker in self.brokers:
             broker.start(self.metadata, 0)
 
     def use_one_controller(self) -> None:
         """Let a single controller decide from now on. It begins with what is committed."""
         self.controllers = SoleController(self.settings, self.metadata, self.commit, self.effects)
-        self.around.controllers = self.controllers.addresses
+        self.context.controllers = self.controllers.addresses
 
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
-        is_possible: bool
         if isinstance(event, PartitionEvent):
             partition = self.partitions.get(event.partition)
-            is_possible = partition is not None and getattr(partition, event.method)(*astuple(event)[1:], now)
+            is_possible = partition is not None and PARTITION_HANDLERS[type(event)](partition, event, now)
         elif isinstance(event, QuorumEvent):
             is_possible = self.controllers.perform(event, now)
         elif isinstance(event, BrokerEvent):
-            broker = self.brokers[event.broker]
-            owner = broker.groups if isinstance(event, CoordinatorEvent) else broker
-            is_possible = getattr(owner, event.method)(*astuple(event)[1:], now)
+            is_possible = BROKER_HANDLERS[type(event)](self.brokers[event.broker], event, now)
         else:
-            is_possible = getattr(self, event.method)(*astuple(event), now)
-        if self.around.failed:
+            is_possible = CLUSTER_HANDLERS[type(event)](self, event, now)
+        if self.context.failed:
             self.stop_failed_brokers()
         return is_possible
 
     def handle(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
-        """Take the request of a client to the door of a broker."""
+        """Take the request of a client to a broker."""
         self.brokers[broker].handle(request_id, request, now)
-        if self.around.failed:
+        if self.context.failed:
             self.stop_failed_brokers()
 
     # -- what no node knows, for observers and for those who cause faults
@@ -159,7 +158,7 @@ class Cluster:
     def create_partition(self, record: PartitionRecord) -> None:
         """Let a partition exist."""
         if self.metadata.replay((record,)):
-            partition = self.partitions[record.partition] = Partition(*record, self.around)
+            partition = self.partitions[record.partition] = Partition(*record, self.context)
             for number, replica in partition.replicas.items():
                 replica.broker_epoch = self.metadata.broker_epochs[number]
             self.observer.create_partition(partition)
@@ -410,11 +409,11 @@ class Cluster:
 
         Their sessions end, and the others go on. After a while, somebody repairs the disks and restarts the brokers.
         """
-        for number in self.around.failed:
+        for number in self.context.failed:
             if not self.brokers[number].has_stopped:
                 self.brokers[number].stop()
                 self.effects.append(Timer(number, self.settings.repair_ms, events.Repair(number)))
-        self.around.failed.clear()
+        self.context.failed.clear()
 
     def repair(self, broker: int, _now: int = 0) -> bool:
         """Restart a broker whose disk had failed, as soon as the controller has fenced it."""
@@ -432,3 +431,30 @@ def decisions_on(request: TopicsRequest, controller: Controller) -> Iterator[Rec
     if isinstance(request, CreatePartitionsRequest):
         return (controller.create_partitions(name, partitions) for name, partitions in request.topics)
     return map(controller.delete_topic, request.topics)
+
+
+CLUSTER_HANDLERS: Final = Handlers[Cluster]()
+CLUSTER_HANDLERS.on(events.SendMetadata, lambda it, e, now: it.send_metadata(e.broker, now))
+CLUSTER_HANDLERS.on(events.ReadMetadata, lambda it, e, now: it.read_metadata(e.broker, e.count, now))
+CLUSTER_HANDLERS.on(
+    events.AlterPartition, lambda it, e, now: it.alter_partition(e.partition, e.leader, e.controller, now)
+)
+CLUSTER_HANDLERS.on(
+    events.Forward, lambda it, e, now: it.forward(e.broker, e.client, e.correlation_id, e.controller, now)
+)
+CLUSTER_HANDLERS.on(events.SendHeartbeat, lambda it, e, now: it.send_heartbeat(e.broker, now))
+CLUSTER_HANDLERS.on(events.Heartbeat, lambda it, e, now: it.heartbeat(e.broker, e.controller, now))
+CLUSTER_HANDLERS.on(events.FindController, lambda it, e, now: it.find_controller(e.broker, now))
+CLUSTER_HANDLERS.on(events.CheckSessions, lambda it, e, now: it.check_sessions(e.controller, e.epoch, now))
+CLUSTER_HANDLERS.on(events.WriteNoOp, lambda it, e, now: it.write_no_op(e.controller, e.epoch, now))
+CLUSTER_HANDLERS.on(events.ElectFirstLeaders, lambda it, e, now: it.elect_first_leaders(e.controller, now))
+CLUSTER_HANDLERS.on(events.Elect, lambda it, e, now: it.elect(e.partition, e.leader, now))
+CLUSTER_HANDLERS.on(events.ElectUncleanly, lambda it, e, now: it.elect_uncleanly(e.partition, e.leader, now))
+CLUSTER_HANDLERS.on(events.Readd, lambda it, e, now: it.readd(e.partition, e.broker, now))
+CLUSTER_HANDLERS.on(events.Fence, lambda it, e, now: it.fence(e.broker, now))
+CLUSTER_HANDLERS.on(events.Unfence, lambda it, e, now: it.unfence(e.broker, now))
+CLUSTER_HANDLERS.on(events.ShutDown, lambda it, e, now: it.shut_down(e.broker, now))
+CLUSTER_HANDLERS.on(events.EndShutdown, lambda it, e, now: it.end_shutdown(e.broker, now))
+CLUSTER_HANDLERS.on(events.Restart, lambda it, e, now: it.restart(e.broker, e.loss, now))
+CLUSTER_HANDLERS.on(events.Register, lambda it, e, now: it.register(e.broker, e.broker_epoch, e.loss, now))
+CLUSTER_HANDLERS.on(events.Repair, lambda it, e, now: it.repair(e.broker, now))

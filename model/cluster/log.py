@@ -22,26 +22,9 @@ from logproof.model.log.compaction.transactions import CleanedTransactions
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.producers.state import ProducerEntry
-from logproof.model.log.records.batch import BatchHeader, read_header, set_offset_and_epoch
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.segment import StoredBatch
 from logproof.model.protocol import NO_EPOCH
-
-
-class EncodedBatch(Struct, frozen=True, gc=False):
-    """A record batch as bytes, which all replicas share, and its header, which nobody needs to parse again."""
-
-    header: BatchHeader
-    data: bytes
-
-    @staticmethod
-    def of(data: bytes) -> EncodedBatch:
-        """The batch with these bytes."""
-        return EncodedBatch(read_header(data), data)
-
-    def at(self, base_offset: int, leader_epoch: int) -> EncodedBatch:
-        """The batch as a leader appends it."""
-        header = BatchHeader._make((base_offset, self.header[1], leader_epoch, *self.header[3:]))
-        return EncodedBatch(header, set_offset_and_epoch(self.data, base_offset, leader_epoch))
 
 
 class Files(Struct):

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
-from logproof.model.cluster.log import EncodedBatch
+from logproof.model.log.records.encoded_batch import EncodedBatch
 
 
 class FetchRequest(Struct, frozen=True, gc=False):

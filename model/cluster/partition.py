@@ -13,14 +13,14 @@ from functools import lru_cache
 from typing import Final
 
 from logproof.model.cluster import events
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.messages import AlterPartitionRequest, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
-from logproof.model.cluster.observer import Observer, PartitionObserver
-from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.partition_observer import PartitionObserver
+from logproof.model.cluster.replica import Replica, ReplicaObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import PartitionState
-from logproof.model.events import NEVER, Effect, Message, Timer
+from logproof.model.events import NEVER, Effect, Handlers, Message, Timer
 from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId
 
@@ -28,10 +28,20 @@ ALL: Final = 1 << 60
 """More than there can be."""
 
 
-class Surroundings:
+class LogObserver(ReplicaObserver):
+    """Is told what happens to the logs of all partitions. This one ignores it."""
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A leader has appended a batch."""
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """The high watermark of a leader has passed a batch, which that of an earlier leader may have passed, too."""
+
+
+class ClusterContext:
     """What all partitions and brokers of a cluster share."""
 
-    def __init__(self, settings: Settings, observer: Observer, effects: list[Effect]) -> None:
+    def __init__(self, settings: Settings, observer: LogObserver, effects: list[Effect]) -> None:
         self.settings, self.observer, self.effects = settings, observer, effects
         self.partitions: dict[PartitionId, Partition] = {}
         """Those that exist, or of which a broker still has a replica."""
@@ -52,14 +62,14 @@ def batch_of(value: int) -> EncodedBatch:
 class Partition:
     """The replicas of a partition, and what is under way between them."""
 
-    def __init__(self, number: PartitionId, state: PartitionState, around: Surroundings) -> None:
+    def __init__(self, number: PartitionId, state: PartitionState, context: ClusterContext) -> None:
         """Create empty replicas. A broker has its own only when it has read of the partition."""
-        self.id, self.around, self.settings, self.effects = number, around, around.settings, around.effects
+        self.id, self.context, self.settings, self.effects = number, context, context.settings, context.effects
         self.observer = PartitionObserver()
         self.states = [state]
         """The committed states of the partition. The position of each is its partition epoch."""
         self.is_deleted = False
-        self.replicas = {n: Replica(number, n, state, self.settings, around.observer) for n in sorted(state.replicas)}
+        self.replicas = {n: Replica(number, n, state, self.settings, context.observer) for n in sorted(state.replicas)}
         self.fetches: dict[int, FetchRequest | ParkedFetch | FetchAnswer | None] = dict.fromkeys(self.replicas)
         """For each follower, its pending fetch request, or the response to it."""
         self.requests: dict[int, tuple[AlterPartitionRequest, Error | None] | None] = dict.fromkeys(self.replicas)
@@ -83,15 +93,15 @@ class Partition:
         replica = self.replicas[leader]
         if not replica.leads or (acks == ACKS_ALL and not replica.accepts_acks_all()):
             return False
-        self.around.values += 1
-        self.append(replica, batch_of(self.around.values - 1), acks)
+        self.context.values += 1
+        self.append(replica, batch_of(self.context.values - 1), acks)
         return True
 
     def append(self, leader: Replica, batch: EncodedBatch, acks: int) -> None:
         """Let a leader append a batch that it has accepted."""
         batch = batch.at(leader.log.end_offset, leader.state.leader_epoch)
         leader.append(batch)
-        self.around.observer.append(self, batch)
+        self.context.observer.append(self, batch)
         if acks == ACKS_ALL:
             self.observer.append(leader.number)
         else:
@@ -118,7 +128,7 @@ class Partition:
             if end > self.committed_offset:
                 self.committed_offset, self.committed_epoch = end, batch.header.leader_epoch
             self.observer.advance_high_watermark(leader)
-            self.around.observer.commit(self, batch)
+            self.context.observer.commit(self, batch)
         if replica.watchers:
             replica.wake()
         return True
@@ -318,7 +328,7 @@ class Partition:
         """Send a leader's request to the controller, or send it again."""
         if self.unanswered(leader) is None:
             return False
-        controller, again = self.around.controllers[leader], events.SendAlterPartition(self.id, leader)
+        controller, again = self.context.controllers[leader], events.SendAlterPartition(self.id, leader)
         self.effects.append(Message(leader, controller, events.AlterPartition(self.id, leader, controller), again))
         return True
 
@@ -347,3 +357,19 @@ class Partition:
         self.observer.take_refusal(leader)
         self.follow_up(self.replicas[leader])
         return True
+
+
+PARTITION_HANDLERS: Final = Handlers[Partition]()
+PARTITION_HANDLERS.on(events.Produce, lambda it, e, now: it.produce(e.leader, e.acks, now))
+PARTITION_HANDLERS.on(events.AdvanceHighWatermark, lambda it, e, now: it.advance_high_watermark(e.leader, e.count, now))
+PARTITION_HANDLERS.on(events.Fetch, lambda it, e, now: it.fetch(e.follower, now))
+PARTITION_HANDLERS.on(events.AnswerFetch, lambda it, e, now: it.answer_fetch(e.follower, now))
+PARTITION_HANDLERS.on(events.CheckParked, lambda it, e, now: it.check_parked(e.leader, now))
+PARTITION_HANDLERS.on(events.AnswerParkedFetch, lambda it, e, now: it.answer_parked_fetch(e.follower, now))
+PARTITION_HANDLERS.on(events.TakeResponse, lambda it, e, now: it.take_response(e.follower, now))
+PARTITION_HANDLERS.on(events.LoseFetch, lambda it, e, now: it.lose_fetch(e.follower, now))
+PARTITION_HANDLERS.on(events.CheckIsr, lambda it, e, now: it.check_isr(e.leader, now))
+PARTITION_HANDLERS.on(events.ShrinkIsr, lambda it, e, now: it.shrink_isr(e.leader, e.follower, now))
+PARTITION_HANDLERS.on(events.ExpandIsr, lambda it, e, now: it.expand_isr(e.leader, e.follower, now))
+PARTITION_HANDLERS.on(events.SendAlterPartition, lambda it, e, now: it.send_alter_partition(e.leader, now))
+PARTITION_HANDLERS.on(events.TakeRefusal, lambda it, e, now: it.take_refusal(e.leader, now))

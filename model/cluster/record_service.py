@@ -12,14 +12,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.events import ExpireRequests
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.replica import Replica
 from logproof.model.events import NEVER, Timer
 from logproof.model.log.config import CleanupPolicy, LogConfig
 from logproof.model.log.records.batch import CorruptBatch, check_batch, records
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.validation import InvalidRecord, check_producer_batch
 from logproof.model.protocol import (
     ACKS_ALL,
@@ -47,9 +48,6 @@ from logproof.model.protocol import (
     Response,
 )
 
-if TYPE_CHECKING:
-    from logproof.model.cluster.broker import Broker
-
 FETCH_BATCHES_MAX: Final = 20
 """So many batches of one partition fit a response."""
 CONFIGS: Final[Mapping[bool, LogConfig]] = {False: LogConfig(), True: LogConfig(cleanup_policy=CleanupPolicy.COMPACT)}
@@ -68,7 +66,7 @@ class Parked(NamedTuple):
 class RecordService:
     """What a broker does for producers and consumers."""
 
-    def __init__(self, broker: Broker) -> None:
+    def __init__(self, broker: BrokerContext) -> None:
         self.broker = broker
         self.parked: dict[RequestId, Parked] = {}
         self.wake_ms = NEVER
@@ -176,7 +174,7 @@ class RecordService:
             if error := replica.producers.check(batch.header):
                 return Produced(error)
         base_offset = replica.log.end_offset
-        self.broker.around.partitions[partition].append(replica, batch, acks)
+        self.broker.context.partitions[partition].append(replica, batch, acks)
         return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, base_offset)
 
     # -- consumers

@@ -10,10 +10,10 @@ Left out: a leader learns its new ISR from the metadata log, not from the contro
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from logproof.model.cluster.log import EncodedBatch, Log
+from logproof.model.cluster.log import Log
 from logproof.model.cluster.messages import (
     AlterPartitionRequest,
     DivergingResponse,
@@ -23,11 +23,11 @@ from logproof.model.cluster.messages import (
     OutOfRangeResponse,
     ParkedFetch,
 )
-from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.producer_state import ProducerStateManager
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import PartitionState
 from logproof.model.log.producers.state import decode_end_of_transaction
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import NO_EPOCH, PartitionId
 
 
@@ -45,11 +45,21 @@ class FollowerState:
     """The last time at which the replica had everything that the leader had."""
 
 
+class ReplicaObserver:
+    """Is told what replicas do to their logs by themselves. This one ignores it."""
+
+    def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
+        """Retention or compaction has gone over a log, which had these batches."""
+
+    def reload_producers(self, replica: Replica) -> None:
+        """A replica has restored what it knows of producers."""
+
+
 class Replica:
     """One replica: its log, what it knows of producers and, as the leader, of its followers."""
 
     def __init__(
-        self, partition: PartitionId, number: int, state: PartitionState, settings: Settings, observer: Observer
+        self, partition: PartitionId, number: int, state: PartitionState, settings: Settings, observer: ReplicaObserver
     ) -> None:
         """Create the empty replica that the broker with this number is going to have."""
         self.partition, self.number, self.observer = partition, number, observer

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-PartitionSet = int
+from logproof.model.protocol import PartitionSet
+
+__all__ = ["PartitionSet", "partitions_of", "set_of"]
 
 
 def partitions_of(partitions: PartitionSet) -> Iterator[int]:

@@ -22,9 +22,9 @@ from bisect import bisect_right
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from logproof.model.log.disk.checkpoints import CorruptCheckpoint, read_lines, write_lines
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import join_path
-from logproof.model.log.recovery.checkpoints import CorruptCheckpoint, read_lines, write_lines
 
 LEADER_EPOCH_CHECKPOINT = "leader-epoch-checkpoint"
 

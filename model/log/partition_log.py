@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from logproof.model.log.config import LogConfig
+from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import parent, parse_topic_partition
 from logproof.model.log.disk.staged_disk import StagedDisk
@@ -43,7 +44,6 @@ from logproof.model.log.reading import (
 )
 from logproof.model.log.records.batch import BatchHeader, check_batch, peek_header, set_offset_and_epoch
 from logproof.model.log.records.control import EndTransaction
-from logproof.model.log.recovery.checkpoints import PartitionCheckpoints
 from logproof.model.log.recovery.recovery import LoadedLog, LogLoader
 from logproof.model.log.retention import count_deletable_segments
 from logproof.model.log.segment import Segment

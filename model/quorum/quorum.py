@@ -15,9 +15,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from msgspec.structs import astuple
-
-from logproof.model.events import CONTROLLER, NEVER, Effect, Event, Message, Timer
+from logproof.model.events import CONTROLLER, NEVER, Effect, Event, Handlers, Message, Timer
 from logproof.model.quorum import elections, events, replication, snapshots, voters
 from logproof.model.quorum.log import QuorumLog
 from logproof.model.quorum.messages import Ballot, Fetch, Snapshot
@@ -55,8 +53,7 @@ class Quorum:
 
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
-        is_possible: bool = getattr(self, event.method)(*astuple(event), now)
-        return is_possible
+        return HANDLERS[type(event)](self, event, now)
 
     # -- messages
 
@@ -475,3 +472,29 @@ class Quorum:
         self.observer.lose_disk(number)
         self.follow_up(node, now)
         return True
+
+
+HANDLERS: Final = Handlers[Quorum]()
+HANDLERS.on(events.Poll, lambda it, e, now: it.poll(e.node, e.wake, now))
+HANDLERS.on(events.AskLeader, lambda it, e, now: it.ask_leader(e.node, e.asker, now))
+HANDLERS.on(events.SendVote, lambda it, e, now: it.send_vote(e.node, e.voter, now))
+HANDLERS.on(events.HandleVote, lambda it, e, now: it.handle_vote(e.node, e.candidate, now))
+HANDLERS.on(events.TakeVote, lambda it, e, now: it.take_vote(e.node, e.voter, now))
+HANDLERS.on(events.LearnEpoch, lambda it, e, now: it.learn_epoch(e.node, e.epoch, now))
+HANDLERS.on(events.LearnLeader, lambda it, e, now: it.learn_leader(e.node, e.epoch, now))
+HANDLERS.on(events.Resign, lambda it, e, now: it.resign(e.node, now))
+HANDLERS.on(
+    events.HearResignation, lambda it, e, now: it.hear_resignation(e.node, e.epoch, e.position, e.successors, now)
+)
+HANDLERS.on(events.SendFetch, lambda it, e, now: it.send_fetch(e.node, now))
+HANDLERS.on(events.HandleFetch, lambda it, e, now: it.handle_fetch(e.node, now))
+HANDLERS.on(events.AnswerParked, lambda it, e, now: it.answer_parked(e.node, e.follower, now))
+HANDLERS.on(events.RefuseFetch, lambda it, e, now: it.refuse_fetch(e.node, now))
+HANDLERS.on(events.TakeResponse, lambda it, e, now: it.take_response(e.node, now))
+HANDLERS.on(events.Append, lambda it, e, now: it.append(e.node, now))
+HANDLERS.on(events.Flush, lambda it, e, now: it.flush(e.node, now))
+HANDLERS.on(events.AddVoter, lambda it, e, now: it.add_voter(e.node, e.voter, now))
+HANDLERS.on(events.RemoveVoter, lambda it, e, now: it.remove_voter(e.node, e.voter, now))
+HANDLERS.on(events.TakeSnapshot, lambda it, e, now: it.take_snapshot(e.node, now))
+HANDLERS.on(events.Restart, lambda it, e, now: it.restart(e.node, e.lost, now))
+HANDLERS.on(events.LoseDisk, lambda it, e, now: it.lose_disk(e.node, now))

@@ -18,13 +18,10 @@ from typing import Final
 from msgspec import Struct, json
 from msgspec.structs import replace
 
-from logproof.model.cluster.log import EncodedBatch
-from logproof.model.cluster.partition import Partition
-from logproof.model.cluster.replica import Replica
+from logproof.model.coordinator_log import CoordinatorLog
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
-    ACKS_ALL,
     NO_EPOCH,
     NO_OFFSET,
     Error,
@@ -62,10 +59,10 @@ def key_of(request: ShareGroupStateRequest) -> str:
 class ShareCoordinator:
     """The states in one partition, for one leader epoch of it."""
 
-    def __init__(self, partition: Partition, replica: Replica, switches: ShareSwitches) -> None:
+    def __init__(self, epoch: int, log: CoordinatorLog, switches: ShareSwitches) -> None:
         """It has read nothing yet."""
-        self.partition, self.replica, self.switches = partition, replica, switches
-        self.epoch, self.position, self.load_end = replica.state.leader_epoch, 0, replica.log.end_offset
+        self.epoch, self.log, self.switches = epoch, log, switches
+        self.position, self.load_end = 0, log.end_offset
         self.states: dict[str, Snapshot] = {}
         """With all that is appended, whether that is committed or not."""
         self.waiting = deque[tuple[int, RequestId, ShareGroupStateResponse]]()
@@ -78,7 +75,7 @@ class ShareCoordinator:
 
     def load(self, count: int) -> None:
         """Read so many more batches of the log."""
-        for stored in self.replica.log.serve(self.position, count, self.load_end):
+        for stored in self.log.read(self.position, count, self.load_end):
             self.position = stored.header.next_offset
             for record in batch.records(stored.data):
                 self.states[(record.key or b"").decode()] = SNAPSHOTS.decode(record.value or b"")
@@ -91,20 +88,19 @@ class ShareCoordinator:
             return Error.COORDINATOR_LOAD_IN_PROGRESS
         if request.leader_epoch < old.leader_epoch:
             return Error.FENCED_LEADER_EPOCH
-        if not self.replica.accepts_acks_all():
+        if not self.log.is_writable:
             return Error.COORDINATOR_NOT_AVAILABLE
         self.states[key] = written = new = old.after(request)
         if self.switches.leader_epoch_not_persisted and not request.acknowledged:
             written = replace(new, leader_epoch=NO_EPOCH)
         data = batch.encode(batch.Batch(0, [Record(0, max(now, 0), key.encode(), json.encode(written))]))
-        self.partition.append(self.replica, EncodedBatch.of(data), ACKS_ALL)
         response = ShareGroupStateResponse(Error.NONE, new.start_offset, new.acknowledged)
-        self.waiting.append((self.replica.log.end_offset, request_id, response))
+        self.waiting.append((self.log.append(data), request_id, response))
         return Error.NONE
 
     def take_answers(self) -> list[tuple[RequestId, ShareGroupStateResponse]]:
         """The answers whose records are committed. The caller sends them."""
         ready = []
-        while self.waiting and self.waiting[0][0] <= self.replica.high_watermark:
+        while self.waiting and self.waiting[0][0] <= self.log.high_watermark:
             ready.append(self.waiting.popleft()[1:])
         return ready

@@ -18,9 +18,7 @@ from typing import Final, NamedTuple
 from msgspec import json
 from msgspec.structs import replace
 
-from logproof.model.cluster.log import EncodedBatch
-from logproof.model.cluster.partition import Partition
-from logproof.model.cluster.replica import Replica
+from logproof.model.coordinator_log import CoordinatorLog
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.log.records import batch
@@ -37,7 +35,7 @@ from logproof.model.protocol import (
     WriteTxnMarkerRequest,
 )
 from logproof.model.transactions.metadata import BUSY, DEAD, Decision, Rules, State, TransactionMetadata, complete
-from logproof.model.transactions.observer import Change, Observer
+from logproof.model.transactions.observer import Change, TransactionCoordinatorObserver
 
 VALUES: Final = json.Decoder(TransactionMetadata)
 
@@ -75,12 +73,13 @@ class Entry:
 class TransactionCoordinator:
     """The transactional ids of one partition, for one leader epoch of it."""
 
-    def __init__(self, partition: Partition, replica: Replica, rules: Rules, observer: Observer, now: int) -> None:
+    def __init__(
+        self, epoch: int, log: CoordinatorLog, rules: Rules, observer: TransactionCoordinatorObserver, now: int
+    ) -> None:
         """Read the log, and write the first batch."""
-        self.partition, self.replica, self.rules, self.observer = partition, replica, rules, observer
-        self.settings, self.epoch = rules.settings, replica.state.leader_epoch
+        self.epoch, self.log, self.rules, self.settings, self.observer = epoch, log, rules, rules.settings, observer
         self.entries: dict[str, Entry] = {}
-        for stored in replica.log.batches:
+        for stored in log.read(0, log.end_offset):
             for name, found in decode_records(stored.data):
                 is_forgotten = self.settings.switches.previous_id_not_stored
                 self.entries[name] = Entry(replace(found, previous_id=NO_PRODUCER_ID) if is_forgotten else found, now)
@@ -91,12 +90,11 @@ class TransactionCoordinator:
     @property
     def is_active(self) -> bool:
         """Whether all that it has read is committed."""
-        return self.replica.high_watermark >= self.active_offset
+        return self.log.high_watermark >= self.active_offset
 
     def append(self, record: Record, acks: int = ACKS_ALL) -> int:
         """Append a record. Returns its end offset."""
-        self.partition.append(self.replica, EncodedBatch.of(batch.encode(batch.Batch(0, [record]))), acks)
-        return self.replica.log.end_offset
+        return self.log.append(batch.encode(batch.Batch(0, [record])), acks)
 
     # -- requests
 
@@ -127,12 +125,12 @@ class TransactionCoordinator:
         """Append the record of a decision. Returns False if too few replicas are in sync."""
         entry, record = self.entries[name], decision.record
         assert record is not None
-        if not self.replica.accepts_acks_all():
+        if not self.log.is_writable:
             entry.retry_ms = now + self.settings.retry_backoff_ms
             if self.settings.switches.failed_write_stays_pending:
                 entry.pending = Pending(NEVER, record, None, Error.NONE)
             return False
-        self.observer.write(self.partition.id, self.replica.log.end_offset, self.epoch, entry.current)
+        self.observer.write(self.log.partition_id, self.log.end_offset, self.epoch, entry.current)
         value = None if record.state is State.DEAD else json.encode(record)
         end_offset = self.append(Record(0, max(now, 0), name.encode(), value))
         entry.pending = Pending(end_offset, record, request_id, decision.error)
@@ -150,7 +148,7 @@ class TransactionCoordinator:
         """Let the records below the high watermark take effect."""
         for entry in self.entries.values():
             pending = entry.pending
-            if pending is not None and pending.end_offset <= self.replica.high_watermark:
+            if pending is not None and pending.end_offset <= self.log.high_watermark:
                 if entry.current.state is not State.ONGOING or pending.record.state is not State.ONGOING:
                     entry.since_ms = now
                 entry.current, entry.pending, entry.confirmed, entry.asked = pending.record, None, 0, 0

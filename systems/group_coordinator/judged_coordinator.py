@@ -21,13 +21,13 @@ from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consume
 from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates, instance_id_of
 from logproof.checkers.refinement.oracle import Array
 from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
 from logproof.model.group.coordinator.encoding.messages import StoredRecord, decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
@@ -86,7 +86,7 @@ class JudgedCoordinator(KafkaCoordinator):
         self.names = GroupNames(GROUP, topics, partitions, [FREE] * MEMBERS, [])
         self.committers = Committers(GroupNames(GROUP, topics, partitions, [], []))
         self.reader = GroupLogReader(self.names)
-        self.group = ConsumerGroup(Settings(), Outbox(), Observer())
+        self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
         self.told: dict[str, PartitionSet] = {}
         """The partitions that members were told to have last."""
         self.complaints: list[str] = []
@@ -143,7 +143,7 @@ class JudgedCoordinator(KafkaCoordinator):
         if record.kind not in OF_GROUPS:
             return
         if record.kind in {Kind.GROUP_EPOCH, Kind.TARGET_EPOCH} and record.value is None:
-            self.group = ConsumerGroup(Settings(), Outbox(), Observer())
+            self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
             return
         number = self.number(record.key["member_id"]) if "member_id" in record.key else 0
         member = self.group.members.get(number)

@@ -13,13 +13,12 @@ from logproof.checkers.refinement.groups.single_step import SIZES, Ids, TooLarge
 from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
-from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.observer import Observer, TransactionObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import AddPartitionsToTxnRequest, GroupRequest
 from logproof.model.transactions.metadata import TransactionMetadata
 from logproof.model.transactions.observer import Change
-from logproof.model.transactions.observer import Observer as TransactionObserver
 from logproof.model.transactions.settings import TransactionSettings
 
 JOURNAL_MAX: Final = 1 << 20

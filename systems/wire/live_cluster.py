@@ -81,7 +81,7 @@ class LiveCluster:
         raise UserError("all brokers are killed or cut off; restart or reconnect one first")
 
     def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
-        """Take a request to the door of a broker. Cancel the future if no response is to come."""
+        """Take a request to a broker. Cancel the future if no response is to come."""
         request_id, answer = RequestId(OUTSIDE, next(self._numbers)), self.loop.create_future()
         self._waiting[request_id] = answer
         answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))

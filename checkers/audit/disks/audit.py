@@ -12,8 +12,8 @@ from logproof.checkers.audit.disks.copy_audit import CopyAudit
 from logproof.checkers.audit.disks.findings import Finding, Findings
 from logproof.checkers.audit.disks.replicas import Comparison
 from logproof.checkers.verdict import VerdictName, worst
+from logproof.model.log.disk.checkpoints import CLEANER
 from logproof.model.log.disk.file_names import TopicPartition
-from logproof.model.log.recovery.checkpoints import CLEANER
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
 TRANSACTION_TIMEOUT_MS = 15 * 60_000

@@ -15,14 +15,14 @@ from typing import Final
 
 from logproof.checkers.audit.disks.findings import Finding, Findings
 from logproof.checkers.verdict import UserError
-from logproof.model.log.disk.file_names import LOG, BadFileName, LogFile, TopicPartition, parse_file_name
-from logproof.model.log.recovery.checkpoints import (
+from logproof.model.log.disk.checkpoints import (
     CLEANER,
     LOG_START,
     RECOVERY_POINT,
     CorruptCheckpoint,
     parse_offsets,
 )
+from logproof.model.log.disk.file_names import LOG, BadFileName, LogFile, TopicPartition, parse_file_name
 
 HIGH_WATERMARK: Final = "replication-offset-checkpoint"
 CLEAN_SHUTDOWN: Final = ".kafka_cleanshutdown"

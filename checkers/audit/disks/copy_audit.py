@@ -22,10 +22,10 @@ from logproof.checkers.audit.disks.segments import (
     Table,
     is_rewritten,
 )
+from logproof.model.log.disk.checkpoints import LOG_START, RECOVERY_POINT, CorruptCheckpoint, parse_lines
 from logproof.model.log.disk.file_names import LOG, SNAPSHOT, SWAP
 from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 from logproof.model.log.producers.snapshot import CorruptSnapshot, decode_snapshot
-from logproof.model.log.recovery.checkpoints import LOG_START, RECOVERY_POINT, CorruptCheckpoint, parse_lines
 
 
 class CopyAudit:

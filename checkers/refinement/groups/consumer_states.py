@@ -12,8 +12,8 @@ from typing import Final
 
 from logproof.checkers.refinement.groups.group_states import GroupStates, Part
 from logproof.checkers.refinement.oracle import Array, Oracle
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
-from logproof.model.client.modern_member import ModernMember
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.partitions import PartitionSet, partitions_of
@@ -117,7 +117,7 @@ class ConsumerGroupStates(GroupStates):
 
     def consumer_part(self, consumer: GroupMember) -> Part:
         """A consumer as it sees itself."""
-        assert isinstance(consumer, ModernMember)
+        assert isinstance(consumer, ConsumerProtocolMember)
         column = self.consumers[consumer.member_id]
         return (
             column, 6, 1, consumer.generation, consumer.assignment, consumer.owned, consumer.unnamed,
@@ -153,7 +153,7 @@ class ConsumerGroupStates(GroupStates):
         """A consumer has heard of its epoch and its partitions. That it has left must change nothing."""
         if isinstance(response, ConsumerGroupHeartbeatResponse) and response.error not in OTHER_COORDINATOR:
             assert isinstance(request, ConsumerGroupHeartbeatRequest)
-            assert isinstance(consumer, ModernMember)
+            assert isinstance(consumer, ConsumerProtocolMember)
             if request.member_epoch < JOINS and (consumer.has_left or consumer.generation >= JOINS):
                 return
             self.write_consumer("consumer_handle_response", consumer, (self.responses[consumer.member_id], -3))
@@ -174,7 +174,7 @@ class ConsumerGroupStates(GroupStates):
             return None
         row = self.row_of(group)
         for consumer in self.consumers_now():
-            if isinstance(consumer, ModernMember) and not consumer.has_left:
+            if isinstance(consumer, ConsumerProtocolMember) and not consumer.has_left:
                 column, _, *values = self.consumer_part(consumer)
                 row[column : column + len(values)] = values
         return row[: self.heartbeats[0]]

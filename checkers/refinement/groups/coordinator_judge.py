@@ -17,9 +17,9 @@ from typing import Any
 from logproof.checkers.refinement.groups import classic_step, consumer_step
 from logproof.checkers.refinement.groups.consumer_states import ANSWERS
 from logproof.checkers.refinement.groups.single_step import Refused, TooLarge
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Asked, Generations
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import set_of
 from logproof.model.protocol import (
     ConsumerGroupHeartbeatRequest,
@@ -51,7 +51,7 @@ def snapshot_of(group: Group) -> Snapshot:
     return consumer_step.snapshot_of(group) if isinstance(group, ConsumerGroup) else classic_step.snapshot_of(group)
 
 
-class CoordinatorJudge(Observer):
+class CoordinatorJudge(GroupObserver):
     """The judge of one group."""
 
     def __init__(self) -> None:

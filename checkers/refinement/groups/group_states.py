@@ -13,14 +13,14 @@ from collections.abc import Callable, Iterable, Sized
 from logproof.checkers.refinement.oracle import Oracle
 from logproof.checkers.refinement.spec_judge import Journal
 from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.coordinator import Group
-from logproof.model.group.observer import Observer
 
 Part = tuple[int, ...]
 """A column, the number of values, and the values from there on."""
 
 
-class GroupStates(Observer, Journal):
+class GroupStates(GroupObserver, Journal):
     """Writes the journal of a group."""
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:

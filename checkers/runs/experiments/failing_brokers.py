@@ -16,11 +16,11 @@ from typing import Final
 import numpy as np
 
 from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.controller import candidates
 from logproof.model.cluster.events import Fetch
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.cluster.storage import WIPED
 from logproof.model.cluster.switches import NO_BUGS, Switches
-from logproof.model.controller.decisions import candidates
 from logproof.model.events import Message
 from logproof.model.theory.durability import Failures, Scheme
 
@@ -148,6 +148,6 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
         if cluster.has_lost():
             cluster, writes, losses = InstantCluster(scheme, switches), True, losses + 1
             hours, unavailable = hours + failures.hours_to_repair, unavailable + failures.hours_to_repair
-        elif not cluster.down and cluster.cluster.around.values > RECORDS_MAX:
+        elif not cluster.down and cluster.cluster.context.values > RECORDS_MAX:
             cluster = InstantCluster(scheme, switches)
     return Observed(hours, losses, unavailable)

@@ -22,9 +22,9 @@ from logproof.model.client.classic_member import ClassicMember, Stage
 from logproof.model.client.fetcher import FetchState
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.controller import candidates
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.settings import Settings
-from logproof.model.controller.decisions import candidates
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CONTROLLER
 from logproof.model.group.assignors.by_sets import all_of, subscribed

@@ -29,8 +29,8 @@ from logproof.checkers.runs.judges.ledger import Ledger
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.client.network_client import IDS_PER_MS
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.generations import Asked, Generations
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import (
     NO_OFFSET,
@@ -53,7 +53,7 @@ ABOUT_OFFSETS = frozenset({"committed_offset_regression", "the offsets are not l
 """The complaints that expired offsets explain."""
 
 
-class HistoryWriter(Observer):
+class HistoryWriter(GroupObserver):
     """Writes down what happens to the consumers of a group."""
 
     def __init__(self, ledger: Ledger, group_id: str = "g") -> None:

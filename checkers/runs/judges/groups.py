@@ -10,10 +10,11 @@ from logproof.checkers.refinement.groups.classic_states import ClassicGroupState
 from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consumer_oracle
 from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates
 from logproof.checkers.refinement.groups.group_states import GroupStates
+from logproof.checkers.refinement.groups.observer_list import ObserverList
 from logproof.checkers.runs.judges.group_history import HistoryWriter
 from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.deployment import System
-from logproof.model.group.observer import Audience, Observer
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import Request
 
@@ -36,13 +37,13 @@ def states_of(system: System, group: Settings, events: Sized) -> GroupStates | N
     return ClassicGroupStates(classic_oracle(count, is_cooperative=group.protocol is Protocol.COOPERATIVE), events)
 
 
-class GroupJudges(Observer):
+class GroupJudges(GroupObserver):
     """Those who watch a group. This observer comes first, and dismisses the spec where that can't follow."""
 
     def __init__(self, settings: Settings, states: GroupStates | None, history: HistoryWriter) -> None:
         """Nothing has happened yet."""
         self.settings, self.states, self.history = settings, states, history
-        self.audience = Audience(self, history) if states is None else Audience(self, states, history)
+        self.audience = ObserverList(self, history) if states is None else ObserverList(self, states, history)
 
     def dismiss(self, reason: str) -> None:
         """Let the spec judge nothing more."""

@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from logproof.model.client.fetcher import ConsumedRecord
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import records
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import OFFSETS_TOPIC, Topic
 
 

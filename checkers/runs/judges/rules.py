@@ -14,11 +14,11 @@ from logproof.checkers.refinement.oracle import Oracle
 from logproof.checkers.refinement.quorum_states import QuorumStates
 from logproof.checkers.runs.judges.ledger import Ledger
 from logproof.model.client.fetcher import Position
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.model.cluster.settings import Settings
 from logproof.model.events import Message
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.quorum.events import RefuseFetch
 from logproof.model.quorum.messages import Fetch
 

@@ -18,15 +18,16 @@ from logproof.checkers.runs.judges.ledger import Ledger, records_of
 from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.processor import Attempt
 from logproof.model.client.producer_batch import Outcome
-from logproof.model.cluster.log import EncodedBatch
+from logproof.model.cluster.observer import TransactionObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.deployment import Deployment
 from logproof.model.log.producers.state import decode_end_of_transaction
 from logproof.model.log.records.control import ControlType
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import OUTPUT_TOPIC, TRANSACTIONS_TOPIC
 from logproof.model.transactions.coordinator import decode_records
 from logproof.model.transactions.metadata import DEAD, TransactionMetadata
-from logproof.model.transactions.observer import Change, Observer
+from logproof.model.transactions.observer import Change
 from logproof.model.transactions.settings import TransactionSettings
 
 
@@ -39,7 +40,7 @@ class Stretch:
     marker_offset: int | None = None
 
 
-class TransactionJudge(Observer):
+class TransactionJudge(TransactionObserver):
     """Watches coordinators, logs and applications."""
 
     def __init__(self, settings: TransactionSettings, complain: Callable[[str], None]) -> None:

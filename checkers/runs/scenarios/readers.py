@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
-from logproof.model.group.observer import Observer
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import Error, OffsetCommitResponse, Request, Response
 
@@ -97,7 +97,7 @@ class Reading:
             yield Stretch(since, until, self.owner_at(since), is_read=False)
 
 
-class Readers(Observer):
+class Readers(GroupObserver):
     """Watches a group from its first moment on."""
 
     def __init__(self, partitions: int, poll_ms: int, clock: Callable[[], int]) -> None:

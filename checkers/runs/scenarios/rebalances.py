@@ -24,12 +24,12 @@ from logproof.checkers.simulation.world.recipes import CALM
 from logproof.checkers.simulation.world.world import World
 from logproof.model.client.events import Close, KeepBusy
 from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import batch_of
 from logproof.model.cluster.settings import KAFKA
 from logproof.model.cluster.settings import Settings as ClusterSettings
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CLIENT, NOBODY
-from logproof.model.group.observer import Observer
 from logproof.model.protocol import OFFSETS_TOPIC, ProduceRequest, RequestId, Topic
 
 STORE: Final = 3
@@ -55,12 +55,12 @@ def system_of(settings: Settings, brokers: ClusterSettings = KAFKA) -> System:
 class OneGroup(Ledger):
     """Watches a cluster with one group."""
 
-    def __init__(self, create: Callable[[Ledger], Observer]) -> None:
+    def __init__(self, create: Callable[[Ledger], GroupObserver]) -> None:
         """Create the observer of the group."""
         super().__init__()
         self.group = create(self)
 
-    def observe_group(self, _group_id: str) -> Observer:
+    def observe_group(self, _group_id: str) -> GroupObserver:
         """The observer of the group."""
         return self.group
 

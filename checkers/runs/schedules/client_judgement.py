@@ -24,9 +24,9 @@ from logproof.checkers.simulation.world.faults import without_faults
 from logproof.checkers.simulation.world.world import World
 from logproof.model.cluster import events
 from logproof.model.cluster.cluster import Cluster
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import ALL, Partition
+from logproof.model.log.records.encoded_batch import EncodedBatch
 
 HEALING_EVENTS = 2000
 

@@ -11,7 +11,7 @@ from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.cli.model.key_file import Keys, read_keys, serialize
 from logproof.cli.model.tables import Column, Table, print_tables
-from logproof.model.controller.decisions import PARTITIONS_MAX
+from logproof.model.cluster.controller import PARTITIONS_MAX
 from logproof.model.theory.hash_balance import chi_square_p_value
 from logproof.model.theory.key_spread import PARTITIONERS, Spread, by_consistent_hashing, by_partitioner
 

@@ -40,8 +40,6 @@ from logproof.model.protocol import (
 class ClassicGroup(Generations):
     """One group, and the requests of its members."""
 
-    __slots__ = ()
-
     def handle(self, request_id: RequestId, request: Request, now: int) -> None:
         """Carry out a request."""
         if isinstance(request, HeartbeatRequest):

@@ -18,7 +18,6 @@ from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.owners_by_epoch import OwnersByEpoch
 from logproof.model.group.coordinator.reconciliation import Member, next_assignment
 from logproof.model.group.coordinator.records import CurrentAssignment, Key, Kind, MemberMetadata, Record
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import (
@@ -38,13 +37,35 @@ from logproof.model.protocol import (
 )
 
 
-@dataclass(slots=True)
+class ConsumerGroupObserver:
+    """Is told every change of a group right after it happened. This one ignores them."""
+
+    def add_member(self, group: ConsumerGroup, member: int) -> None:
+        """A member has joined, which began a new epoch."""
+
+    def assign(self, group: ConsumerGroup) -> None:
+        """The assignor has run."""
+
+    def fence(self, group: ConsumerGroup, member: int) -> None:
+        """A member has left, or its session or its rebalance has timed out, which began a new epoch."""
+
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
+        """A heartbeat was carried out or refused."""
+
+    def release_member(self, group: ConsumerGroup, member: int) -> None:
+        """A static member has left for a while."""
+
+    def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
+        """A static member is back under another member id."""
+
+
+@dataclass
 class ConsumerGroup:
     """One group, and what it has to say after the last event."""
 
     settings: Settings
     outbox: Outbox
-    observer: Observer
+    observer: ConsumerGroupObserver
     topics: Topics = field(default_factory=dict)
     """All topics, as far as the broker has read of them."""
     epoch: int = 0

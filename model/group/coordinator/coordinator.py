@@ -15,18 +15,20 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from copy import deepcopy
-from dataclasses import fields, replace
+from dataclasses import replace
 from typing import Final
 
 from logproof.model.controller.metadata import Metadata
+from logproof.model.coordinator_log import CoordinatorLog
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
-from logproof.model.group.coordinator.consumer_group import ConsumerGroup
-from logproof.model.group.coordinator.log import GroupLog
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
+from logproof.model.group.coordinator.generations import ClassicGroupObserver
+from logproof.model.group.coordinator.log import decode_batch, encode_batch
 from logproof.model.group.coordinator.offsets import Offsets, commit_records
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind, Record
-from logproof.model.group.observer import Observer
+from logproof.model.group.coordinator.staged_offsets import StagedOffsets, StagingSwitches
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Producer
 from logproof.model.protocol import (
@@ -46,21 +48,41 @@ from logproof.model.protocol import (
     Response,
     TxnOffsetCommitRequest,
 )
-from logproof.model.transactions.settings import NO_BUGS
-from logproof.model.transactions.staged_offsets import StagedOffsets
 
 RETRY_MS: Final = 500
 """After so long, a coordinator tries again what the log has refused. Nobody else may ask for it."""
-IS_MODERN: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
+IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
 """The requests that tell the protocol of a group."""
 
 Group = ClassicGroup | ConsumerGroup
 
 
+class GroupCoordinatorObserver(ConsumerGroupObserver, ClassicGroupObserver):
+    """The observer of a group of either protocol, and of its part of the log."""
+
+    def append(self, epoch: int, end_offset: int) -> None:
+        """What the coordinator of an epoch has done last counts when its log is committed up to an offset."""
+
+    def undo(self) -> None:
+        """What the coordinator has done last has not happened, because its log has refused it."""
+
+    def commit(self, leader_epoch: int, end_offset: int) -> None:
+        """The next batch of the log is committed. A leader of this epoch has written it."""
+
+    def accept_commit(self, request_id: RequestId) -> None:
+        """The present coordinator has accepted a commit of offsets. It counts when it is in the log."""
+
+    def expire(self, before_ms: int) -> None:
+        """The coordinator has removed the offsets that were committed before a time."""
+
+    def delete_offsets(self) -> None:
+        """An operator has deleted offsets."""
+
+
 class HostedGroup:
     """A group with its offsets."""
 
-    def __init__(self, settings: Settings, metadata: Metadata, observer: Observer) -> None:
+    def __init__(self, settings: Settings, metadata: Metadata, observer: GroupCoordinatorObserver) -> None:
         """Nothing is known of the group yet."""
         self.settings, self.observer, self.outbox, self.offsets = settings, observer, Outbox(), Offsets()
         self.group: Group = (
@@ -127,8 +149,7 @@ class HostedGroup:
 
     def undo(self, before: Group) -> None:
         """Let the group be what it was before its last change."""
-        for field in fields(before):
-            setattr(self.group, field.name, getattr(before, field.name))
+        vars(self.group).update(vars(before))
         self.outbox.records.clear()
         self.outbox.answers.clear()
         self.outbox.continuation = None
@@ -141,16 +162,16 @@ class Coordinator:
     def __init__(
         self,
         epoch: int,
-        log: GroupLog,
+        log: CoordinatorLog,
         metadata: Metadata,
         groups: Iterable[Settings],
-        observe: Callable[[str], Observer],
+        observe: Callable[[str], GroupCoordinatorObserver],
     ) -> None:
         """Begin to read the log. Groups that are not configured have the default settings."""
         self.epoch, self.log, self.metadata, self.observe = epoch, log, metadata, observe
         self.groups = {it.group_id: HostedGroup(it, metadata, observe(it.group_id)) for it in groups}
         self.configured, self.defaults = frozenset(self.groups), Settings()
-        self.staged, self.switches = StagedOffsets(), NO_BUGS
+        self.staged, self.switches = StagedOffsets(), StagingSwitches()
         self.position = 0
         """The offset up to which the log was read."""
         self.end_offset = log.end_offset
@@ -164,15 +185,15 @@ class Coordinator:
         self.sent: list[tuple[RequestId, Response]] = []
         """The answers that are ready."""
 
-    def group_of(self, group_id: str, *, is_modern: bool | None) -> HostedGroup:
+    def group_of(self, group_id: str, *, is_consumer_group: bool | None) -> HostedGroup:
         """A group. Unless it is configured or has members, it takes the protocol of a request or record, if any."""
         old = self.groups.get(group_id)
         if old is not None:
-            is_other = is_modern is not None and is_modern != isinstance(old.group, ConsumerGroup)
+            is_other = is_consumer_group is not None and is_consumer_group != isinstance(old.group, ConsumerGroup)
             if not (is_other and old.group.is_empty) or group_id in self.configured:
                 return old
         settings = replace(self.defaults, group_id=group_id)
-        if is_modern:
+        if is_consumer_group:
             settings = replace(settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
         new = self.groups[group_id] = HostedGroup(settings, self.metadata, self.observe(group_id))
         new.offsets = new.offsets if old is None else old.offsets
@@ -182,16 +203,19 @@ class Coordinator:
 
     def load(self, count: int, now: int) -> None:
         """Read so many more batches of the log."""
-        batches = self.log.read(self.position, count)
-        for self.position, group_id, records, producer_id, commits in batches:
+        for batch in self.log.read(self.position, count):
+            self.position, (group_id, records, producer_id, commits) = (
+                batch.header.next_offset,
+                decode_batch(batch.data),
+            )
             if producer_id is not None and commits is not None:
                 self.end_transaction(producer_id, self.position, commits=commits)
             elif producer_id is not None:
                 self.staged.stage(producer_id, group_id, records)
             for record in records if producer_id is None else ():
                 if (kind := record.key.kind) is not Kind.LEADER_EPOCH:
-                    is_modern = None if kind is Kind.OFFSET else Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
-                    self.group_of(group_id, is_modern=is_modern).replay(record, self.position)
+                    is_consumer_group = None if kind is Kind.OFFSET else Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
+                    self.group_of(group_id, is_consumer_group=is_consumer_group).replay(record, self.position)
         self.commit(now)
 
     @property
@@ -219,7 +243,7 @@ class Coordinator:
         if not (self.is_active or (is_too_early and isinstance(request, OffsetFetchRequest))):
             self.sent.append((request_id, kind(Error.COORDINATOR_LOAD_IN_PROGRESS)))
             return
-        hosted = self.group_of(request.group_id, is_modern=IS_MODERN.get(type(request)))
+        hosted = self.group_of(request.group_id, is_consumer_group=IS_OF_CONSUMER_GROUP.get(type(request)))
         if isinstance(request, OffsetFetchRequest):
             refusal = hosted.group.fetch_error(request)
             is_unstable = self.staged.is_unstable(request.group_id, request.partitions, self.high_watermark)
@@ -248,7 +272,7 @@ class Coordinator:
             self.sent.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
             return
         records = tuple(commit_records(request.offsets, now))
-        self.end_offset = self.log.append(request.group_id, records, now, Producer(*request.producer, 0))
+        self.end_offset = self.log.append(encode_batch(request.group_id, records, now, Producer(*request.producer, 0)))
         self.staged.stage(request.producer[0], request.group_id, records)
         hosted.outbox.answers.append((request_id, OffsetCommitResponse(Error.NONE)))
         self.flush(hosted, now)
@@ -257,7 +281,7 @@ class Coordinator:
         """Apply a marker of the log to the offsets that its transaction has staged."""
         for group_id, record in self.staged.end(producer_id, end_offset):
             if commits:
-                self.group_of(group_id, is_modern=None).offsets.replay(record, end_offset)
+                self.group_of(group_id, is_consumer_group=None).offsets.replay(record, end_offset)
 
     def take_answers(self) -> list[tuple[RequestId, Response]]:
         """The answers that are ready. The caller sends them."""
@@ -315,7 +339,7 @@ class Coordinator:
             if before is not None:
                 hosted.undo(before)
                 return False
-            self.end_offset = end = self.log.append(hosted.settings.group_id, tuple(outbox.records), now)
+            self.end_offset = end = self.log.append(encode_batch(hosted.settings.group_id, tuple(outbox.records), now))
             for record in outbox.records:
                 if record.key.kind is Kind.OFFSET:
                     hosted.offsets.replay(record, end)

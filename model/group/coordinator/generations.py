@@ -16,7 +16,6 @@ from enum import Enum, auto
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, ClassicMemberMetadata, Key, Kind, Record
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import (
@@ -65,13 +64,44 @@ class Member:
     """Its SyncGroup, which is answered when the leader has assigned the partitions."""
 
 
-@dataclass(slots=True)
+class ClassicGroupObserver:
+    """Is told every change of a group right after it happened. This one ignores them.
+
+    `asked` has the members whose requests are answered, with these requests.
+    """
+
+    def handle_join(self, group: Generations, member: int) -> None:
+        """A member waits for the next generation."""
+
+    def answer_join(self, group: Generations, member: int, asked: RequestId) -> None:
+        """A member was told the present generation again."""
+
+    def replace_member(self, group: Generations, old: int, new: int, asked: RequestId | None) -> None:
+        """A static member has another member id. If a request is given, it gets the old assignment."""
+
+    def complete_join(self, group: Generations, asked: Asked) -> None:
+        """The next generation has begun."""
+
+    def assign_partitions(self, group: Generations) -> None:
+        """The leader has assigned the partitions."""
+
+    def handle_sync(self, group: Generations, member: int, asked: Asked) -> None:
+        """A member has asked for its assignment. It gets it if the leader has assigned the partitions."""
+
+    def expel(self, group: Generations, member: int) -> None:
+        """A member is gone. The others rebalance."""
+
+    def fail_over(self, group: Generations) -> None:
+        """A new coordinator has read the log."""
+
+
+@dataclass
 class Generations:
     """One group, and what it has to say after the last event."""
 
     settings: Settings
     outbox: Outbox
-    observer: Observer
+    observer: ClassicGroupObserver
     state: State = State.EMPTY
     generation: int = 0
     last_generation: int = 0

@@ -1,16 +1,12 @@
-"""A partition of `__consumer_offsets` as its coordinator sees it, and the bytes of its batches.
+"""The bytes of the batches of `__consumer_offsets`.
 
-The coordinator reads and writes the replica of its own broker. So it needs to know three things: what is there, up to
-where that is committed, and whether it may write now. Compaction works on the bytes, as in any other topic.
-
-Source: PartitionWriter of Apache Kafka's coordinators.
 Left out: Apache Kafka's format of keys and values, which `encoding` translates to. Here they are JSON.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final, NamedTuple, Protocol
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
 
 from msgspec import json
 
@@ -42,35 +38,12 @@ VALUES: Final[Mapping[Kind, json.Decoder[Any]]] = {
 class GroupBatch(NamedTuple):
     """What compaction has left of a batch. All its records are of one group."""
 
-    end_offset: int
     group_id: str
     records: Records
     producer_id: int | None = None
     """That of the transaction which the batch is a part of."""
     commits: bool | None = None
     """What the batch says if it is a marker."""
-
-
-class GroupLog(Protocol):
-    """A replica of the log, as its broker has it now."""
-
-    @property
-    def end_offset(self) -> int:
-        """The offset of the next record."""
-
-    @property
-    def high_watermark(self) -> int:
-        """The offset up to which the broker knows the log as committed."""
-
-    @property
-    def is_writable(self) -> bool:
-        """Whether a batch would be accepted now: the broker leads, and enough replicas are in sync."""
-
-    def read(self, offset: int, count: int) -> Sequence[GroupBatch]:
-        """Up to so many batches from an offset on."""
-
-    def append(self, group_id: str, records: Records, now: int, producer: batch.Producer | None = None) -> int:
-        """Append a batch to a writable log; with a producer, as a part of its transaction. Returns its end offset."""
 
 
 def encode_batch(group_id: str, records: Records, now: int, producer: batch.Producer | None = None) -> bytes:
@@ -86,10 +59,8 @@ def decode_batch(data: bytes) -> GroupBatch:
     """The records of a batch."""
     header, group_id, found = batch.read_header(data), "", list[Record]()
     if (end := decode_end_of_transaction(header, data)) is not None:
-        return GroupBatch(header.next_offset, "", (), header.producer_id, end.type is ControlType.COMMIT)
+        return GroupBatch("", (), header.producer_id, end.type is ControlType.COMMIT)
     for stored in batch.records(data):
         group_id, kind, item = KEYS.decode(stored.key or b"")
         found.append(Record(Key(kind, item), None if stored.value is None else VALUES[kind].decode(stored.value)))
-    return GroupBatch(
-        header.next_offset, group_id, tuple(found), header.producer_id if header.is_transactional else None
-    )
+    return GroupBatch(group_id, tuple(found), header.producer_id if header.is_transactional else None)

@@ -27,11 +27,11 @@ from logproof.model.log.compaction.offset_map import OffsetMap
 from logproof.model.log.compaction.retention_rules import CleaningRound, Compaction
 from logproof.model.log.compaction.transactions import CleanedTransactions
 from logproof.model.log.config import RELATIVE_OFFSET_MAX, LogConfig
+from logproof.model.log.disk.checkpoints import CLEANER, OffsetCheckpoint
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import CLEANED, join_path, log_files, parent, parse_topic_partition
 from logproof.model.log.local_log import floor
 from logproof.model.log.partition_log import PartitionLog
-from logproof.model.log.recovery.checkpoints import CLEANER, OffsetCheckpoint
 from logproof.model.log.segment import FILE_BYTES_MAX, Segment, StoredBatch
 
 MAP_KEYS_MAX = 5_000_000

@@ -13,8 +13,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 
 from logproof.model.log.config import RELATIVE_OFFSET_MAX
+from logproof.model.log.disk.checkpoints import replace_file
 from logproof.model.log.disk.disk import Disk
-from logproof.model.log.recovery.checkpoints import replace_file
 
 
 class CorruptIndex(ValueError):

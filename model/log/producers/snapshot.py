@@ -27,13 +27,13 @@ from collections.abc import Iterable
 
 import google_crc32c
 
+from logproof.model.log.disk.checkpoints import replace_file
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import SNAPSHOT, LogFile, join_path, log_files
 from logproof.model.log.local_log import LocalLog
 from logproof.model.log.producers.state import ProducerEntry, ProducerStates, SentBatch, decode_end_of_transaction
 from logproof.model.log.records.batch import CorruptBatch
 from logproof.model.log.records.control import EndTransaction
-from logproof.model.log.recovery.checkpoints import replace_file
 from logproof.model.log.segment import StoredBatch
 
 VERSION = 1

@@ -16,11 +16,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
+from logproof.model.log.disk.checkpoints import CorruptCheckpoint
 from logproof.model.log.leader_epochs import EpochStart, LeaderEpochs
 from logproof.model.log.local_log import LocalLog
 from logproof.model.log.records.corruption import CorruptBatch
 from logproof.model.log.records.header import LEADER_EPOCH_AT
-from logproof.model.log.recovery.checkpoints import CorruptCheckpoint
 from logproof.model.log.segment import StoredBatch
 
 

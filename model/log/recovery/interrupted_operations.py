@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Iterable
 
 from logproof.model.log.config import LogConfig
+from logproof.model.log.disk.checkpoints import TEMPORARY
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import (
     CLEANED,
@@ -30,7 +31,6 @@ from logproof.model.log.disk.file_names import (
 )
 from logproof.model.log.records.batch import CorruptBatch
 from logproof.model.log.records.corruption import DamagedLog
-from logproof.model.log.recovery.checkpoints import TEMPORARY
 from logproof.model.log.recovery.segment_scan import SegmentScan
 from logproof.model.log.segment import Segment
 

@@ -26,6 +26,7 @@ from dataclasses import dataclass, field
 
 from logproof.model.log.config import RELATIVE_OFFSET_MAX, LogConfig
 from logproof.model.log.disk import file_names
+from logproof.model.log.disk.checkpoints import RECOVERY_POINT, PartitionCheckpoints
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import ancestors, log_files, parent, parse_topic_partition
 from logproof.model.log.leader_epochs import LeaderEpochs
@@ -40,7 +41,6 @@ from logproof.model.log.producers.snapshot import (
 from logproof.model.log.producers.state import ProducerStates
 from logproof.model.log.records.batch import CorruptBatch
 from logproof.model.log.records.corruption import DamagedLog
-from logproof.model.log.recovery.checkpoints import RECOVERY_POINT, PartitionCheckpoints
 from logproof.model.log.recovery.epoch_checks import check_epoch, restore_epochs
 from logproof.model.log.recovery.index_checks import (
     LastEntries,

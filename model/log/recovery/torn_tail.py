@@ -26,9 +26,9 @@ import struct
 import zlib
 
 from logproof.model.log.config import LogConfig
+from logproof.model.log.disk.checkpoints import RECOVERY_POINT
 from logproof.model.log.records.batch import CorruptBatch, TruncatedBatch, check_batch, peek_header
 from logproof.model.log.records.header import HEADER_BYTES, LEADER_EPOCH_AT, LENGTH_AT, LENGTH_END, MAGIC, MAGIC_AT
-from logproof.model.log.recovery.checkpoints import RECOVERY_POINT
 from logproof.model.log.segment import Segment, StoredBatch
 
 CHUNK_BYTES = 1 << 20

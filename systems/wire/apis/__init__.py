@@ -1,1 +1,1 @@
-"""Translates each request of the wire into requests for a broker's door, and its responses back. `table` lists them."""
+"""Translates each request of the wire into requests for a broker, and its responses back. `table` lists them."""

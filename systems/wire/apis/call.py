@@ -68,7 +68,7 @@ class Heard:
 
 @dataclass(slots=True)
 class Registry:
-    """What the brokers' door has only as numbers, or not at all. All brokers share it, and no fault touches it."""
+    """What the brokers have only as numbers, or not at all. All brokers share it, and no fault touches it."""
 
     members: Numbering[str] = field(default_factory=Numbering)
     instances: Numbering[str] = field(default_factory=Numbering)
@@ -157,7 +157,7 @@ class Call:
         return self.site.cluster.model.brokers[self.broker].metadata
 
     async def ask(self, request: Request) -> Any:
-        """The response of the broker's door."""
+        """The response of the broker."""
         response = await self.site.cluster.ask(self.broker, request) if self.is_carried_out else None
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
 

@@ -51,8 +51,8 @@ def summary_of(call: Call, group_id: str, group: Group) -> Fields:
 
 async def list_groups(call: Call) -> Fields:
     """The groups that this broker coordinates."""
-    offices = call.site.cluster.model.brokers[call.broker].groups.offices.values()
-    found = ((name, find(call, name)) for office in offices for name in office.coordinator.groups)
+    contexts = call.site.cluster.model.brokers[call.broker].groups.contexts.values()
+    found = ((name, find(call, name)) for context in contexts for name in context.coordinator.groups)
     groups = [summary_of(call, name, group) for name, group in found if not isinstance(group, ErrorCode)]
     for key, field in (("states_filter", "group_state"), ("types_filter", "group_type")):
         if wanted := [value.lower() for value in call.body.get(key, ())]:

@@ -75,7 +75,7 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
 
 
 def refusal_of_batch(call: Call, one: Named) -> Error:
-    """Why a batch does not get to the broker's door, if it does not."""
+    """Why a batch does not get to the broker, if it does not."""
     if one.partition is None:
         return one.unknown
     if is_internal(one.topic["name"]):

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from logproof.model.controller.decisions import TOPIC_NAME, Controller
+from logproof.model.cluster.controller import TOPIC_NAME, Controller
 from logproof.model.protocol import (
     NO_LEADER,
     OFFSETS_TOPIC,

@@ -22,6 +22,8 @@ from logproof.checkers.simulation.disk.disk import SimulatedDisk
 from logproof.checkers.simulation.disk.medium import Journal, Medium, NameOrder
 from logproof.model.log import leader_epochs as epochs
 from logproof.model.log import partition_log
+from logproof.model.log.disk import checkpoints
+from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import parent
 from logproof.model.log.disk.staged_disk import StagedDisk
@@ -31,9 +33,8 @@ from logproof.model.log.leader_epochs import LeaderEpochs
 from logproof.model.log.local_log import LocalLog
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.producers import snapshot as producer_snapshot
-from logproof.model.log.recovery import checkpoints, recovery, segment_scan
 from logproof.model.log.recovery import interrupted_operations as leftovers
-from logproof.model.log.recovery.checkpoints import PartitionCheckpoints
+from logproof.model.log.recovery import recovery, segment_scan
 from logproof.model.log.recovery.recovery import LoadedLog, LogLoader
 from logproof.model.log.segment import Segment
 from tests.checkers.crash_consistency.crash_replay import replay_crash

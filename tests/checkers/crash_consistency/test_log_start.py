@@ -6,9 +6,9 @@ import pytest
 
 from logproof.checkers.crash_consistency.log_start import try_log_starts
 from logproof.model.log import partition_log
+from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.local_log import LocalLog
 from logproof.model.log.partition_log import PartitionLog
-from logproof.model.log.recovery.checkpoints import PartitionCheckpoints
 
 SEEDS, OPERATIONS = range(20), 60
 

@@ -9,9 +9,9 @@ import pytest
 from logproof.checkers.crash_consistency.random_damage import DamageResult, try_damage
 from logproof.checkers.simulation.disk.disk import SimulatedDisk
 from logproof.model.log import partition_log
+from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.recovery import interrupted_operations as leftovers
 from logproof.model.log.recovery import recovery
-from logproof.model.log.recovery.checkpoints import PartitionCheckpoints
 from logproof.model.log.recovery.recovery import LogLoader
 
 Plant = Callable[[pytest.MonkeyPatch], None]

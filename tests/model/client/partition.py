@@ -13,9 +13,9 @@ from logproof.checkers.simulation.choices import Choices
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.producer_state import ProducerStateManager, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader, records
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, Leader, Produced
 

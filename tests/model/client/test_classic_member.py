@@ -6,7 +6,7 @@ import pytest
 
 from logproof.model.client.classic_member import ClassicMember
 from logproof.model.client.group_member import Identity
-from logproof.model.group.observer import Observer
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.group.switches import Switches
 from logproof.model.protocol import (
@@ -40,7 +40,7 @@ def test_a_member_that_has_missed_a_generation_names_partitions_in_vain(
 ) -> None:
     """Member 0 had both partitions in generation 1, and member 1 has got one of them in generation 2."""
     leader = ClassicMember(
-        Identity(0, range(99), None), Settings(assignor="sticky", switches=switches), Observer(), new_fetcher()
+        Identity(0, range(99), None), Settings(assignor="sticky", switches=switches), GroupObserver(), new_fetcher()
     )
     named = {0: UserData(1, 0b11), 1: UserData(2, 0b10)}
     members = tuple(ClaimingMember(number, None, NO_GENERATION, 0, data) for number, data in named.items())
@@ -58,7 +58,7 @@ def admit(request: Request) -> Response:
 
 def consumer_with_partitions(instance: int | None = None, protocol: Protocol = Protocol.EAGER) -> ClassicMember:
     """A consumer that has got and read two partitions."""
-    consumer = ClassicMember(Identity(0, range(9), instance), Settings(protocol), Observer(), new_fetcher())
+    consumer = ClassicMember(Identity(0, range(9), instance), Settings(protocol), GroupObserver(), new_fetcher())
     for now in range(4):
         consumer.poll(now)
         answer_all(consumer, admit, now)
@@ -123,7 +123,7 @@ def test_a_consumer_gives_up_its_partitions_when_no_commit_is_under_way() -> Non
 
 def consumer_without_assignment() -> ClassicMember:
     """A consumer that is in generation 1, and has asked for its assignment."""
-    consumer = ClassicMember(Identity(0, range(9), None), Settings(), Observer(), new_fetcher())
+    consumer = ClassicMember(Identity(0, range(9), None), Settings(), GroupObserver(), new_fetcher())
     consumer.poll(0)
     assert [SyncGroupRequest(0, None, 1)] == answer_all(consumer, admit, 0)
     consumer.awaited = {1: consumer.requests.pop()}

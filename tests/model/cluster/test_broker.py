@@ -1,4 +1,4 @@
-"""The door of a broker: topics come and go, and requests about records wait or are refused, by Kafka's error codes."""
+"""A broker: topics come and go, and requests about records wait or are refused, by Kafka's error codes."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from logproof.model.protocol import (
 )
 
 
-class Door:
+class Client:
     """A cluster without faults, and a client that waits for each response."""
 
     def __init__(self, *topics: Topic) -> None:
@@ -66,13 +66,13 @@ class Door:
 
 
 def test_a_topic_that_is_created_again_has_other_partitions() -> None:
-    door, topic = Door(), Topic("a", 2, replicas=(0, 1, 2))
+    client, topic = Client(), Topic("a", 2, replicas=(0, 1, 2))
     for request in (CreateTopicsRequest((topic,)), CreatePartitionsRequest((("a", 3),)), DeleteTopicsRequest(("a",))):
-        assert door.ask(request).errors == (Error.NONE,)
-    assert door.ask(CreateTopicsRequest((topic, topic))).errors == (Error.NONE, Error.TOPIC_ALREADY_EXISTS)
-    assert [part.partition for part in door.ask(MetadataRequest()).topics[0].partitions] == [3, 4]
-    assert [door.produce(None, partition) for partition in (0, 3)] == [Error.UNKNOWN_TOPIC_ID, Error.NONE]
-    assert list(door.cluster.partitions) == [3, 4]
+        assert client.ask(request).errors == (Error.NONE,)
+    assert client.ask(CreateTopicsRequest((topic, topic))).errors == (Error.NONE, Error.TOPIC_ALREADY_EXISTS)
+    assert [part.partition for part in client.ask(MetadataRequest()).topics[0].partitions] == [3, 4]
+    assert [client.produce(None, partition) for partition in (0, 3)] == [Error.UNKNOWN_TOPIC_ID, Error.NONE]
+    assert list(client.cluster.partitions) == [3, 4]
 
 
 @pytest.mark.parametrize(
@@ -85,36 +85,36 @@ def test_a_topic_that_is_created_again_has_other_partitions() -> None:
     ],
 )
 def test_a_topic_that_can_not_be_is_refused(topic: Topic, error: Error) -> None:
-    assert Door().ask(CreateTopicsRequest((topic,))).errors == (error,)
+    assert Client().ask(CreateTopicsRequest((topic,))).errors == (error,)
 
 
 def test_leaders_are_spread_over_the_brokers() -> None:
-    states = Door(Topic("t", 6, 2, 1)).cluster.metadata.partitions.values()
+    states = Client(Topic("t", 6, 2, 1)).cluster.metadata.partitions.values()
     assert Counter(state.leader for state in states) == {0: 2, 1: 2, 2: 2}
 
 
 def test_only_the_leader_takes_batches_and_only_whole_ones() -> None:
-    door = Door(Topic(replicas=(0, 1, 2)))
-    assert door.produce(None, broker=1) is Error.NOT_LEADER_OR_FOLLOWER
-    assert door.ask(ProduceRequest(1, 100, ((0, b"no batch"),))).partitions[0].error is Error.CORRUPT_MESSAGE
+    client = Client(Topic(replicas=(0, 1, 2)))
+    assert client.produce(None, broker=1) is Error.NOT_LEADER_OR_FOLLOWER
+    assert client.ask(ProduceRequest(1, 100, ((0, b"no batch"),))).partitions[0].error is Error.CORRUPT_MESSAGE
 
 
 def test_a_fetch_without_records_waits_until_its_time_is_up() -> None:
-    door = Door(Topic(replicas=(0, 1, 2)))
-    start = door.world.now
-    assert (door.fetch(0).records, door.world.now >= start + 30) == (b"", True)
+    client = Client(Topic(replicas=(0, 1, 2)))
+    start = client.world.now
+    assert (client.fetch(0).records, client.world.now >= start + 30) == (b"", True)
 
 
 def test_retention_passes_a_slow_consumer() -> None:
-    door = Door(Topic(retention_ms=100, replicas=(0, 1, 2)))
-    door.produce(None)
-    door.wait(300)
-    found = door.fetch(0)
+    client = Client(Topic(retention_ms=100, replicas=(0, 1, 2)))
+    client.produce(None)
+    client.wait(300)
+    found = client.fetch(0)
     assert (found.error, found.log_start_offset) == (Error.OFFSET_OUT_OF_RANGE, 1)
 
 
 def test_compaction_leaves_the_last_record_of_each_key() -> None:
-    door = Door(Topic(is_compacted=True, replicas=(0, 1, 2)))
-    assert [door.produce(key) for key in (None, b"k", b"k")] == [Error.INVALID_RECORD, Error.NONE, Error.NONE]
-    door.wait(200)
-    assert [record.offset for record in records(door.fetch(0).records)] == [1]
+    client = Client(Topic(is_compacted=True, replicas=(0, 1, 2)))
+    assert [client.produce(key) for key in (None, b"k", b"k")] == [Error.INVALID_RECORD, Error.NONE, Error.NONE]
+    client.wait(200)
+    assert [record.offset for record in records(client.fetch(0).records)] == [1]

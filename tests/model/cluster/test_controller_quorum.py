@@ -11,10 +11,10 @@ from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulation.world.faults import without_faults
 from logproof.checkers.simulation.world.world import World
 from logproof.model.cluster import events as e
+from logproof.model.cluster.controller_quorum import ControllerQuorum, Member
 from logproof.model.cluster.partition import ALL
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.cluster.switches import Switches
-from logproof.model.controller.quorum import ControllerQuorum, Member
 from logproof.model.deployment import System
 from logproof.model.events import Event
 from logproof.model.protocol import Error

@@ -55,7 +55,7 @@ def cluster_with_coordinator(protocol: Protocol = Protocol.CONSUMER, **bugs: boo
 
 
 def coordinator_at(cluster: Cluster, broker: int) -> Coordinator:
-    return cluster.brokers[broker].groups.offices[0].coordinator
+    return cluster.brokers[broker].groups.contexts[0].coordinator
 
 
 def perform(cluster: Cluster, *events: Event) -> None:
@@ -73,7 +73,7 @@ def replicate(cluster: Cluster, *followers: int, leader: int = LEADER) -> None:
 
 
 def ask(cluster: Cluster, request: Request, broker: int = LEADER) -> Response | None:
-    """Take a request to a door. Returns the response, if there is one at once."""
+    """Take a request to a broker. Returns the response, if there is one at once."""
     cluster.answers.clear()
     cluster.handle(broker, RequestId(CLIENT, len(cluster.effects)), request, 10)
     return cluster.answers[0].response if cluster.answers else None
@@ -158,21 +158,21 @@ def test_a_coordinator_ends_when_its_log_is_deleted(*, stays: bool) -> None:
     """KAFKA-19274."""
     cluster = cluster_with_coordinator(unload_needs_later_epoch=stays)
     delete_topic(cluster, OFFSETS_TOPIC)
-    assert bool(cluster.brokers[LEADER].groups.offices) == stays
+    assert bool(cluster.brokers[LEADER].groups.contexts) == stays
 
 
 def test_a_coordinator_ends_without_a_word_when_its_broker_dies() -> None:
     cluster = cluster_with_coordinator()
     assert ask(cluster, JOIN) is None
     perform(cluster, e.Fence(LEADER), e.Restart(LEADER))
-    assert (cluster.brokers[LEADER].groups.offices, cluster.answers) == ({}, [])
+    assert (cluster.brokers[LEADER].groups.contexts, cluster.answers) == ({}, [])
 
 
 def test_a_coordinator_ends_when_the_disk_of_its_broker_fails() -> None:
     cluster = cluster_with_coordinator()
     cluster.partitions[LOG].replicas[LEADER].log.fail(OSError())
     cluster.stop_failed_brokers()
-    assert cluster.brokers[LEADER].groups.offices == {}
+    assert cluster.brokers[LEADER].groups.contexts == {}
 
 
 def test_followers_copy_what_compaction_has_left_at_their_leader() -> None:

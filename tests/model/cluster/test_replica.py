@@ -2,7 +2,6 @@
 
 import pytest
 
-from logproof.model.cluster.log import EncodedBatch
 from logproof.model.cluster.messages import DivergingResponse, FetchRequest, FetchResponse
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.replica import Replica
@@ -10,6 +9,7 @@ from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import PartitionState
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_EPOCH, Topic
 from tests.model.log.logs import marker

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.simulation.disk.disk import SimulatedDisk
+from logproof.model.log.disk.checkpoints import CorruptCheckpoint
 from logproof.model.log.leader_epochs import EpochEnd, EpochStart, LeaderEpochs
-from logproof.model.log.recovery.checkpoints import CorruptCheckpoint
 
 END = 100
 

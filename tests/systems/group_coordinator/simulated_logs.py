@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from logproof.checkers.runs.cluster import ClusterRun
 from logproof.checkers.runs.random_runs import Order, Shape, simulate
 from logproof.checkers.runs.shrinking import repeat
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, encode_record
@@ -24,7 +25,6 @@ from logproof.model.group.coordinator.log import Records, decode_batch
 from logproof.model.group.coordinator.offsets import Offsets
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.systems.group_coordinator.consumers import GROUP, TOPIC
@@ -59,7 +59,7 @@ def simulated_logs(seed: int, events: int) -> Iterator[SimulatedLog]:
 def state_after(batches: Sequence[Records], names: GroupNames, settings: Settings) -> State:
     """What a simulated coordinator knows after it has read a log, in the words of `KafkaCoordinator.java`."""
     is_modern = settings.protocol is Protocol.CONSUMER
-    group = (ConsumerGroup if is_modern else ClassicGroup)(settings, Outbox(), Observer())
+    group = (ConsumerGroup if is_modern else ClassicGroup)(settings, Outbox(), GroupObserver())
     offsets = Offsets()
     for number, batch in enumerate(batches):
         for record in batch:

@@ -7,9 +7,9 @@ import pytest
 from logproof.checkers.runs.judges.group_history import HistoryWriter, complaints_of
 from logproof.checkers.runs.judges.ledger import Ledger
 from logproof.model.client.classic_member import ClassicMember
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember, Identity
-from logproof.model.client.modern_member import ModernMember
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.settings import Settings as ClusterSettings
 from logproof.model.group.settings import Protocol, Settings
@@ -83,7 +83,7 @@ def test_records_that_nobody_has_polled_are_missed_in_the_end() -> None:
     assert [*complaints_of(history, is_drained=True)] == ["unseen"]
 
 
-@pytest.mark.parametrize("kind", [ClassicMember, ModernMember])
+@pytest.mark.parametrize("kind", [ClassicMember, ConsumerProtocolMember])
 def test_a_consumer_that_dies_has_not_processed_the_records_of_its_last_poll(kind: type[GroupMember]) -> None:
     history = new_history()
     consumer = kind(Identity(200, range(99), None), Settings(), history, new_fetcher())

@@ -10,9 +10,9 @@ import pytest
 
 from logproof.checkers.runs.random_runs import Order, Shape, simulate
 from logproof.model.client.fetcher import Position
+from logproof.model.cluster.controller_quorum import ControllerQuorum
 from logproof.model.cluster.log import Log
 from logproof.model.cluster.producer_state import ProducerStateManager
-from logproof.model.controller.quorum import ControllerQuorum
 from logproof.model.quorum.quorum import Quorum
 
 ALONE = Order(shape=Shape(groups=0))

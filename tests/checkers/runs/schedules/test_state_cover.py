@@ -9,9 +9,9 @@ import pytest
 
 from logproof.checkers.explore.liveness.fair_components import Graph
 from logproof.checkers.runs.schedules.state_cover import SMALL, StateCover, explore_and_cover
+from logproof.model.cluster.controller import Controller, change
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
-from logproof.model.controller.decisions import Controller, change
 from logproof.model.controller.metadata import Records
 from logproof.specs.kraft_replication import protocol
 from logproof.specs.language import Record

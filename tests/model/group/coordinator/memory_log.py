@@ -5,12 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.controller.metadata import Metadata
 from logproof.model.group.coordinator.coordinator import Coordinator
-from logproof.model.group.coordinator.log import GroupBatch, Records
-from logproof.model.group.coordinator.records import Key
-from logproof.model.group.observer import Observer
+from logproof.model.group.coordinator.log import Records, decode_batch, encode_batch
+from logproof.model.group.coordinator.records import Key, Kind, Record
 from logproof.model.group.settings import Settings
+from logproof.model.log.records.encoded_batch import EncodedBatch
+
+
+def stored(records: Records, offset: int) -> EncodedBatch:
+    """A batch whose header says that it has one offset."""
+    batch = EncodedBatch.of(encode_batch("", records or (Record(Key(Kind.LEADER_EPOCH), 0),), 0))
+    return EncodedBatch(batch.header._replace(base_offset=offset, last_offset_delta=0), batch.data)
 
 
 class MemoryLog:
@@ -32,15 +39,13 @@ class MemoryLog:
         """Everything is committed."""
         return len(self.batches)
 
-    def read(self, offset: int, count: int) -> Sequence[GroupBatch]:
+    def read(self, offset: int, count: int) -> Sequence[EncodedBatch]:
         """Up to so many batches from an offset on. Each has one offset."""
-        return [
-            GroupBatch(end, "", batch) for end, batch in enumerate(self.batches[offset : offset + count], offset + 1)
-        ]
+        return [stored(batch, at) for at, batch in enumerate(self.batches[offset : offset + count], offset)]
 
-    def append(self, _group_id: str, records: Records, _now: int) -> int:
+    def append(self, data: bytes) -> int:
         """Append a batch. Returns its end offset."""
-        self.batches.append(records)
+        self.batches.append(decode_batch(data).records)
         return len(self.batches)
 
     def compact(self, start: int, end: int) -> None:
@@ -56,4 +61,4 @@ class MemoryLog:
 
 def new_coordinator(log: MemoryLog, settings: Settings) -> Coordinator:
     """The coordinator of the group without a name, whose topic has two partitions."""
-    return Coordinator(1, log, Metadata([], {"t": (0, 1)}), [replace(settings, group_id="")], lambda _: Observer())
+    return Coordinator(1, log, Metadata([], {"t": (0, 1)}), [replace(settings, group_id="")], lambda _: GroupObserver())

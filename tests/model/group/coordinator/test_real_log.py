@@ -15,6 +15,7 @@ from uuid import UUID
 
 import pytest
 
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
@@ -23,7 +24,6 @@ from logproof.model.group.coordinator.encoding.names import GroupNames
 from logproof.model.group.coordinator.offsets import Offsets
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind, Record
-from logproof.model.group.observer import Observer
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Settings
 from logproof.systems.group_coordinator.stored_log import read_log
@@ -48,8 +48,8 @@ def records_of(group: str, names: GroupNames) -> list[Record]:
 @pytest.mark.parametrize("name", TOLD["groups"])
 def test_the_log_of_a_real_broker_is_understood(name: str) -> None:
     told, names = TOLD["groups"][name], GroupNames(name, TOPIC_IDS, [], [], [])
-    classic = ClassicGroup(Settings(), Outbox(), Observer())
-    modern = ConsumerGroup(Settings(), Outbox(), Observer())
+    classic = ClassicGroup(Settings(), Outbox(), GroupObserver())
+    modern = ConsumerGroup(Settings(), Outbox(), GroupObserver())
     offsets = Offsets()
     for number, record in enumerate(records_of(name, names)):
         if record.key.kind is Kind.OFFSET:

@@ -12,6 +12,7 @@ from logproof.checkers.simulation.disk.disk import Crashed, SimulatedDisk
 from logproof.model.log.compaction import cleaner
 from logproof.model.log.compaction.cleaner import Cleanable, SegmentTooLarge, fit_one_segment, group_segments
 from logproof.model.log.config import CleanupPolicy, LogConfig
+from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.disk.disk import DiskError, DiskFull
 from logproof.model.log.disk.file_names import CLEANED, SWAP
 from logproof.model.log.partition_log import PartitionLog
@@ -19,7 +20,6 @@ from logproof.model.log.producers.state import InvalidProducerEpoch
 from logproof.model.log.records.batch import Batch, Compression, Producer, decode, encode, records
 from logproof.model.log.records.control import ControlType, EndTransaction, LeaderChange, Voter, encode_control
 from logproof.model.log.records.record import Record
-from logproof.model.log.recovery.checkpoints import PartitionCheckpoints
 from logproof.model.log.segment import Segment
 from tests.model.log.compacted import DIRECTORY, RETENTION_MS, CompactedLog, batches_in
 

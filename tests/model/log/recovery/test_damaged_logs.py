@@ -8,9 +8,9 @@ import zlib
 import pytest
 
 from logproof.checkers.simulation.disk.disk import Image, SimulatedDisk
+from logproof.model.log.disk.checkpoints import CorruptCheckpoint
 from logproof.model.log.log_directory import LogDirectory
 from logproof.model.log.records.corruption import DamagedLog
-from logproof.model.log.recovery.checkpoints import CorruptCheckpoint
 from tests.model.log.logs import SIZE, SMALL, batch, content, leader_batch, make_log, open_log, without
 
 FIRST, SECOND = (f"orders-0/{offset:020}.log" for offset in (0, 3))

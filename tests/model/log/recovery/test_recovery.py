@@ -10,11 +10,11 @@ from logproof.checkers.simulation.choices import EveryPath, first_alternatives
 from logproof.checkers.simulation.disk.disk import Crashed, Image, SimulatedDisk
 from logproof.checkers.simulation.disk.medium import Medium
 from logproof.model.log.config import LogConfig
+from logproof.model.log.disk.checkpoints import CorruptCheckpoint
 from logproof.model.log.disk.file_names import BadFileName
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import CorruptBatch, Producer
 from logproof.model.log.records.control import ControlType
-from logproof.model.log.recovery.checkpoints import CorruptCheckpoint
 from logproof.model.log.segment import Segment
 from tests.model.log.logs import (
     SIZE,

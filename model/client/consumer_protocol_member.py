@@ -12,8 +12,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.model.client.fetcher import Fetcher
-from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity
-from logproof.model.group.observer import Observer
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity, MemberObserver
 from logproof.model.group.partitions import PartitionSet, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import (
@@ -36,10 +35,10 @@ REFUSALS = frozenset({Error.UNRELEASED_INSTANCE_ID, Error.GROUP_MAX_SIZE_REACHED
 """After these errors, Kafka's consumer fails for good. Here, its application starts it again."""
 
 
-class ModernMember(GroupMember):
+class ConsumerProtocolMember(GroupMember):
     """One consumer."""
 
-    def __init__(self, identity: Identity, settings: Settings, observer: Observer, fetcher: Fetcher) -> None:
+    def __init__(self, identity: Identity, settings: Settings, observer: MemberObserver, fetcher: Fetcher) -> None:
         """Create a consumer that is not in the group yet. It has chosen its member id."""
         super().__init__(identity, settings, observer, fetcher)
         self.member_id, self.generation = identity.spare_ids[0], JOINS

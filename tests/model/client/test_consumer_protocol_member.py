@@ -9,9 +9,9 @@ from collections.abc import Callable
 
 import pytest
 
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.group_member import Identity
-from logproof.model.client.modern_member import ModernMember
-from logproof.model.group.observer import Observer
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import (
@@ -34,10 +34,10 @@ def assign(partitions: PartitionSet) -> Callable[[Request], Response]:
     return lambda _: ConsumerGroupHeartbeatResponse(Error.NONE, 1, partitions)
 
 
-def consumer_with(assignment: PartitionSet) -> ModernMember:
+def consumer_with(assignment: PartitionSet) -> ConsumerProtocolMember:
     """A consumer that has got and read some partitions."""
     settings = Settings(Protocol.CONSUMER, "server-uniform")
-    consumer = ModernMember(Identity(0, range(99), None), settings, Observer(), new_fetcher())
+    consumer = ConsumerProtocolMember(Identity(0, range(99), None), settings, GroupObserver(), new_fetcher())
     for now in range(3):
         consumer.poll(now)
         answer_all(consumer, assign(assignment), now)
@@ -84,8 +84,8 @@ def test_a_consumer_that_is_closed_leaves_the_group(assignment: PartitionSet) ->
 
 
 def test_a_static_member_that_is_closed_is_only_away_for_a_while() -> None:
-    consumer = ModernMember(
-        Identity(0, range(99), 0), Settings(Protocol.CONSUMER, "server-uniform"), Observer(), new_fetcher()
+    consumer = ConsumerProtocolMember(
+        Identity(0, range(99), 0), Settings(Protocol.CONSUMER, "server-uniform"), GroupObserver(), new_fetcher()
     )
     consumer.is_closing = True
     consumer.poll(0)

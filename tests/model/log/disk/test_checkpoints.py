@@ -6,13 +6,13 @@ import pytest
 
 from logproof.checkers.simulation.choices import EveryPath
 from logproof.checkers.simulation.disk.disk import Crashed, SimulatedDisk
-from logproof.model.log.disk.file_names import TopicPartition
-from logproof.model.log.recovery.checkpoints import (
+from logproof.model.log.disk.checkpoints import (
     CorruptCheckpoint,
     OffsetCheckpoint,
     PartitionCheckpoints,
     replace_file,
 )
+from logproof.model.log.disk.file_names import TopicPartition
 
 A, B = TopicPartition("a-b", 3), TopicPartition("orders", 10)
 PATH = "recovery-point-offset-checkpoint"

@@ -17,9 +17,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from logproof.model.cluster.controller import Controller
 from logproof.model.cluster.events import CheckSessions, ElectFirstLeaders, Register, WriteNoOp
 from logproof.model.cluster.settings import Settings
-from logproof.model.controller.decisions import Controller
 from logproof.model.controller.metadata import Metadata, Records
 from logproof.model.events import CONTROLLER, Effect, Event, Timer
 from logproof.model.quorum.events import Append

@@ -11,11 +11,13 @@ Left out: share sessions; fetches that wait; one request for several partitions;
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from logproof.model.client.network_client import Exchange, NetworkClient
-from logproof.model.cluster.group_service import index_of
+from logproof.model.cluster.broker_context import BrokerContext
+from logproof.model.cluster.record_service import RecordService
 from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.replicated_log import ReplicatedLog, index_of
 from logproof.model.events import NEVER
 from logproof.model.protocol import (
     NO_EPOCH,
@@ -37,17 +39,20 @@ from logproof.model.share.coordinator import ShareCoordinator, key_of
 from logproof.model.share.settings import ShareSettings
 from logproof.model.share.share_partition import Lock, SharePartition
 
-if TYPE_CHECKING:
-    from logproof.model.cluster.broker import Broker
-
 Proceed = Callable[[Error, int], None]
 """Takes the result of a request for a share coordinator, and the time."""
+
+
+class ShareHost(BrokerContext, Protocol):
+    """A broker, with the service that share groups need."""
+
+    records: RecordService
 
 
 class ShareService(NetworkClient):
     """What a broker does for share groups."""
 
-    def __init__(self, broker: Broker, settings: ShareSettings) -> None:
+    def __init__(self, broker: ShareHost, settings: ShareSettings) -> None:
         self.broker, self.settings = broker, settings
         super().__init__(broker.number, broker.settings.brokers, broker.effects, settings.request_timeout_ms, NEVER)
         self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
@@ -78,8 +83,8 @@ class ShareService(NetworkClient):
                 self.broker.answer(request_id, ShareGroupStateResponse(Error.NOT_COORDINATOR))
             replica.watchers.pop(self, None)
         if replica.leads and index not in self.coordinators:
-            partition = self.broker.around.partitions[replica.partition]
-            self.coordinators[index] = ShareCoordinator(partition, replica, self.settings.switches)
+            log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
+            self.coordinators[index] = ShareCoordinator(epoch, log, self.settings.switches)
             replica.watchers[self] = self.wake_soon
             self.wake_soon()
 

@@ -2,8 +2,8 @@
 
 import pytest
 
+from logproof.model.cluster.controller import Controller
 from logproof.model.cluster.messages import AlterPartitionRequest
-from logproof.model.controller.decisions import Controller
 from logproof.model.controller.metadata import Metadata
 from logproof.model.protocol import Error, Topic
 

@@ -1,4 +1,4 @@
-"""Share groups at the doors of brokers: who gets which record, and what outlives leaders and coordinators."""
+"""Share groups on brokers: who gets which record, and what outlives leaders and coordinators."""
 
 import pytest
 

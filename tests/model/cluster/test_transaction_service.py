@@ -1,4 +1,4 @@
-"""Transactions at the doors of brokers, while followers lag, messages are lost, and leaders change."""
+"""Transactions on brokers, while followers lag, messages are lost, and leaders change."""
 
 import pytest
 

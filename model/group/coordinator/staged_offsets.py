@@ -9,12 +9,20 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from logproof.model.group.coordinator.records import Record
 from logproof.model.group.partitions import PartitionSet
 
 Staged = tuple[str, Record]
 """A record of an offset, with its group."""
+
+
+class StagingSwitches(NamedTuple):
+    """Those of the `TransactionSwitches` that are bugs of a group's coordinator."""
+
+    unstable_offset_fetched: bool = False
+    generation_not_checked: bool = False
 
 
 class StagedOffsets:

@@ -13,16 +13,18 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
 from logproof.model.client.network_client import Exchange, NetworkClient
-from logproof.model.cluster.group_service import index_of, partition_of_group
-from logproof.model.cluster.log import EncodedBatch
-from logproof.model.cluster.record_service import read_batch
+from logproof.model.cluster.broker_context import BrokerContext
+from logproof.model.cluster.group_service import GroupService, partition_of_group
+from logproof.model.cluster.record_service import RecordService, read_batch
 from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.replicated_log import ReplicatedLog, index_of
 from logproof.model.events import NEVER
 from logproof.model.log.records import batch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     ACKS_ALL,
@@ -54,19 +56,23 @@ from logproof.model.transactions.coordinator import TransactionCoordinator
 from logproof.model.transactions.metadata import Rules
 from logproof.model.transactions.settings import TransactionSettings
 
-if TYPE_CHECKING:
-    from logproof.model.cluster.broker import Broker
-
 FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.TRANSACTION_ABORTABLE})
 """What a coordinator may answer to a leader that is no reason to ask again."""
 Proceed = Callable[[Error, int], None]
 """Takes the result of a verification, and the time."""
 
 
+class TransactionHost(BrokerContext, Protocol):
+    """A broker, with the services that transactions need."""
+
+    records: RecordService
+    groups: GroupService
+
+
 class TransactionService(NetworkClient):
     """What a broker does for transactions."""
 
-    def __init__(self, broker: Broker, settings: TransactionSettings) -> None:
+    def __init__(self, broker: TransactionHost, settings: TransactionSettings) -> None:
         self.broker, self.settings = broker, settings
         self.rules = Rules(settings, broker.new_producer_id)
         super().__init__(broker.number, broker.settings.brokers, broker.effects, settings.request_timeout_ms, NEVER)
@@ -108,15 +114,16 @@ class TransactionService(NetworkClient):
 
     def follow(self, replica: Replica, now: int) -> None:
         """Have a coordinator for a replica that leads in a new epoch, and none for one that does not lead."""
-        index, around = replica.state.index, self.broker.around
-        if index in self.coordinators and self.coordinators[index].epoch != replica.state.leader_epoch:
+        index, epoch = replica.state.index, replica.state.leader_epoch
+        if index in self.coordinators and self.coordinators[index].epoch != epoch:
             former = self.coordinators.pop(index)
             former.refuse_waiting()
             self.send_answers(former)
             replica.watchers.pop(self, None)
         if replica.leads and index not in self.coordinators:
-            partition, observer = around.partitions[replica.partition], around.observer.observe_transactions()
-            self.coordinators[index] = TransactionCoordinator(partition, replica, self.rules, observer, now)
+            log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
+            observer = self.broker.observer.observe_transactions()
+            self.coordinators[index] = TransactionCoordinator(epoch, log, self.rules, observer, now)
             replica.watchers[self] = self.wake_soon
             self.wake_soon()
 
@@ -245,8 +252,8 @@ class TransactionService(NetworkClient):
         """Append a marker, unless it is of a former coordinator or transaction. A group's coordinator hears of it."""
         switches, offset = self.settings.switches, replica.log.end_offset
         is_of_groups = replica.state.topic.name == OFFSETS_TOPIC
-        office = self.broker.groups.offices.get(replica.state.index) if is_of_groups else None
-        if is_of_groups and not (office and office.coordinator.is_active):
+        context = self.broker.groups.contexts.get(replica.state.index) if is_of_groups else None
+        if is_of_groups and not (context and context.coordinator.is_active):
             return Produced(Error.COORDINATOR_LOAD_IN_PROGRESS)
         if not replica.accepts_acks_all():
             return Produced(Error.NOT_ENOUGH_REPLICAS)
@@ -261,9 +268,9 @@ class TransactionService(NetworkClient):
         version = 1 if switches.marker_of_same_epoch else self.settings.version
         if error := replica.producers.check_marker(marker.header, end, version):
             return Produced(error)
-        self.broker.around.partitions[replica.partition].append(replica, marker, ACKS_ALL)
-        if office is not None:
-            office.coordinator.end_transaction(producer.id, replica.log.end_offset, commits=request.committed)
+        self.broker.context.partitions[replica.partition].append(replica, marker, ACKS_ALL)
+        if context is not None:
+            context.coordinator.end_transaction(producer.id, replica.log.end_offset, commits=request.committed)
         return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)
 
 

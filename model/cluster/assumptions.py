@@ -38,5 +38,5 @@ def may_answer(cluster: Cluster, broker: int, request: Request) -> bool:
     if service is None or not isinstance(request, TransactionRequest):
         return True
     coordinator = service.coordinators.get(service.index_of(request.transactional_id))
-    is_replaced = coordinator is not None and coordinator.epoch < coordinator.partition.committed_epoch
+    is_replaced = coordinator and coordinator.epoch < cluster.partitions[coordinator.log.partition_id].committed_epoch
     return not is_replaced or service.settings.version == 2

@@ -1,0 +1,69 @@
+"""What the observer of a partition is told: every step, right after it happened. This one ignores them."""
+
+from __future__ import annotations
+
+from logproof.model.cluster.messages import FetchAnswer
+
+
+class PartitionObserver:
+    """The observer of one partition. Each method is a step of `specs.kraft_replication`, and gets brokers' numbers."""
+
+    def append(self, leader: int) -> None:
+        """A leader has appended a batch with acks=all."""
+
+    def append_with_acks_1(self, leader: int) -> None:
+        """A leader has appended a batch whose producer does not wait for the ISR."""
+
+    def advance_high_watermark(self, leader: int) -> None:
+        """A leader's high watermark has passed one more batch."""
+
+    def fetch(self, follower: int) -> None:
+        """A follower has sent a fetch request."""
+
+    def answer_fetch(self, leader: int, follower: int) -> None:
+        """A leader has counted a fetch request, and has answered it or holds it back."""
+
+    def answer_parked_fetch(self, leader: int, follower: int) -> None:
+        """A leader has answered a fetch request that it had held back."""
+
+    def take_response(self, follower: int, response: FetchAnswer) -> None:
+        """A follower has adopted the response to its fetch."""
+
+    def lose_fetch(self, follower: int) -> None:
+        """A fetch request or its response is lost."""
+
+    def read_metadata(self, number: int) -> None:
+        """A broker has read records of the metadata log."""
+
+    def shrink_isr(self, leader: int, follower: int) -> None:
+        """A leader has requested an ISR without a follower."""
+
+    def expand_isr(self, leader: int, follower: int) -> None:
+        """A leader has requested an ISR with another follower."""
+
+    def alter_partition(self, leader: int) -> None:
+        """The controller has accepted or refused a leader's request."""
+
+    def take_refusal(self, leader: int) -> None:
+        """A leader has learnt that its request was refused."""
+
+    def elect(self, leader: int) -> None:
+        """The controller has elected a leader without a failure."""
+
+    def elect_uncleanly(self, leader: int) -> None:
+        """The controller has elected a leader that may lack acknowledged records."""
+
+    def fence(self, number: int, successor: int | None) -> None:
+        """The controller has fenced a broker. If that was the leader, it has elected the successor, if there is one."""
+
+    def unfence(self, number: int) -> None:
+        """The controller has unfenced a broker."""
+
+    def restart(self, number: int) -> None:
+        """A broker has restarted after a clean shutdown."""
+
+    def restart_uncleanly(self, number: int) -> None:
+        """A broker has restarted, and may have lost the end of its log."""
+
+    def readd(self, number: int) -> None:
+        """A follower was removed from the partition and added again, without data."""

@@ -1,1 +1,0 @@
-"""Tests of share groups on brokers."""
