@@ -1,7 +1,7 @@
 """What one partition does, as a journal of steps and writes in the state of `specs.kraft_replication`.
 
-The spec counts batches where the cluster counts records, and numbers the replicas from 0. It has neither retention nor
-compaction. So its logs keep what those remove, and the partition is not judged any more once that makes a difference.
+The spec counts batches where the cluster counts records, and numbers the replicas from 0. Its logs keep what retention
+and compaction remove. A fetch that touches such a gap has steps of its own (see `whole_protocol`).
 
 This holds names and slices, no decisions: whatever would need one belongs into the spec.
 """
@@ -9,20 +9,23 @@ This holds names and slices, no decisions: whatever would need one belongs into 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping, Sized
+from collections.abc import Iterable, Mapping, Sequence, Sized
 from functools import lru_cache
-from typing import Final
+from typing import Final, NamedTuple
+
+import numpy as np
 
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.whole_log import WholeLog
 from logproof.model.cluster.messages import DivergingResponse, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import Metadata
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import NO_EPOCH, Error
-from logproof.specs.kraft_replication import state, unclean_election
+from logproof.model.protocol import Error
+from logproof.specs.kraft_replication import state, whole_protocol
 from logproof.specs.language import NONE
 
 Part = tuple[int, ...]
@@ -30,7 +33,6 @@ Part = tuple[int, ...]
 STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.INELIGIBLE_REPLICA: state.REFUSED}
 """The stages of a request for another ISR by the controller's answer. With any other, it is still a request."""
 NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
-REMOVED: Final = "replicas exchange what retention or compaction has removed"
 FULL: Final = "a partition has more batches or epochs than the spec"
 RECORDS: Final = 512
 """How many batches the spec has room for."""
@@ -59,7 +61,16 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int) -> O
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that judges clusters with these bounds."""
-    return Oracle(unclean_election.WHOLE_PROTOCOL, bounds, unclean_election.HISTORY)
+    return Oracle(whole_protocol.SPEC, bounds, whole_protocol.HISTORY)
+
+
+class Crossing(NamedTuple):
+    """What a follower must have after a response that crosses a gap."""
+
+    prefix: WholeLog
+    batches: Sequence[EncodedBatch]
+    """Those that the leader had, and that were asked for."""
+    log_start_offset: int
 
 
 class PartitionStates(PartitionObserver, Journal):
@@ -84,14 +95,28 @@ class PartitionStates(PartitionObserver, Journal):
         """The records of the metadata log below this are blank: every broker is past them."""
         self.ids: dict[tuple[int, int], int] = {}
         """The number of each batch, by its leader epoch and its offset."""
-        self.batch_ends: dict[int, list[int]] = {broker: [] for broker in brokers}
-        """The offset after each batch of each replica, also of those that it has removed."""
+        self.whole = {broker: WholeLog(replica.log) for broker, replica in self.replicas.items()}
+        self.batch_ends = {broker: log.ends for broker, log in self.whole.items()}
+        self.crossings: dict[int, Crossing | None] = {}
+        """The followers whose fetches touch a gap, with what they will have after the response."""
         self.flights: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
         """The fetch of each follower or its answer, as the spec has it."""
         self.high_watermarks = dict.fromkeys(brokers, 0)
         """Those of leaders, in batches."""
-        self.initial = self.read_anew(self.initial)
+        self.create()
         partition.observer = self
+
+    def create(self) -> None:
+        """Tell how the first state differs from that of a new cluster. The spec says whether it may."""
+        first = self.read_anew(self.initial)
+        changed = np.flatnonzero(first != self.initial).tolist()
+        for broker, index in self.index.items() if changed else ():
+            epoch = self.committed.broker_epochs[broker]
+            self.add((self.numbers["broker_create_replica"], index, epoch, 1, self.heads[broker] + 2, 1, epoch))
+        if changed:
+            writes = (number for column in changed for number in (column, 1, int(first[column])))
+            fenced = self.members(self.committed.fenced)
+            self.add((self.numbers["controller_create_partition"], fenced, len(changed), *writes))
 
     def stop(self, reason: str) -> None:
         """Write nothing more."""
@@ -136,9 +161,9 @@ class PartitionStates(PartitionObserver, Journal):
 
     def cut_part(self, number: int) -> Part:
         """The room after the end of a log, which may have become shorter."""
-        ends, log = self.batch_ends[number], self.replicas[number].log
-        del ends[bisect_right(ends, log.end_offset) :]
-        return self.logs[number] + 2 * len(ends), 2 * (len(ends) - RECORDS)
+        whole = self.whole[number]
+        whole.truncate(whole.log.end_offset)
+        return self.logs[number] + len(whole.entries), len(whole.entries) - 2 * RECORDS
 
     def fetch_parts(self, number: int) -> tuple[Part, Part]:
         """The fetch under way, which is a request or none."""
@@ -184,6 +209,7 @@ class PartitionStates(PartitionObserver, Journal):
         header = log.batches[-1].header
         self.ids[header.leader_epoch, header.base_offset] = number = len(self.ids)
         ends.append(log.end_offset)
+        self.whole[leader].entries += number, header.leader_epoch
         self.add((
             self.numbers[action], self.index[leader], 3, self.logs[leader] + 2 * len(ends) - 2, 2, number,
             header.leader_epoch, self.heads[leader], 1, len(ends), self.next_record, 1, number + 1,
@@ -194,57 +220,75 @@ class PartitionStates(PartitionObserver, Journal):
         self.append(leader, "leader_append_with_acks_1")
 
     def advance_high_watermark(self, leader: int) -> None:
-        """The high watermark."""
-        replica = self.replicas[leader]
-        count = bisect_right(self.batch_ends[leader], replica.high_watermark)
-        if replica.log.intact_offset and count > self.high_watermarks[leader] + 1:
-            self.stop(REMOVED)
-            return
-        self.high_watermarks[leader] = count
-        self.add(
-            (self.numbers["leader_advance_high_watermark"], self.index[leader], 1, self.heads[leader] + 1, 1, count)
-        )
+        """The high watermark. It passes the batches of a gap one by one."""
+        count = bisect_right(self.batch_ends[leader], self.replicas[leader].high_watermark)
+        first = min(self.high_watermarks[leader] + 1, count) if self.whole[leader].gap_end else count
+        self.high_watermarks[leader], action = count, self.numbers["leader_advance_high_watermark"]
+        for passed in range(first, count + 1):
+            self.add((action, self.index[leader], 1, self.heads[leader] + 1, 1, passed))
 
     def fetch(self, follower: int) -> None:
-        """The request."""
-        request = self.partition.fetches[follower]
+        """The request. At the end of a gap, the follower may not know the epoch of the last batch."""
+        request, whole = self.partition.fetches[follower], self.whole[follower]
         assert isinstance(request, FetchRequest)
-        if request.last_epoch == NO_EPOCH and request.log_start_offset:
-            self.stop(REMOVED)
-            return
-        count = bisect_right(self.batch_ends[follower], request.offset)
-        fields = self.flights[follower] = (
-            state.REQUEST,
-            request.leader_epoch,
-            request.broker_epoch,
-            count,
-            request.last_epoch,
-            0,
-            0,
-        )
+        epoch = request.last_epoch
+        self.crossings.pop(follower, None)
+        if 0 < request.offset <= whole.gap_end:
+            self.crossings[follower], epoch = None, whole.entries[-1]
+        count = bisect_right(whole.ends, request.offset)
+        fields = self.flights[follower] = state.REQUEST, request.leader_epoch, request.broker_epoch, count, epoch, 0, 0
         self.add((self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], 7, *fields))
 
     def answer_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
         """The response, and what the leader has learnt of the follower."""
-        answer, ends, replica = self.partition.fetches[follower], self.batch_ends[leader], self.replicas[leader]
-        asked, intact, entries = self.flights[follower][1:4], replica.log.intact_offset, list[int]()
-        if isinstance(answer, ParkedFetch):
-            fields = state.PARKED, *asked, NONE, 0, 0
-        elif isinstance(answer, FetchResponse) and answer.request.offset >= intact:
+        answer, ends = self.partition.fetches[follower], self.batch_ends[leader]
+        assert isinstance(answer, ParkedFetch | FetchAnswer)
+        asked, gap_end, entries = self.flights[follower][1:4], self.whole[leader].gap_end, list[int]()
+        reached = answer.end_offset if isinstance(answer, DivergingResponse) else answer.request.offset
+        arguments: tuple[int, ...] = ()
+        if follower in self.crossings or (gap_end and reached <= gap_end):
+            action, arguments, news = self.answer_across_gap(leader, follower, answer)
+            fields = news[0], *asked, *news[1:], 0
+        elif isinstance(answer, FetchResponse):
             fields = state.RESPONSE, *asked, NONE, bisect_right(ends, answer.high_watermark), len(answer.batches)
             entries = self.entries(answer.batches)
-        elif isinstance(answer, DivergingResponse) and not (intact and answer.end_offset <= intact):
+        elif isinstance(answer, DivergingResponse):
             fields = state.DIVERGING, *asked, answer.epoch, bisect_right(ends, answer.end_offset), 0
         else:
-            self.stop(REMOVED)
-            return
-        self.flights[follower], known, at = fields, replica.followers[follower], self.fetches[follower]
+            fields = state.PARKED if isinstance(answer, ParkedFetch) else state.NOTHING, *asked, NONE, 0, 0
+        self.flights[follower], known, at = fields, self.replicas[leader].followers[follower], self.fetches[follower]
         end = NONE if known.log_end_offset is None else bisect_right(ends, known.log_end_offset)
         self.add((
-            self.numbers[action], self.index[leader], self.index[follower], 3, at, 7, *fields,
+            self.numbers[action], self.index[leader], self.index[follower], *arguments, 3, at, 7, *fields,
             self.heads[leader] + 5 + 2 * self.index[follower], 2, end, known.broker_epoch,
             at + 7, len(entries), *entries,
         ))  # fmt: skip
+
+    def answer_across_gap(
+        self, leader: int, follower: int, answer: ParkedFetch | FetchAnswer
+    ) -> tuple[str, tuple[int, ...], tuple[int, int, int]]:
+        """The action and its arguments, and the stage, the epoch and the end offset of the response.
+
+        What the follower must get is read from the leader's log, whatever the response has.
+        """
+        whole, offset = self.whole[leader], answer.request.offset
+        log, count = whole.log, bisect_right(whole.ends, offset)
+        self.crossings[follower] = None
+        if isinstance(answer, DivergingResponse):
+            diverging = answer.epoch, bisect_right(whole.ends, answer.end_offset)
+            return "leader_answer_diverging_in_gap", diverging, (state.DIVERGING, *diverging)
+        if isinstance(answer, ParkedFetch):
+            return "leader_answer_across_gap", (count, count, 1), (state.PARKED, NONE, 0)
+        if not isinstance(answer, FetchResponse):
+            prefix = whole.prefix(log.start_offset)
+            self.crossings[follower] = Crossing(prefix, (), log.start_offset)
+            stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
+            return "leader_answer_out_of_range", (len(prefix.ends),), (stage, NONE, len(prefix.ends))
+        batches = [it for it in log.batches if it.header.next_offset > offset][: self.fetch_entries // 2]
+        prefix = whole.prefix(batches[-1].header.next_offset if batches else offset)
+        self.crossings[follower] = Crossing(prefix, batches, max(log.start_offset, whole.known_offset))
+        high_watermark = bisect_right(whole.ends, answer.high_watermark)
+        return "leader_answer_across_gap", (count, len(prefix.ends), 0), (state.RESPONSE, NONE, high_watermark)
 
     def answer_parked_fetch(self, leader: int, follower: int) -> None:
         """The response."""
@@ -252,22 +296,52 @@ class PartitionStates(PartitionObserver, Journal):
 
     def take_response(self, follower: int, response: FetchAnswer) -> None:
         """The end of the log, and the high watermark."""
-        replica, ends, at = self.replicas[follower], self.batch_ends[follower], self.fetches[follower]
-        log, self.flights[follower] = replica.log, NO_FETCH
-        if isinstance(response, FetchResponse):
+        whole, at, action = self.whole[follower], self.fetches[follower], "follower_take_response"
+        log, ends, self.flights[follower] = whole.log, whole.ends, NO_FETCH
+        arguments: tuple[int, ...] = ()
+        parts: tuple[Part, ...]
+        if (crossing := self.crossings.get(follower)) is not None:
+            action, parts = "follower_cross_gap", self.crossed_parts(follower, crossing)
+        elif isinstance(response, FetchResponse):
             batches = log.read(ends[-1] if ends else 0, RECORDS) if response.batches else ()
+            batches = response.batches if log.start_offset > response.request.offset else batches
             entries = self.entries(batches)
-            part = self.logs[follower] + 2 * len(ends), len(entries), *entries
+            parts = ((self.logs[follower] + 2 * len(ends), len(entries), *entries),)
             ends += [batch.header.next_offset for batch in batches]
-        elif log.intact_offset and log.end_offset <= log.intact_offset:
-            self.stop(REMOVED)
-            return
+            whole.entries += entries
         else:
-            part = self.cut_part(follower)
-        self.add((
-            self.numbers["follower_take_response"], self.index[follower], 4, at, 7, *NO_FETCH, at + 7,
-            -self.fetch_entries, self.heads[follower], 2, len(ends), bisect_right(ends, replica.high_watermark), *part,
-        ))  # fmt: skip
+            is_in_gap = follower in self.crossings or whole.is_in_former_gap(log.end_offset)
+            parts = (self.cut_part(follower),)
+            if is_in_gap:
+                action, arguments = "follower_truncate_into_gap", (len(ends),)
+        end, high_watermark = bisect_right(ends, log.end_offset), self.replicas[follower].high_watermark
+        step = [
+            self.numbers[action], self.index[follower], *arguments, 3 + len(parts), at, 7, *NO_FETCH, at + 7,
+            -self.fetch_entries, self.heads[follower], 2, end, bisect_right(ends, high_watermark),
+        ]  # fmt: skip
+        for part in parts:
+            step += part
+        self.add(step)
+
+    def crossed_parts(self, follower: int, crossing: Crossing) -> tuple[Part, Part]:
+        """The log of a follower that has crossed a gap. A batch that it lacks, or should not have, has no id."""
+        whole = self.whole[follower]
+        whole.become(crossing.prefix, crossing.log_start_offset)
+        log, entries = whole.log, self.held_entries(follower)
+        for batch in crossing.batches:
+            if batch.header.next_offset > log.start_offset and batch not in log.read(batch.header.base_offset, 1):
+                entries[2 * bisect_right(whole.ends, batch.header.base_offset)] = NONE
+        return (self.logs[follower], len(entries), *entries), self.cut_part(follower)
+
+    def held_entries(self, number: int) -> list[int]:
+        """The log of a replica: the batches that it holds, read anew, and in its gaps those that were told."""
+        whole = self.whole[number]
+        entries, intact = whole.entries.copy(), 2 * bisect_right(whole.ends, whole.gap_end)
+        for batch in whole.log.read(whole.known_offset, RECORDS, whole.gap_end):
+            at = 2 * bisect_right(whole.ends, batch.header.last_offset)
+            entries[at : at + 2] = self.entries((batch,))
+        entries[intact:] = self.entries(whole.log.read(whole.gap_end, RECORDS))
+        return entries
 
     def lose_fetch(self, follower: int) -> None:
         """No fetch."""
@@ -318,11 +392,8 @@ class PartitionStates(PartitionObserver, Journal):
 
     def restart_uncleanly(self, number: int) -> None:
         """The replica in its new session."""
-        parts, log = self.started_parts(number), self.replicas[number].log
-        if log.intact_offset and log.end_offset not in self.batch_ends[number][-1:]:
-            self.stop(REMOVED)
-        else:
-            self.write("broker_restart_uncleanly", number, (len(self.batch_ends[number]),), *parts)
+        parts = self.started_parts(number)
+        self.write("broker_restart_uncleanly", number, (len(self.batch_ends[number]),), *parts)
 
     def readd(self, number: int) -> None:
         """The follower without data."""
@@ -346,13 +417,12 @@ class PartitionStates(PartitionObserver, Journal):
             (self.metadata, 3 * self.oldest, *(NONE, NONE, 0) * self.oldest), (self.next_record, 1, len(self.ids)),
             *map(self.metadata_part, range(self.oldest, len(partition.states))), *self.controller_parts(),
         ]  # fmt: skip
-        for number, replica in self.replicas.items():
-            fetch, log = partition.fetches[number], replica.log
-            kept = self.entries(log.read(log.intact_offset, RECORDS))
-            first = self.logs[number] + 2 * bisect_right(self.batch_ends[number], log.intact_offset)
-            row[first : self.logs[number] + 2 * RECORDS] = 0
-            fetched = self.entries(fetch.batches if isinstance(fetch, FetchResponse) else ())
-            parts += (first, len(kept), *kept), self.broker_part(number)
+        for number in self.replicas:
+            fetch, first, held = partition.fetches[number], self.logs[number], self.held_entries(number)
+            row[first : first + 2 * RECORDS] = 0
+            has_entries = isinstance(fetch, FetchResponse) and number not in self.crossings
+            fetched = self.entries(fetch.batches if isinstance(fetch, FetchResponse) and has_entries else ())
+            parts += (first, len(held), *held), self.broker_part(number)
             parts += (
                 self.request_part(number),
                 (self.fetches[number], 7, *(NO_FETCH if fetch is None else self.flights[number])),

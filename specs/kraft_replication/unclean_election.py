@@ -158,13 +158,3 @@ SPEC = replace(
         if what not in (*REPLACED, *protocol.SPEC.reachable)
     ),
 )
-
-WHOLE_PROTOCOL = replace(
-    SPEC,
-    name="whole_replication",
-    doc="All actions of ISR replication, for judging an implementation.",
-    actions=(*SPEC.actions, controller.controller_readd_replica, controller.broker_restart),
-)
-"""The spec as an oracle: everything that a partition may do. It is not explored."""
-HISTORY = ("acknowledged", "fences", "lossy_restarts", "reassignments", "unclean_epoch")
-"""The fields of the state, at its end, that only the properties and the bounds use. An implementation lacks them."""

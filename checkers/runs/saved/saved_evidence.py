@@ -26,7 +26,7 @@ from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.checkers.runs.saved.saved_settings import FETCH_SIZE_MAX, REPLICAS_MAX
 from logproof.checkers.verdict import Trace, TraceStep, UserError, Violated
 from logproof.model.cluster.settings import Settings
-from logproof.specs.kraft_replication import unclean_election
+from logproof.specs.kraft_replication import whole_protocol
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.instance import FIXED, Instance, Step, variants
 from logproof.specs.language.schema import show_path
@@ -46,8 +46,8 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
     subject.spec.name: subject
     for subject in (
         Subject(
-            unclean_election.WHOLE_PROTOCOL,
-            tuple(unclean_election.HISTORY),
+            whole_protocol.SPEC,
+            tuple(whole_protocol.HISTORY),
             bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
         ),
         Subject(quorum.SPEC, (), quorum_oracle.BOUNDS),

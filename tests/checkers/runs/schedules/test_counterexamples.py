@@ -15,8 +15,7 @@ from logproof.checkers.runs.schedules.counterexamples import follow
 from logproof.checkers.verdict import Trace
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
-from logproof.specs.kraft_replication import protocol
-from logproof.specs.kraft_replication.unclean_election import WHOLE_PROTOCOL
+from logproof.specs.kraft_replication import protocol, whole_protocol
 from logproof.specs.language.instance import Instance
 
 UNSEEN = ("unseen",)
@@ -68,4 +67,4 @@ def test_every_counterexample_is_a_schedule() -> None:
 
 
 def test_every_action_of_the_spec_has_an_event() -> None:
-    assert set(EVENTS) == {action.__name__ for action in WHOLE_PROTOCOL.actions}
+    assert set(EVENTS) == {action.__name__ for action in whole_protocol.SPEC.actions}

@@ -1,0 +1,55 @@
+"""The log of a replica as the spec of replication has it: with the batches that retention and compaction have removed."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+
+from logproof.model.cluster.log import Log
+
+
+class WholeLog:
+    """All batches up to the end of a log, whether the replica holds them, has removed them, or never got them."""
+
+    def __init__(self, log: Log) -> None:
+        """The log is empty."""
+        self.log = log
+        self.ends: list[int] = []
+        """The offset after each batch. After an unclean election, a log may start within a batch, which ends there."""
+        self.entries: list[int] = []
+        """The number and the leader epoch of each batch."""
+        self.known_offset = 0
+        """What the replica holds below this offset may be left from a log that diverged. No leader has it any more."""
+        self.widest_gap_end = 0
+
+    @property
+    def gap_end(self) -> int:
+        """From this offset on, the replica holds exactly these batches."""
+        end = max(self.log.intact_offset, self.known_offset)
+        self.widest_gap_end = max(self.widest_gap_end, end)
+        return end
+
+    def is_in_former_gap(self, offset: int) -> bool:
+        """Whether the log has or had a gap at or after an offset. It does not know exactly where epochs end there."""
+        end = max(self.gap_end, self.widest_gap_end)
+        return end > 0 and offset <= end
+
+    def truncate(self, end_offset: int) -> None:
+        """End at an offset."""
+        count = bisect_left(self.ends, end_offset) + 1 if end_offset else 0
+        if count <= len(self.ends):
+            del self.ends[count:], self.entries[2 * count :]
+            if count and self.is_in_former_gap(end_offset):
+                self.ends[-1] = end_offset
+        self.known_offset = min(self.known_offset, end_offset)
+
+    def prefix(self, end_offset: int) -> WholeLog:
+        """A copy that ends at an offset."""
+        copy = WholeLog(self.log)
+        copy.ends, copy.entries, copy.widest_gap_end = self.ends.copy(), self.entries.copy(), end_offset
+        copy.truncate(end_offset)
+        return copy
+
+    def become(self, other: WholeLog, known_offset: int) -> None:
+        """Have the batches of a leader, which cannot tell what was below an offset."""
+        self.ends[:], self.entries[:] = other.ends, other.entries
+        self.known_offset = min(max(self.known_offset, known_offset), self.log.end_offset)
