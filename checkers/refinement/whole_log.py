@@ -1,4 +1,4 @@
-"""The log of a replica as the spec of replication has it: with the batches that retention and compaction have removed."""
+"""The log of a replica as the spec of replication has it, with the batches that retention and compaction remove."""
 
 from __future__ import annotations
 

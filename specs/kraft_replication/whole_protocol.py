@@ -145,15 +145,15 @@ def follower_truncate_into_gap(s: State, follower: int, end: int) -> bool:
     return True
 
 
+PROTOCOL = (*unclean_election.SPEC.actions, controller.controller_readd_replica, controller.broker_restart)
+"""The actions that are explored."""
 SPEC = replace(
     unclean_election.SPEC,
     name="whole_replication",
     doc="All actions of ISR replication, for judging an implementation.",
     state=State,
     actions=(
-        *unclean_election.SPEC.actions,
-        controller.controller_readd_replica,
-        controller.broker_restart,
+        *PROTOCOL,
         controller_create_partition,
         broker_create_replica,
         leader_answer_across_gap,

@@ -67,4 +67,4 @@ def test_every_counterexample_is_a_schedule() -> None:
 
 
 def test_every_action_of_the_spec_has_an_event() -> None:
-    assert set(EVENTS) == {action.__name__ for action in whole_protocol.SPEC.actions}
+    assert set(EVENTS) == {action.__name__ for action in whole_protocol.PROTOCOL}
