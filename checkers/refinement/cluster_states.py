@@ -61,7 +61,9 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int) -> O
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that judges clusters with these bounds."""
-    return Oracle(whole_protocol.SPEC, bounds, whole_protocol.HISTORY)
+    oracle = Oracle(whole_protocol.SPEC, bounds, whole_protocol.HISTORY)
+    oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
+    return oracle
 
 
 class Crossing(NamedTuple):

@@ -72,6 +72,8 @@ class Oracle:
         """The columns before this one are compared; the others belong to the history."""
         assert all(path[0] in history for path, column in self.places.items() if column >= self.compared)
         self.numbers = {action.name: number for number, action in enumerate(self.instance.actions)}
+        self.expected = frozenset(self.numbers)
+        """The actions that enough runs of any kind must take."""
         self.initial = self.row_of(next(iter(self.instance.initial_states())))
         self.module = self._compile()
 
@@ -189,8 +191,9 @@ class Judgement:
         return int(self.counts.sum())
 
     def steps_by_action(self) -> Counter[str]:
-        """How many right steps there were of each action, also of those that had none."""
-        return Counter(dict(zip(self.oracle.numbers, self.counts.tolist(), strict=True)))
+        """How many right steps there were of each action, also of the expected ones that had none."""
+        counts = zip(self.oracle.numbers, self.counts.tolist(), strict=True)
+        return Counter({action: count for action, count in counts if count or action in self.oracle.expected})
 
     def judge(self, news: Sequence[int], position: int) -> WrongStep | None:
         """The first wrong step in the next part of the journal, which begins at a position of it."""

@@ -177,7 +177,7 @@ def test_the_coverage_names_steps_that_never_occur_and_events_that_lead_to_none(
     assert one.judge() is None
     coverage = one.result(None).coverage
     assert coverage.steps["controller_elect_leader"] == 1
-    assert len(coverage.steps_never_taken) == len(one.judges[0].oracle.instance.actions) - 1
+    assert len(coverage.steps_never_taken) == len(one.judges[0].oracle.expected) - 1
     assert coverage.events_without_steps == ["send_heartbeat"]
 
 
