@@ -16,7 +16,7 @@ from logproof.model.client.handlers import CLIENT_HANDLERS
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.processor import Processor, Reader, Supervisor
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.client.share_consumer import TOPIC, ShareConsumer, Shared
+from logproof.model.client.share_consumer import ShareConsumer, Shared
 from logproof.model.cluster.assumptions import may_answer, may_arrive_late
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
@@ -24,7 +24,6 @@ from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
 from logproof.model.events import CLIENT, Event, Message
 from logproof.model.protocol import (
-    SHARE_STATE_TOPIC,
     Answer,
     ConsumerGroupHeartbeatRequest,
     GroupRequest,
@@ -47,7 +46,10 @@ ABOUT_MEMBERSHIP: Final = JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeart
 
 @dataclass(frozen=True, slots=True)
 class System:
-    """The description of a simulated system. Clients count from `CLIENT` on: producers, consumers, the operator."""
+    """The description of a simulated system. Any of its parts combines with any other.
+
+    Clients count from `CLIENT` on: producers, consumers, the operator, processors, their reader, share members.
+    """
 
     cluster: Settings
     producers: tuple[ProducerSettings, ...] = ()
@@ -55,9 +57,9 @@ class System:
     delivers_abandoned: bool = False
     """Whether requests about membership may arrive after their senders have given them up. All others always may."""
     processors: tuple[str, ...] = ()
-    """The transactional ids of applications that consume, transform and produce. They and their reader come last."""
+    """The transactional ids of applications that consume, transform and produce."""
     share_members: tuple[str, ...] = ()
-    """The groups of the members of share groups, who come last in a system without processors."""
+    """The groups of the members of share groups."""
 
 
 class Deployment:
@@ -78,14 +80,14 @@ class Deployment:
         self.consumers = [Consumer(first + n, it, shared, self.membership(n)) for n, it in enumerate(system.consumers)]
         self.clients: dict[int, NetworkClient] = {it.number: it for it in (*self.senders, *self.consumers)}
         self.operator = CLIENT + len(self.clients)
-        if self.clients:
+        if self.clients or system.processors or system.share_members:
             self.clients[self.operator] = Operator(self.operator, shared)
         self.metadata_offset, self.broker_epochs = 0, [0] * system.cluster.brokers
         self.supervisor: Supervisor | None = None
         self.processors: list[Processor] = []
         self.answers: list[Answer] = []
         """Those for the client `OUTSIDE`. The caller removes what it has read."""
-        self.clients |= {it.number: it.transactions for it in self.cluster.brokers if it.transactions is not None}
+        self.clients |= {it.number: it.client for it in self.cluster.brokers if it.client is not None}
         if system.processors:
             if system.cluster.transactions is None:
                 raise ValueError("processors need a cluster with transactions")
@@ -99,30 +101,21 @@ class Deployment:
             raise ValueError("members of share groups need a cluster with share groups")
 
     def add_share_members(self, settings: ShareSettings) -> None:
-        """Add the members of share groups, and the brokers as clients of the share coordinators."""
-        cluster, names = self.system.cluster, self.system.share_members
-        if cluster.transactions is not None or [topic.name for topic in cluster.topics] != [TOPIC, SHARE_STATE_TOPIC]:
-            raise ValueError(
-                f"a cluster with share groups has the topics {TOPIC} and {SHARE_STATE_TOPIC}, and no transactions"
-            )
-        if cluster.topics[1] != settings.topic or any(topic.removes_records for topic in cluster.topics):
-            raise ValueError("a cluster with share groups has their topic, and neither retention nor compaction")
+        """Add the members of share groups."""
+        first = self.operator + 1 + len(self.processors) + bool(self.processors)
         self.share_members = [
             ShareConsumer(number, name, settings, self.applications, self.shared)
-            for number, name in enumerate(names, self.operator + 1)
+            for number, name in enumerate(self.system.share_members, first)
         ]
-        services = filter(None, (broker.shares for broker in self.cluster.brokers))
-        self.clients |= {it.number: it for it in (*services, *self.share_members)}
+        self.clients |= {it.number: it for it in self.share_members}
 
     def add_processors(self, settings: TransactionSettings) -> None:
         """Add the applications with transactions and their reader."""
-        cluster = self.system.cluster
-        if cluster.topics != settings.topics_beside(cluster.topics[0], cluster.offsets_topic) or cluster.groups:
-            raise ValueError("a cluster with transactions has their topics, one of inputs, and no other group")
-        if any(topic.removes_records for topic in cluster.topics):
-            raise ValueError("a cluster with transactions has neither retention nor compaction")
+        group_id, observer = settings.group.group_id, self.cluster.observer
+        if any(group.group_id == group_id for group in self.system.cluster.groups):
+            raise ValueError(f"group {group_id!r} is that of the processors; other groups need other ids")
         supervisor = self.supervisor = Supervisor(
-            settings, self.applications, self.cluster.observer.observe_transactions()
+            settings, self.applications, observer.observe_transactions(), observer.observe_group(group_id)
         )
         names, first = self.system.processors, self.operator + 1
         self.processors = [

@@ -42,6 +42,7 @@ NO_PRODUCER_ID: Final = -1
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"
 SHARE_STATE_TOPIC: Final = "__share_group_state"
+INTERNAL_TOPICS: Final = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC
 OUTPUT_TOPIC: Final = "out"
 """Where the applications with transactions write."""
 
@@ -152,6 +153,8 @@ class Topic:
     is_compacted: bool = False
     replicas: tuple[int, ...] = ()
     """The brokers of each partition, if the controller does not place them."""
+    delete_retention_ms: int | None = None
+    """So long compaction keeps tombstones, and markers without records. None: for ever."""
 
     @property
     def removes_records(self) -> bool:
@@ -593,10 +596,11 @@ class ShareFetchRequest(ShareRequest, frozen=True):
 
 
 class ShareAcknowledgeRequest(ShareRequest, frozen=True):
-    """Says which records are processed, and which ones another member should get."""
+    """Says which records are processed, which ones another member should get, and which offsets have no record."""
 
     accepted: tuple[int, ...]
     released: tuple[int, ...]
+    gaps: tuple[int, ...] = ()
 
 
 class ShareResponse(Response, frozen=True):
@@ -619,6 +623,8 @@ class ShareGroupStateRequest(Request, frozen=True):
     leader_epoch: int
     start_offset: int
     acknowledged: tuple[int, ...] = ()
+    log_start_offset: int = 0
+    """Retention has removed the records before it, so the group is done with them."""
 
 
 class ShareGroupStateResponse(Response, frozen=True):

@@ -18,7 +18,7 @@ from logproof.checkers.simulation.choices import Choices, choices_from_seed
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.cluster.producer_state import NO_BUGS, ProducerStateManager, ProducerStateSwitches
+from logproof.model.cluster.producer_state import NO_BUGS, MemoryProducers, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader
 from logproof.model.log.records.record import Record as LogRecord
 from logproof.model.protocol import Error, Leader, Produced
@@ -41,7 +41,7 @@ class IdempotentWrites:
         self.instance = at(spec.SPEC, **bounds)
         self.scheduled: tuple[str, ...] = ("send", "fetch", "fetch", "fetch", "restart", "elect_leader")
         self.producer = Producer(0, SETTINGS)
-        self.replicas = [ProducerStateManager(switches) for _ in range(bounds["replicas"])]
+        self.replicas = [MemoryProducers(switches) for _ in range(bounds["replicas"])]
         self.logs: list[list[BatchHeader]] = [[] for _ in self.replicas]
         self.records: dict[tuple[int, int], int] = {}
         """The number of the record that has an epoch and a sequence number."""

@@ -11,8 +11,11 @@ from __future__ import annotations
 from functools import cache
 from typing import Final
 
+from msgspec.structs import replace
+
+from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.protocol import NO_PRODUCER_ID, AddPartitionsToTxnRequest, EndTxnRequest, Error
-from logproof.model.transactions.metadata import State, TransactionMetadata
+from logproof.model.transactions.metadata import Decision, State, TransactionMetadata
 from logproof.model.transactions.observer import Change
 from logproof.specs.language import OutOfRange
 from logproof.specs.language.instance import FIXED, Instance, variants
@@ -63,8 +66,25 @@ def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Erro
     return ERRORS[answer]
 
 
+def renumber_partitions(change: Change) -> Change:
+    """The same change with partitions from 0 on. Their ids grow without end where topics are deleted and created."""
+    request, (error, record) = change.request, change.decision
+    named = [request.partition] if isinstance(request, AddPartitionsToTxnRequest) else []
+    ids = sorted({*partitions_of(change.old.partitions | (record.partitions if record else 0)), *named})
+
+    def renumber(metadata: TransactionMetadata) -> TransactionMetadata:
+        return replace(metadata, partitions=set_of(map(ids.index, partitions_of(metadata.partitions))))
+
+    if isinstance(request, AddPartitionsToTxnRequest):
+        request = replace(request, partition=ids.index(request.partition))
+    return change._replace(
+        old=renumber(change.old), request=request, decision=Decision(error, record and renumber(record))
+    )
+
+
 def objection_to(change: Change, version: int, max_epoch: int) -> str:
     """How a decision differs from the spec's; empty if it does not. Any producer id may be the next one."""
+    change = renumber_partitions(change)
     instance, (error, record) = instance_for(max_epoch), change.decision
     state = next(instance.initial_states())
     assert isinstance(state, coordinator.State)

@@ -23,7 +23,6 @@ from logproof.checkers.simulation.choices import Choices, choices_from_seed
 from logproof.checkers.simulation.world.links import NO_LINKS
 from logproof.checkers.simulation.world.world import World
 from logproof.model.client.events import KeepBusy
-from logproof.model.client.share_consumer import TOPIC
 from logproof.model.cluster.events import Elect
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CONTROLLER, Event
@@ -31,6 +30,7 @@ from logproof.model.protocol import ACKS_ALL, SHARE_STATE_TOPIC
 from logproof.model.share.settings import ShareSettings
 
 PRESET = "share_groups"
+TOPIC = "t"
 
 
 def draw_system(seed: int, choices: Choices, order: Order) -> System:

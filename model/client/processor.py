@@ -1,11 +1,12 @@
 """Applications that consume, transform and produce, and a consumer that reads what they have committed.
 
 A processor is a member of a group. For the records of each poll, it runs a transaction that writes one output for each
-and commits its positions. Unless that is committed, it goes back to the committed offsets. Two processors may have one
-transactional id. A supervisor says which of them is meant to run, and the other one is a zombie until it is fenced.
+and commits its positions. Unless that is committed, it goes back to the committed offsets. In a compacted topic, an
+output has the key of its input. Two processors may have one transactional id. A supervisor says which of them is meant
+to run, and the other one is a zombie until it is fenced.
 
 Source: the exactly-once example of Apache Kafka; KIP-447.
-Left out: state, and more than one input topic.
+Left out: state.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from logproof.model.client.group_member import MemberObserver
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.events import NEVER, Timer
-from logproof.model.protocol import OUTPUT_TOPIC, OffsetCommitRequest, PartitionId, Response
+from logproof.model.protocol import OffsetCommitRequest, PartitionId, Response
 from logproof.model.transactions.settings import TransactionSettings
 
 
@@ -63,6 +64,7 @@ class Supervisor:
     settings: TransactionSettings
     shared: Applications
     observer: ProcessorObserver
+    group_observer: MemberObserver
     meant: dict[str, int] = field(default_factory=dict)
     """The client that is meant to have each transactional id."""
     attempts: list[Attempt] = field(default_factory=list)
@@ -90,7 +92,7 @@ class Reader(Consumer):
 
     def __init__(self, number: int, supervisor: Supervisor) -> None:
         own = Applications(supervisor.shared.brokers, supervisor.shared.effects, lambda _: None)
-        super().__init__(number, supervisor.consumer_settings((OUTPUT_TOPIC,)), own, None)
+        super().__init__(number, supervisor.consumer_settings((supervisor.settings.output_topic.name,)), own, None)
         self.supervisor = supervisor
 
     def take_records(
@@ -110,7 +112,7 @@ class Processor(Consumer):
 
     def __init__(self, number: int, transactional_id: str, supervisor: Supervisor, member_ids: range) -> None:
         """The first one with a transactional id is meant to have it."""
-        group = Membership(supervisor.settings.group, MemberObserver(), member_ids)
+        group = Membership(supervisor.settings.group, supervisor.group_observer, member_ids)
         super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
         self.transactional_id, self.supervisor = transactional_id, supervisor
         self.producer = TransactionalProducer(transactional_id, supervisor.settings, self)
@@ -130,7 +132,8 @@ class Processor(Consumer):
         if member is None or member.is_closed:
             return False
         self.effects.append(Timer(self.number, member.settings.processing_ms, events.Poll(self.number)))
-        outputs = self.metadata.topics.get(OUTPUT_TOPIC)
+        topic = self.supervisor.settings.output_topic
+        outputs = self.metadata.topics.get(topic.name)
         if self.producer.phase is Phase.READY and outputs and now >= self.stall_end and (inputs := member.poll(now)):
             number = len(self.supervisor.attempts)
             records = tuple(
@@ -138,10 +141,11 @@ class Processor(Consumer):
                 for p, polled in inputs
                 for it in polled
             )
+            keys = tuple(it.key or b"" for _, polled in inputs for it in polled) if topic.is_compacted else ()
             reached = tuple(member.positions[p].reached for p, _ in inputs)
             group_id = member.settings.group_id
             offsets = OffsetCommitRequest(member.member_id, None, member.generation, reached, group_id=group_id)
-            self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(records, offsets))
+            self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(records, offsets, keys=keys))
             self.supervisor.attempts.append(self.attempt)
             self.producer.begin(self.attempt.transaction, now)
             self.supervisor.tell(now, self.number, "begin", self.attempt)

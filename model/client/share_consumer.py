@@ -7,13 +7,13 @@ Left out: heartbeats and assignments, since each member reads all partitions, on
 from __future__ import annotations
 
 from functools import partial
-from typing import Final, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from logproof.model.client.applications import Applications
 from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.events import NEVER
-from logproof.model.log.records.batch import records
+from logproof.model.log.records.batch import read_header, records
 from logproof.model.protocol import (
     NO_LEADER,
     PartitionId,
@@ -24,8 +24,6 @@ from logproof.model.protocol import (
     ShareResponse,
 )
 from logproof.model.share.settings import ShareSettings
-
-TOPIC: Final = "t"
 
 
 class Shared(NamedTuple):
@@ -58,7 +56,7 @@ class ShareConsumer(NetworkClient):
 
     def work(self, now: int) -> int:
         """Acknowledge the records that are processed, or fetch those of the next partition."""
-        partitions = self.metadata.topics.get(TOPIC)
+        partitions = [p for name in self.settings.topics for p in self.metadata.topics.get(name, ())]
         if self.is_waiting or not partitions:
             return NEVER
         if now < self.busy_end:
@@ -80,8 +78,11 @@ class ShareConsumer(NetworkClient):
         """Accept all records, or only every second one if the application has given up."""
         accepted = acquired.records[1::2] if self.gives_up else acquired.records
         offsets = tuple(record.offset for record in accepted)
-        released = tuple(offset for offset in acquired.response.acquired if offset not in offsets)
-        request = ShareAcknowledgeRequest(self.group_id, self.number, acquired.request.partition, offsets, released)
+        found = [record.offset for record in acquired.records]
+        released = tuple(offset for offset in found if offset not in offsets)
+        gaps = tuple(offset for offset in acquired.response.acquired if offset not in found)
+        partition = acquired.request.partition
+        request = ShareAcknowledgeRequest(self.group_id, self.number, partition, offsets, released, gaps)
         self.acquired, self.gives_up = None, False
         self.told.append(acquired._replace(what="accepted", records=accepted))
         self.send(acquired.response.current_leader.broker, request, accepted, now)
@@ -107,10 +108,12 @@ class ShareConsumer(NetworkClient):
         elif isinstance(request, ShareAcknowledgeRequest):
             self.told.append(Shared("confirmed", request, response, accepted, since))
         else:
-            found = (record for data in response.batches for record in records(data))
+            found = (
+                record for data in response.batches if not read_header(data).is_control for record in records(data)
+            )
             got = tuple(ConsumedRecord(it.offset, it.value, it.key) for it in found if it.offset in response.acquired)
             self.told.append(Shared("acquired", request, response, got, since))
-            self.acquired = self.told[-1] if got else None
+            self.acquired = self.told[-1] if response.acquired else None
 
     # -- events
 

@@ -81,6 +81,8 @@ class Transaction:
     is_fenced: bool = False
     outcome: Outcome | None = None
     """ACKNOWLEDGED if it is committed, and FAILED if it never will be."""
+    keys: tuple[bytes, ...] = ()
+    """Those of the records, if they have any."""
 
 
 class TransactionalProducer:
@@ -126,7 +128,8 @@ class TransactionalProducer:
         self.transaction, transaction.producer, name = transaction, self.producer, self.transactional_id
         self.unacknowledged = len(transaction.records)
         for ticket, (partition, value) in enumerate(transaction.records):
-            self.records.send(partition, ticket, Record(0, max(now, 0), None, value))
+            key = transaction.keys[ticket] if transaction.keys else None
+            self.records.send(partition, ticket, Record(0, max(now, 0), key, value))
         self.additions = []
         if self.settings.version == 1:
             partitions = sorted({partition for partition, _ in transaction.records})

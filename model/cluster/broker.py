@@ -15,6 +15,7 @@ from functools import partial
 from typing import Any, Final
 
 from logproof.model.cluster import events
+from logproof.model.cluster.broker_client import BrokerClient
 from logproof.model.cluster.group_service import GroupService
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import ClusterContext, Partition
@@ -83,9 +84,10 @@ class Broker:
         """How many it has given out."""
         self.replicas: dict[PartitionId, Replica] = {}
         self.described: MetadataResponse | None = None
-        transactions = self.settings.transactions
-        self.transactions = None if transactions is None else TransactionService(self, transactions)
-        self.shares = None if self.settings.share is None else ShareService(self, self.settings.share)
+        is_client = self.settings.transactions is not None or self.settings.share is not None
+        self.client = BrokerClient(number, self.settings.brokers, self.effects) if is_client else None
+        self.transactions: TransactionService | None = None
+        self.shares: ShareService | None = None
         self.stop()
 
     # -- requests
@@ -93,10 +95,13 @@ class Broker:
     def handle(self, request_id: RequestId, request: Request, now: int) -> None:
         """Take a request of a client. A broker that has stopped never answers."""
         if not self.has_stopped:
+            self.observer.receive_request(self.number, request_id, request, now)
             self.handlers[type(request)](request_id, request, now)
+            self.observer.finish_request(self.number, request_id)
 
     def answer(self, request_id: RequestId, response: Response) -> None:
         """Send a response."""
+        self.observer.send_response(self.number, request_id, response)
         self.answers.append(Answer(self.number, request_id, response))
 
     def handle_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
@@ -167,9 +172,9 @@ class Broker:
         if replica.state.topic.name == OFFSETS_TOPIC:
             self.groups.follow(replica, now, is_deleted=is_deleted)
         elif replica.state.topic.name == TRANSACTIONS_TOPIC and self.transactions is not None:
-            self.transactions.follow(replica, now)
-        elif self.shares is not None:
-            self.shares.follow(replica)
+            self.transactions.follow(replica, now, is_deleted=is_deleted)
+        if self.shares is not None:
+            self.shares.follow(replica, is_deleted=is_deleted)
 
     def add_replica(self, partition: Partition) -> Replica:
         """The replica of a partition. Its log is created if the broker does not have it yet."""
@@ -209,12 +214,13 @@ class Broker:
         self.effects.append(Timer(self.number, self.settings.log_cleanup_interval_ms, events.CheckLogs(self.number)))
         for replica in self.replicas.values():
             if replica.state.topic.removes_records:
-                replica.clean(now)
+                self.context.partitions[replica.partition].clean(self.number, now)
         return True
 
     def clean_log(self, partition: PartitionId, now: int) -> bool:
         """Apply retention and compaction to one log."""
-        return not self.has_stopped and partition in self.replicas and self.replicas[partition].clean(now)
+        has_replica = not self.has_stopped and partition in self.replicas
+        return has_replica and self.context.partitions[partition].clean(self.number, now)
 
     def fail_disk(self, fault: int, _now: int) -> bool:
         """Let the storage fail soon."""
@@ -240,12 +246,22 @@ class Broker:
             **dict.fromkeys(GROUP_RESPONSES, self.groups.handle),
             **dict.fromkeys((CreateTopicsRequest, CreatePartitionsRequest, DeleteTopicsRequest), self.forward),
         }
-        if service := self.transactions or self.shares:
-            service.forget()
-            self.handlers |= service.handlers
+        if self.client is not None:
+            self.renew_services(self.client)
         for replica in self.replicas.values():
             replica.stop()
             replica.watchers.clear()
+
+    def renew_services(self, client: BrokerClient) -> None:
+        """Serve transactions and share groups, as far as the cluster has them."""
+        client.forget()
+        transactions, share = self.settings.transactions, self.settings.share
+        self.transactions = None if transactions is None else TransactionService(self, client, transactions)
+        self.shares = None if share is None else ShareService(self, client, share)
+        for service in (self.transactions, self.shares):
+            if service is not None:
+                self.handlers |= service.handlers
+                client.tasks.append(service.work)
 
     def start(self, metadata: Metadata, metadata_offset: int) -> list[Partition]:
         """Start with all that is committed of the metadata. Returns the partitions of which it has replicas."""
@@ -266,9 +282,7 @@ class Broker:
         self.storage.restart({number: replica.log for number, replica in self.replicas.items()}, loss)
         for partition in self.start(metadata, metadata_offset):
             replica = self.replicas[partition.id]
-            if loss is None:
-                replica.producers.take_snapshot(replica.log.end_offset)
-            replica.reload_producers()
+            self.observer.reload_producers(replica)
             partition.end_parked_fetches(self.number)
             partition.checks_isr.discard(self.number)
             partition.checks_parked.discard(self.number)

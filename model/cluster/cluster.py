@@ -32,6 +32,7 @@ from logproof.model.controller.metadata import Metadata, PartitionRecord, Record
 from logproof.model.events import CONTROLLER, Effect, Event, Handlers, Message, Timer
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.protocol import (
+    INTERNAL_TOPICS,
     Answer,
     CreatePartitionsRequest,
     CreateTopicsRequest,
@@ -66,7 +67,9 @@ class Cluster:
         self.brokers = [
             Broker(number, self.context, self.observer, storage(), self.answers) for number in range(settings.brokers)
         ]
-        for topic in (*settings.topics, *([settings.offsets_topic] if settings.groups else [])):
+        for topic in settings.first_topics:
+            if topic.name in INTERNAL_TOPICS and topic not in settings.internal_topics:
+                raise ValueError(f"topic {topic.name!r} must be the one that the settings of its coordinators have")
             records = Controller(self.metadata, seed=settings.seed).create_topic(topic)
             if isinstance(records, Error):
                 raise ValueError(f"topic {topic.name!r}: {records.name}")

@@ -18,9 +18,15 @@ from functools import partial
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.events import CheckGroups, LoadGroups, UpdateHighWatermark
 from logproof.model.cluster.replica import Replica
-from logproof.model.cluster.replicated_log import ReplicatedLog, index_of
+from logproof.model.cluster.replicated_log import (
+    ReplicatedLog,
+    index_of,
+    locate_coordinator,
+    name_coordinator,
+    partition_of_key,
+)
 from logproof.model.controller.metadata import Metadata
-from logproof.model.events import NOBODY, Timer
+from logproof.model.events import Timer
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.group.coordinator.log import encode_batch
 from logproof.model.group.coordinator.records import Key, Kind, Record
@@ -28,10 +34,8 @@ from logproof.model.group.coordinator.staged_offsets import StagingSwitches
 from logproof.model.protocol import (
     GROUP_RESPONSES,
     OFFSETS_TOPIC,
-    CreateTopicsRequest,
     Error,
     FindCoordinatorRequest,
-    FindCoordinatorResponse,
     GroupRequest,
     PartitionId,
     RequestId,
@@ -40,8 +44,7 @@ from logproof.model.protocol import (
 
 def partition_of_group(metadata: Metadata, group_id: str) -> PartitionId | None:
     """The partition that has a group, unless `__consumer_offsets` is missing."""
-    partitions = metadata.topics.get(OFFSETS_TOPIC)
-    return None if partitions is None else partitions[index_of(group_id, len(partitions))]
+    return partition_of_key(metadata, OFFSETS_TOPIC, group_id)
 
 
 @dataclass(slots=True)
@@ -69,13 +72,8 @@ class GroupService:
 
     def find_coordinator(self, request_id: RequestId, request: FindCoordinatorRequest, _now: int) -> None:
         """Tell who leads the partition of a group. If there is no `__consumer_offsets`, have it created."""
-        broker = self.broker
-        partition = partition_of_group(broker.metadata, request.key)
-        leader = None if partition is None else broker.metadata.partitions[partition].leader
-        if partition is None:
-            broker.forward(RequestId(NOBODY, 0), CreateTopicsRequest((self.settings.offsets_topic,)))
-        refusal = FindCoordinatorResponse(Error.COORDINATOR_NOT_AVAILABLE)
-        broker.answer(request_id, refusal if leader is None else FindCoordinatorResponse(Error.NONE, leader))
+        leader = locate_coordinator(self.broker, self.settings.offsets_topic, request.key)
+        self.broker.answer(request_id, name_coordinator(leader))
 
     def coordinator_of(self, group_id: str) -> Coordinator | None:
         """The coordinator of a group, if this broker has it."""

@@ -4,24 +4,31 @@ Each change is made in memory and then in the files. After anything but an appen
 have the last word. If they fail, the current event ends with what is in memory, and then the broker stops.
 
 Source: kafka.log.UnifiedLog and LeaderEpochFileCache of Apache Kafka; KIP-101, KIP-279.
-Left out: retention.bytes; the removal of tombstones, which needs to know how far the other replicas have cleaned. In
-memory there are no segments, so retention and compaction go batch by batch.
+Left out: retention.bytes. In memory there are no segments, so retention and compaction go batch by batch.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from msgspec import Struct
 
+from logproof.model.cluster.producer_state import (
+    NO_BUGS,
+    MemoryProducers,
+    ProducerStateManager,
+    ProducerStateSwitches,
+    StoredProducers,
+)
 from logproof.model.log.compaction.cleaner import MAP_KEYS_MAX, LogCleaner
 from logproof.model.log.compaction.offset_map import OffsetMap
 from logproof.model.log.compaction.retention_rules import CleaningRound, Compaction
 from logproof.model.log.compaction.transactions import CleanedTransactions
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.partition_log import PartitionLog
-from logproof.model.log.producers.state import ProducerEntry
+from logproof.model.log.producers.state import decode_end_of_transaction
+from logproof.model.log.records.batch import BatchHeader
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.segment import StoredBatch
 from logproof.model.protocol import NO_EPOCH
@@ -38,7 +45,7 @@ class Files(Struct):
 class Log:
     """The log of one replica."""
 
-    def __init__(self) -> None:
+    def __init__(self, switches: ProducerStateSwitches = NO_BUGS) -> None:
         """Create an empty log in memory."""
         self.batches: list[EncodedBatch] = []
         self.ends: list[int] = []
@@ -48,6 +55,9 @@ class Log:
         """From here on, neither retention nor compaction has removed a batch."""
         self.flushed_offset = 0
         """A crash loses nothing below this offset, unless the disk is lost."""
+        self.cleaned_offset = 0
+        """Up to here, this replica has compacted the log."""
+        self.producers: ProducerStateManager = MemoryProducers(switches)
         self.epochs: list[int] = []
         """The leader epochs of the records, ascending."""
         self.epoch_starts: list[int] = []
@@ -75,6 +85,20 @@ class Log:
                 raise ValueError(f"{self.files.log.directory}: the batches from {offset} on are not those appended")
         return batches
 
+    def headers(self) -> Iterator[BatchHeader]:
+        """Those of all batches."""
+        return (batch.header for batch in self.batches)
+
+    def last_stable_offset(self, high_watermark: int) -> int:
+        """Where read_committed consumers must wait. Retention may have removed the start of an open transaction."""
+        return max(self.producers.last_stable_offset(high_watermark), min(self.start_offset, high_watermark))
+
+    def committed_only(self, batches: Sequence[EncodedBatch]) -> list[EncodedBatch]:
+        """Some batches below the last stable offset, without markers and aborted ones."""
+        span = (batches[0].header.base_offset, batches[-1].header.next_offset) if batches else (0, 0)
+        transactions = CleanedTransactions(self.producers.aborted_transactions(*span))
+        return [it for it in batches if not it.header.is_control and not transactions.is_aborted(it.header)]
+
     def end_of_epoch(self, epoch: int) -> tuple[int, int]:
         """The largest epoch of a record that is not above the given one, and the offset after its last record.
 
@@ -100,6 +124,8 @@ class Log:
         self.ends.append(self.end_offset)
         if self.files is not None:
             self.change_files(lambda files: self.write(files, batch))
+        elif header.producer_id >= 0 and isinstance(self.producers, MemoryProducers):
+            self.producers.append(header, decode_end_of_transaction(header, batch.data))
 
     def write(self, files: Files, batch: EncodedBatch) -> None:
         """Append a batch to the files. The replica has checked it, so they take it as a follower's would."""
@@ -110,22 +136,52 @@ class Log:
 
     def truncate(self, end_offset: int) -> None:
         """Remove all batches that end after an offset."""
+
+        def truncate(files: Files) -> None:
+            before = files.log.producers
+            files.log.truncate_to(end_offset, 0)
+            files.log.producers = before if keeps_state else files.log.producers
+
         if end_offset >= self.end_offset:
             return
+        keeps_state = self.producers.switches.state_kept_on_truncation
         if end_offset <= self.start_offset:
-            self.start_at(end_offset)
-            return
-        self.keep(self.batches[: bisect_right(self.ends, end_offset)])
-        self.set_epochs(epoch for epoch in self.all_epochs() if epoch[1] < self.end_offset)
-        self.flushed_offset = min(self.flushed_offset, self.end_offset)
-        self.rewrite_files(lambda files: files.log.truncate_to(end_offset, 0))
+            self.clear(end_offset)
+        else:
+            self.keep(self.batches[: bisect_right(self.ends, end_offset)])
+            self.set_epochs(epoch for epoch in self.all_epochs() if epoch[1] < self.end_offset)
+            self.flushed_offset = min(self.flushed_offset, self.end_offset)
+            self.cleaned_offset = min(self.cleaned_offset, self.end_offset)
+        self.rewrite_files(truncate)
+        if not keeps_state:
+            self.reload_producers()
 
     def start_at(self, offset: int) -> None:
-        """Remove all batches, and continue at an offset."""
-        self.start_offset = self.flushed_offset = offset
+        """Remove all batches, forget their producers, and continue at an offset."""
+        self.clear(offset)
+        self.producers = MemoryProducers(self.producers.switches)
+        self.rewrite_files(lambda files: files.log.truncate_fully_and_start_at(offset, 0))
+
+    def clear(self, offset: int) -> None:
+        """Let the log in memory be empty, and end at an offset."""
+        self.start_offset, self.flushed_offset, self.cleaned_offset = offset, offset, 0
         self.keep([])
         self.set_epochs(())
-        self.rewrite_files(lambda files: files.log.truncate_fully_and_start_at(offset, 0))
+
+    # -- the producers of a log in memory. Files do the same by themselves
+
+    def reload_producers(self, *, takes_snapshot: bool = False) -> None:
+        """Restore the state from the latest snapshot and the log. A clean shutdown has taken one at the end."""
+        if isinstance(self.producers, MemoryProducers):
+            if takes_snapshot:
+                self.producers.take_snapshot(self.end_offset)
+            self.producers.reload(self.end_offset, self.headers())
+            self.producers.restore_markers(self.headers())
+
+    def keep_producers(self, high_watermark: int) -> None:
+        """Store the state at the high watermark, before batches below it are removed."""
+        if isinstance(self.producers, MemoryProducers):
+            self.producers.take_earlier_snapshot(high_watermark, self.headers())
 
     # -- retention and compaction. They only touch what is below the high watermark
 
@@ -164,24 +220,32 @@ class Log:
         elif offset > self.start_offset:
             self.rewrite_files(apply)
 
-    def compact(self, high_watermark: int, producers: Mapping[int, ProducerEntry], now: int) -> None:
-        """Remove the records that later ones with the same keys replace."""
+    def compact(self, high_watermark: int, now: int, delete_retention_ms: int, cleaned_elsewhere: int) -> None:
+        """Remove aborted records, and those that later ones with the same keys replace, up to the last stable offset.
+
+        Tombstones and markers go once their time is up, if all other replicas have cleaned beyond them.
+        """
 
         def clean(files: Files) -> None:
             files.log.advance_high_watermark(high_watermark)
             files.log.roll(now)
-            LogCleaner(files.disk, files.log).clean(now, cleaned_to_elsewhere=0)
+            LogCleaner(files.disk, files.log).clean(now, cleaned_elsewhere)
 
-        if self.files is not None:
+        producers, end = self.producers, self.last_stable_offset(high_watermark)
+        if not isinstance(producers, MemoryProducers):
             self.rewrite_files(clean)
             return
-        count = bisect_right(self.ends, high_watermark)
+        first, count = bisect_right(self.ends, self.cleaned_offset), bisect_right(self.ends, end)
         stored = [StoredBatch(0, batch.header, memoryview(batch.data), "") for batch in self.batches[:count]]
-        offsets = OffsetMap(self.start_offset, MAP_KEYS_MAX)
-        offsets.fill(stored, high_watermark, CleanedTransactions([]))
-        cleaning = Compaction(CleaningRound(offsets, producers, now, 0, removable_before=0), CleanedTransactions([]))
-        self.keep([*(EncodedBatch(b.header, b.data) for b in cleaning.compact(stored)), *self.batches[count:]])
-        self.flushed_offset = max(self.flushed_offset, offsets.end)
+        offsets = OffsetMap(max(self.cleaned_offset, self.start_offset), MAP_KEYS_MAX)
+        offsets.fill(stored[first:], end, CleanedTransactions(producers.index))
+        removable_before = min(self.cleaned_offset, cleaned_elsewhere)
+        cleaning = CleaningRound(offsets, producers.states.entries, now, delete_retention_ms, removable_before)
+        left = list(Compaction(cleaning, CleanedTransactions(producers.index)).compact(stored))
+        later = (entry for entry in producers.index if entry.last_offset >= end)
+        producers.index = [*(it.aborted for it in left if it.aborted is not None), *later]
+        self.keep([*(EncodedBatch(it.header, it.data) for it in left), *self.batches[count:]])
+        self.cleaned_offset, self.flushed_offset = offsets.end, max(self.flushed_offset, offsets.end)
 
     # -- memory and files
 
@@ -211,6 +275,9 @@ class Log:
         self.set_epochs((entry.epoch, entry.start_offset) for entry in log.epochs.entries)
         self.end_offset = log.log_end_offset
         self.flushed_offset = min(self.flushed_offset, self.end_offset)
+        self.cleaned_offset = LogCleaner(files.disk, log).first_dirty_offset if log.config.compacts else 0
+        self.producers = StoredProducers(self.producers.switches, log)
+        self.producers.restore_markers(self.headers())
 
     def change_files(self, change: Callable[[Files], object]) -> None:
         """Change the files, unless there are none or they have failed."""

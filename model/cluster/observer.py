@@ -10,6 +10,7 @@ from logproof.model.client.group_member import MemberObserver
 from logproof.model.client.processor import ProcessorObserver
 from logproof.model.cluster.partition import LogObserver, Partition
 from logproof.model.group.coordinator.coordinator import GroupCoordinatorObserver
+from logproof.model.protocol import Request, RequestId, Response
 from logproof.model.quorum.observer import Observer as QuorumObserver
 from logproof.model.transactions.observer import TransactionCoordinatorObserver
 
@@ -46,6 +47,15 @@ class Observer(LogObserver):
 
     def elect_uncleanly(self, partition: Partition) -> None:
         """A partition has a leader that may lack acknowledged records."""
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """A broker is about to handle a request."""
+
+    def finish_request(self, broker: int, request_id: RequestId) -> None:
+        """A broker has handled a request. The response may come later."""
+
+    def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
+        """A response leaves a broker."""
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """An active controller has got the heartbeat of a broker, or (None) is about to check the sessions."""

@@ -100,7 +100,7 @@ class Partition:
     def append(self, leader: Replica, batch: EncodedBatch, acks: int) -> None:
         """Let a leader append a batch that it has accepted."""
         batch = batch.at(leader.log.end_offset, leader.state.leader_epoch)
-        leader.append(batch)
+        leader.log.append(batch)
         self.context.observer.append(self, batch)
         if acks == ACKS_ALL:
             self.observer.append(leader.number)
@@ -132,6 +132,10 @@ class Partition:
         if replica.watchers:
             replica.wake()
         return True
+
+    def clean(self, number: int, now: int) -> bool:
+        """Let a replica apply retention and compaction. It knows at once how far the others have cleaned."""
+        return self.replicas[number].clean(now, min(it.log.cleaned_offset for it in self.replicas.values()))
 
     # -- fetches
 

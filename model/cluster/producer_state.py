@@ -1,32 +1,38 @@
 """What a replica knows of the producers that wrote to it: it tells duplicates and gaps apart from the next batch.
 
-A replica remembers the last five batches of each producer. It updates them with every batch that it appends, whoever
-leads. After it has truncated its log or restarted, it loads the latest snapshot and reads the log from there on.
+The state, its snapshots and the index of aborted transactions are those of `model.log`. A log on a disk keeps them in
+its files. For a log in memory, `MemoryProducers` keeps them in the same form. They change with every batch, whoever
+leads. After a truncation or a restart, the state comes from the latest snapshot and the batches after it.
 
 Two rules differ from those of Apache Kafka, which the switches `last_batch_only` and `any_first_sequence` restore. A
 snapshot has all five batches of a producer, and a leader that does not know a producer accepts only its first batch.
 
 Source: org.apache.kafka.storage.internals.log.ProducerStateManager and ProducerAppendInfo.
-Left out: producers that expire; snapshots that a crash loses.
+Left out: producers that expire; snapshots in memory that a crash loses.
 """
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from bisect import bisect_left
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
-from typing import Final, NamedTuple
+from dataclasses import dataclass
+from typing import Final
 
+from logproof.model.log.indexes.transaction_index import AbortedTransaction
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.log.producers.snapshot import decode_snapshot, encode_snapshot
 from logproof.model.log.producers.state import (
+    BATCHES_KEPT,
     CoordinatorFenced,
     InvalidProducerEpoch,
     OutOfOrderSequence,
-    ProducerEntry,
     ProducerStates,
     SentBatch,
 )
+from logproof.model.log.reading import select_aborted_transactions
 from logproof.model.log.records.batch import BatchHeader
-from logproof.model.log.records.control import ControlType, EndTransaction
+from logproof.model.log.records.control import EndTransaction
 from logproof.model.protocol import Error
 
 
@@ -52,32 +58,29 @@ class ProducerStateSwitches:
     stable_before_replication: bool = False
     """A transaction is stable as soon as its marker is appended."""
 
+    @property
+    def snapshot_batches(self) -> int:
+        """How many batches of each producer a snapshot has."""
+        return 1 if self.last_batch_only or self.old_batch_confirmed_at_once else BATCHES_KEPT
+
 
 NO_BUGS: Final = ProducerStateSwitches()
 
 
-class EndedTransaction(NamedTuple):
-    """The offsets of the first batch of a transaction and of its marker."""
+class ProducerStateManager(ABC):
+    """The producer state of one replica, and what a leader decides by it. Offsets are those of records."""
 
-    producer_id: int
-    first_offset: int
-    marker_offset: int
-    is_aborted: bool
-
-
-class ProducerStateManager:
-    """The producer state of one replica. Offsets are those of records."""
-
-    def __init__(self, switches: ProducerStateSwitches = NO_BUGS) -> None:
-        """Create the state of an empty log."""
+    def __init__(self, switches: ProducerStateSwitches) -> None:
         self.switches = switches
-        self.states = ProducerStates()
-        self.snapshots: dict[int, dict[int, ProducerEntry]] = {0: {}}
-        """The producers at some offsets of the log."""
-        self.markers: dict[int, EndTransaction] = {}
-        """What each control batch of the log says, by its offset. Its header does not tell."""
-        self.ended: list[EndedTransaction] = []
-        """The transactions that have their markers, in the order of these."""
+
+    @property
+    @abstractmethod
+    def states(self) -> ProducerStates:
+        """The state at the end of the log."""
+
+    @abstractmethod
+    def aborted_transactions(self, offset: int, end_offset: int) -> list[AbortedTransaction]:
+        """The entries of the index for a part of the log, which ends by the last stable offset."""
 
     def find_duplicate(self, header: BatchHeader) -> SentBatch | None:
         """Where a batch was appended earlier, if that is remembered."""
@@ -112,48 +115,87 @@ class ProducerStateManager:
             return Error.INVALID_PRODUCER_EPOCH if is_of_producer else Error.TRANSACTION_COORDINATOR_FENCED
         return Error.NONE
 
+    def last_stable_offset(self, high_watermark: int) -> int:
+        """The first offset of a transaction without a marker below the high watermark, or else the high watermark."""
+        states = self.states
+        stable = min(high_watermark, *states.ongoing) if states.ongoing else high_watermark
+        for first, marker in () if self.switches.stable_before_replication else reversed(states.unreplicated.items()):
+            if marker < high_watermark:
+                break
+            stable = min(stable, first)
+        return stable
+
+    def aborted_between(self, offset: int, end_offset: int) -> tuple[tuple[int, int], ...]:
+        """The producer id and the first offset of each aborted transaction that reaches into a part of the log."""
+        found = () if self.switches.aborted_list_missing else self.aborted_transactions(offset, end_offset)
+        return tuple((it.producer_id, it.first_offset) for it in found)
+
+    def restore_markers(self, headers: Iterable[BatchHeader]) -> None:
+        """Find the markers that readers may have to wait for, which a snapshot leaves out."""
+        starts, ended = dict[int, int](), dict[int, int]()
+        for header in headers:
+            if header.is_transactional and not header.is_control:
+                starts.setdefault(header.producer_id, header.base_offset)
+            elif header.is_control and header.producer_id in starts:
+                ended[starts.pop(header.producer_id)] = header.base_offset
+        self.states.unreplicated = ended
+
+
+class StoredProducers(ProducerStateManager):
+    """The producers of a log on a disk, which keeps them up to date by itself."""
+
+    def __init__(self, switches: ProducerStateSwitches, log: PartitionLog) -> None:
+        super().__init__(switches)
+        self.log = log
+
+    @property
+    def states(self) -> ProducerStates:
+        """The state at the end of the log."""
+        return self.log.producers
+
+    def aborted_transactions(self, offset: int, end_offset: int) -> list[AbortedTransaction]:
+        """The entries in the indexes of the segments."""
+        return self.log.aborted_transactions(offset, end_offset)
+
+
+class MemoryProducers(ProducerStateManager):
+    """The producers of a log in memory."""
+
+    def __init__(self, switches: ProducerStateSwitches = NO_BUGS) -> None:
+        """Create the state of an empty log."""
+        super().__init__(switches)
+        self._states = ProducerStates()
+        self.snapshots = {0: encode_snapshot(self._states)}
+        """The producers at some offsets of the log."""
+        self.markers: dict[int, EndTransaction] = {}
+        """What each control batch of the log says, by its offset. Its header does not tell."""
+        self.index: list[AbortedTransaction] = []
+        """The aborted transactions, in the order of their markers."""
+
+    @property
+    def states(self) -> ProducerStates:
+        """The state at the end of the log."""
+        return self._states
+
+    def aborted_transactions(self, offset: int, end_offset: int) -> list[AbortedTransaction]:
+        """The entries of the index."""
+        first = bisect_left(self.index, offset, key=lambda entry: entry.last_offset)
+        return select_aborted_transactions(self.index[first:], offset, end_offset)
+
     def append(self, header: BatchHeader, end: EndTransaction | None = None) -> None:
         """Note a batch that was appended, by a leader or by a follower. `end` is the marker in it, if any."""
         if end is not None:
             self.markers[header.base_offset] = end
-        entry = self.states.entries.get(header.producer_id)
-        if end is not None and entry is not None and entry.transaction_start is not None:
-            is_aborted = end.type is ControlType.ABORT
-            self.ended.append(
-                EndedTransaction(entry.producer_id, entry.transaction_start, header.base_offset, is_aborted)
-            )
-        self.states.update(header, end)
-
-    def ended_from(self, offset: int) -> list[EndedTransaction]:
-        """The transactions whose markers are at an offset or after it."""
-        return self.ended[bisect_left(self.ended, offset, key=lambda ended: ended.marker_offset) :]
-
-    def last_stable_offset(self, high_watermark: int) -> int:
-        """The first offset of a transaction without a marker below the high watermark, or else the high watermark."""
-        unreplicated = () if self.switches.stable_before_replication else self.ended_from(high_watermark)
-        return min((high_watermark, *self.states.ongoing, *(ended.first_offset for ended in unreplicated)))
-
-    def aborted_between(self, offset: int, end_offset: int) -> tuple[tuple[int, int], ...]:
-        """The producer id and the first offset of each aborted transaction that reaches into a part of the log."""
-        found = () if self.switches.aborted_list_missing else self.ended_from(offset)
-        return tuple(
-            (it.producer_id, it.first_offset) for it in found if it.is_aborted and it.first_offset < end_offset
-        )
+        if (aborted := self._states.update(header, end)) is not None:
+            self.index.append(aborted)
 
     def take_snapshot(self, end_offset: int) -> None:
         """Store the state at the end of the log, as a clean shutdown does."""
-        self.store(end_offset, self.states)
+        self.snapshots[end_offset] = encode_snapshot(self._states, self.switches.snapshot_batches)
 
     def take_earlier_snapshot(self, offset: int, headers: Iterable[BatchHeader]) -> None:
         """Store the state at an offset of the log, as that of a segment's start is stored."""
-        self.store(offset, self.replay(offset, headers))
-
-    def store(self, offset: int, states: ProducerStates) -> None:
-        """Store the state at an offset."""
-        entries = dict(states.entries)
-        if self.switches.last_batch_only or self.switches.old_batch_confirmed_at_once:
-            entries = {id_: replace(entry, batches=entry.batches[-1:]) for id_, entry in entries.items()}
-        self.snapshots[offset] = entries
+        self.snapshots[offset] = encode_snapshot(self.replay(offset, headers), self.switches.snapshot_batches)
 
     def replay(self, end_offset: int, headers: Iterable[BatchHeader]) -> ProducerStates:
         """The state at an offset, from the latest snapshot up to there and the batches after it.
@@ -161,14 +203,15 @@ class ProducerStateManager:
         `headers` are those of the whole log, or at least of the part after this snapshot.
         """
         start = max(offset for offset in self.snapshots if offset <= end_offset)
-        states = ProducerStates.of(self.snapshots[start].values())
+        states = decode_snapshot(self.snapshots[start], f"the snapshot at {start}")
         for header in headers:
             if start <= header.base_offset < end_offset:
-                states.update(header, self.markers[header.base_offset] if header.is_control else None)
+                is_marker = header.is_control and header.record_count
+                states.update(header, self.markers[header.base_offset] if is_marker else None)
         return states
 
     def reload(self, end_offset: int, headers: Iterable[BatchHeader]) -> None:
         """Forget what came after the end of the log, and restore the state there."""
-        self.snapshots = {offset: entries for offset, entries in self.snapshots.items() if offset <= end_offset}
-        self.ended = [ended for ended in self.ended if ended.marker_offset < end_offset]
-        self.states = self.replay(end_offset, headers)
+        self.snapshots = {offset: data for offset, data in self.snapshots.items() if offset <= end_offset}
+        self.index = [entry for entry in self.index if entry.last_offset < end_offset]
+        self._states = self.replay(end_offset, headers)

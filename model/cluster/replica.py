@@ -26,7 +26,6 @@ from logproof.model.cluster.messages import (
 from logproof.model.cluster.producer_state import ProducerStateManager
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import PartitionState
-from logproof.model.log.producers.state import decode_end_of_transaction
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import NO_EPOCH, PartitionId
 
@@ -67,11 +66,10 @@ class Replica:
         self.state = state
         """The state of the partition, as far as the broker has read the metadata log."""
         self.broker_epoch = 0
-        self.log = Log()
-        self.producers = ProducerStateManager(settings.producer_switches)
+        self.log = Log(settings.producer_switches)
         self.high_watermark = 0
         self.cleaned_offset = 0
-        """The high watermark at the last compaction."""
+        """The last stable offset at the last compaction since the broker has started."""
         self.epoch_start_offset = 0
         """If it leads: the end of its log when it became the leader."""
         self.leads = self.follows = False
@@ -88,9 +86,14 @@ class Replica:
     # -- what it knows
 
     @property
+    def producers(self) -> ProducerStateManager:
+        """What its log knows of producers."""
+        return self.log.producers
+
+    @property
     def last_stable_offset(self) -> int:
         """Where read_committed consumers must wait."""
-        return self.producers.last_stable_offset(self.high_watermark)
+        return self.log.last_stable_offset(self.high_watermark)
 
     def maximal_isr(self) -> frozenset[int]:
         """The ISR together with the requested one, which the controller may already have accepted (KIP-497)."""
@@ -109,50 +112,37 @@ class Replica:
 
     # -- the log
 
-    def append(self, batch: EncodedBatch) -> None:
-        """Append a batch that has its offset."""
-        self.log.append(batch)
-        if batch.header.producer_id >= 0:
-            self.producers.append(batch.header, decode_end_of_transaction(batch.header, batch.data))
-
     def truncate(self, end_offset: int) -> None:
         """Remove all batches that end after an offset."""
         if end_offset < self.log.end_offset:
             self.log.truncate(end_offset)
             self.high_watermark = min(self.high_watermark, self.log.end_offset)
-            if not self.producers.switches.state_kept_on_truncation:
-                self.reload_producers()
+            self.observer.reload_producers(self)
 
     def start_at(self, offset: int) -> None:
         """Remove all batches, and continue at an offset."""
         self.log.start_at(offset)
         self.high_watermark, self.cleaned_offset = offset, 0
-        self.producers = ProducerStateManager(self.producers.switches)
 
-    def reload_producers(self) -> None:
-        """Restore the state of the producers from the latest snapshot and the log."""
-        self.producers.reload(self.log.end_offset, (batch.header for batch in self.log.batches))
-        self.observer.reload_producers(self)
+    def clean(self, now: int, cleaned_elsewhere: int = 0) -> bool:
+        """Apply retention and compaction. Returns False if there is nothing to remove.
 
-    def keep_producers(self) -> None:
-        """Store the state of the producers at the high watermark, before batches below it are removed."""
-        self.producers.take_earlier_snapshot(self.high_watermark, (batch.header for batch in self.log.batches))
-
-    def clean(self, now: int) -> bool:
-        """Apply retention and compaction. Returns False if there is nothing to remove."""
+        `cleaned_elsewhere` is the offset up to which all replicas have compacted their logs.
+        """
         topic, log, high_watermark = self.state.topic, self.log, self.high_watermark
         first = log.batches[0].header if log.batches and log.ends[0] <= high_watermark else None
         has_old = first and topic.retention_ms is not None and now - first.max_timestamp > topic.retention_ms
-        is_dirty = first and topic.is_compacted and self.cleaned_offset < high_watermark
+        is_dirty = first and topic.is_compacted and self.cleaned_offset < self.last_stable_offset
         if not has_old and not is_dirty:
             return False
         before = log.batches
-        self.keep_producers()
+        log.keep_producers(high_watermark)
         if topic.retention_ms is not None:
             log.apply_retention(topic.retention_ms, high_watermark, now)
         if is_dirty:
-            log.compact(high_watermark, self.producers.states.entries, now)
-            self.cleaned_offset = high_watermark
+            removable_before = 0 if topic.delete_retention_ms is None else cleaned_elsewhere
+            log.compact(high_watermark, now, topic.delete_retention_ms or 0, removable_before)
+            self.cleaned_offset = self.last_stable_offset
         self.observer.clean(self, before, now)
         return True
 
@@ -308,11 +298,11 @@ class Replica:
             if overlaps and not log.batches:  # after an unclean election, an empty log may start within a batch
                 self.start_at(batch.header.base_offset)
             is_misplaced = batch.header.base_offset < log.end_offset  # only with `stale_fetch_response`
-            self.append(batch.at(log.end_offset, batch.header.leader_epoch) if is_misplaced else batch)
+            log.append(batch.at(log.end_offset, batch.header.leader_epoch) if is_misplaced else batch)
         self.high_watermark = min(response.high_watermark, log.end_offset)
         self.skips_lookup = self.switches.last_epoch_lost_after_empty_response and not response.batches
         if response.log_start_offset > log.start_offset:
-            self.keep_producers()
+            log.keep_producers(self.high_watermark)
             log.delete_before(min(response.log_start_offset, self.high_watermark))
 
     def resolve_divergence(self, response: DivergingResponse) -> None:

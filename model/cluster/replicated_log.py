@@ -6,11 +6,23 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
 
+from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
+from logproof.model.controller.metadata import Metadata
+from logproof.model.events import NOBODY
 from logproof.model.group.assignors.java_hash_order import string_hash
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import ACKS_ALL, PartitionId
+from logproof.model.protocol import (
+    ACKS_ALL,
+    INTERNAL_TOPICS,
+    CreateTopicsRequest,
+    Error,
+    FindCoordinatorResponse,
+    PartitionId,
+    RequestId,
+    Topic,
+)
 
 
 @cache
@@ -18,6 +30,27 @@ def index_of(key: str, partitions: int) -> int:
     """The index of the partition of an internal topic that has a key, such as the id of a group."""
     unsigned = string_hash(key) & 0xFFFFFFFF
     return (min(unsigned, (1 << 32) - unsigned) & 0x7FFFFFFF) % partitions
+
+
+def partition_of_key(metadata: Metadata, topic: str, key: str) -> PartitionId | None:
+    """The partition of an internal topic that has a key, unless the topic is missing. Later partitions have none."""
+    partitions = metadata.topics.get(topic)
+    return partitions[index_of(key, metadata.partitions[partitions[0]].topic.partitions)] if partitions else None
+
+
+def locate_coordinator(broker: BrokerContext, topic: Topic, key: str) -> int | None:
+    """Who coordinates a key, as far as a broker has read. If the internal topic is missing, it has it created."""
+    partition = partition_of_key(broker.metadata, topic.name, key)
+    if partition is None:
+        broker.forward(RequestId(NOBODY, INTERNAL_TOPICS.index(topic.name)), CreateTopicsRequest((topic,)))
+    return None if partition is None else broker.metadata.partitions[partition].leader
+
+
+def name_coordinator(leader: int | None) -> FindCoordinatorResponse:
+    """The response to FindCoordinator."""
+    if leader is None:
+        return FindCoordinatorResponse(Error.COORDINATOR_NOT_AVAILABLE)
+    return FindCoordinatorResponse(Error.NONE, leader)
 
 
 @dataclass(slots=True)
@@ -49,7 +82,7 @@ class ReplicatedLog:
 
     def read(self, offset: int, count: int, end_offset: int | None = None) -> Sequence[EncodedBatch]:
         """Up to so many batches from an offset on, which end by `end_offset`."""
-        return self.replica.log.serve(offset, count, end_offset)
+        return self.replica.log.serve(max(offset, self.replica.log.start_offset), count, end_offset)
 
     def append(self, data: bytes, acks: int = ACKS_ALL) -> int:
         """Append a batch. Returns its end offset."""

@@ -37,9 +37,9 @@ class Settings:
     offsets_topic: Topic = Topic(OFFSETS_TOPIC, is_compacted=True)  # noqa: RUF009 - it is frozen
     """It is there from the start if groups are configured, and is created whenever somebody needs it."""
     transactions: TransactionSettings | None = None
-    """None if the cluster has none. Otherwise `topics` must have `TransactionSettings.topics_beside`."""
+    """None if the cluster has none. Their topic is created when somebody needs it, unless `topics` has it."""
     share: ShareSettings | None = None
-    """None if the cluster has no share groups. Otherwise `topics` must have their topic, and it has no transactions."""
+    """None if the cluster has no share groups. The same holds for their topic."""
     disk: DiskSettings | None = None
     """None if the logs are in memory."""
     quorum: QuorumSettings | None = None
@@ -67,6 +67,17 @@ class Settings:
     """
     switches: Switches = NO_BUGS
     producer_switches: ProducerStateSwitches = ProducerStateSwitches()  # noqa: RUF009 - it is frozen
+
+    @property
+    def first_topics(self) -> tuple[Topic, ...]:
+        """All topics that the cluster begins with."""
+        is_missing = self.groups and all(topic.name != OFFSETS_TOPIC for topic in self.topics)
+        return (*self.topics, self.offsets_topic) if is_missing else self.topics
+
+    @property
+    def internal_topics(self) -> tuple[Topic, ...]:
+        """The topics of the coordinators, as brokers have them created."""
+        return self.offsets_topic, *(it.topic for it in (self.transactions, self.share) if it is not None)
 
     @property
     def all_groups(self) -> tuple[GroupSettings, ...]:

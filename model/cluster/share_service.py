@@ -1,8 +1,11 @@
 """How a broker serves share groups: as the leader of partitions that they read, and as a share coordinator.
 
 A leader loads a group's state when a member first asks, and forgets it with each new leader epoch, since others may
-have led in between. A new group starts at the high watermark, and gets no record before that offset is in its state.
+have led in between. A new group starts where members may read up to, and gets no record before that is in its state.
 An acknowledgement is confirmed once the coordinator has committed it. For these requests, the broker is a client.
+
+A group is done with what retention has removed. Members acquire offsets, and acknowledge those as gaps for which they
+get no record: compaction has removed it, it is a marker, or it is aborted and the group reads only committed ones.
 
 Source: kafka.server.share.SharePartitionManager and ShareCoordinatorService of Apache Kafka; KIP-932.
 Left out: share sessions; fetches that wait; one request for several partitions; any share.auto.offset.reset but latest.
@@ -13,11 +16,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.network_client import Exchange
+from logproof.model.cluster.broker_client import BrokerClient
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.record_service import RecordService
 from logproof.model.cluster.replica import Replica
-from logproof.model.cluster.replicated_log import ReplicatedLog, index_of
+from logproof.model.cluster.replicated_log import ReplicatedLog, index_of, locate_coordinator
 from logproof.model.events import NEVER
 from logproof.model.protocol import (
     NO_EPOCH,
@@ -49,29 +53,23 @@ class ShareHost(BrokerContext, Protocol):
     records: RecordService
 
 
-class ShareService(NetworkClient):
+class ShareService:
     """What a broker does for share groups."""
 
-    def __init__(self, broker: ShareHost, settings: ShareSettings) -> None:
-        self.broker, self.settings = broker, settings
-        super().__init__(broker.number, broker.settings.brokers, broker.effects, settings.request_timeout_ms, NEVER)
+    def __init__(self, broker: ShareHost, client: BrokerClient, settings: ShareSettings) -> None:
+        self.broker, self.client, self.settings = broker, client, settings
+        self.shares: dict[tuple[str, PartitionId], SharePartition] = {}
+        self.coordinators: dict[int, ShareCoordinator] = {}
+        """By the indexes of their partitions."""
         self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
             ShareFetchRequest: self.fetch,
             ShareAcknowledgeRequest: self.acknowledge,
             ShareGroupStateRequest: self.coordinate,
         }
 
-    def forget(self) -> None:
-        """Begin without groups and coordinators. The broker's own metadata is all that it needs."""
-        super().forget()
-        self.is_asking = True
-        self.shares: dict[tuple[str, PartitionId], SharePartition] = {}
-        self.coordinators: dict[int, ShareCoordinator] = {}
-        """By the indexes of their partitions."""
-
-    def follow(self, replica: Replica) -> None:
+    def follow(self, replica: Replica, *, is_deleted: bool) -> None:
         """Forget what is of another leader epoch of a replica, and begin a coordinator if it needs one."""
-        index, epoch = replica.state.index, replica.state.leader_epoch
+        index, epoch = replica.state.index, NO_EPOCH if is_deleted else replica.state.leader_epoch
         if not (replica.leads and self.settings.switches.memory_kept_on_reelection):
             self.shares = {
                 key: it for key, it in self.shares.items() if key[1] != replica.partition or it.leader_epoch == epoch
@@ -85,8 +83,8 @@ class ShareService(NetworkClient):
         if replica.leads and index not in self.coordinators:
             log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
             self.coordinators[index] = ShareCoordinator(epoch, log, self.settings.switches)
-            replica.watchers[self] = self.wake_soon
-            self.wake_soon()
+            replica.watchers[self] = self.client.wake_soon
+            self.client.wake_soon()
 
     # -- as a coordinator
 
@@ -124,12 +122,22 @@ class ShareService(NetworkClient):
         if share.start_offset == NO_OFFSET:
             return self.answer(request_id, request, Error.COORDINATOR_LOAD_IN_PROGRESS)
         lock = Lock(request.member_id, now + self.settings.record_lock_duration_ms)
-        acquired = share.acquire(lock, request.max_records, replica.high_watermark, now)
-        batches = dict.fromkeys(batch.data for offset in acquired for batch in replica.log.serve(offset, 1))
-        leader = replica.state.current_leader
-        return self.broker.answer(
-            request_id, ShareResponse(Error.NONE, leader, share.start_offset, acquired, (*batches,))
-        )
+        return self.broker.answer(request_id, self.acquire(share, replica, lock, request.max_records, now))
+
+    def end_offset(self, leader: Replica) -> int:
+        """Up to where members may read."""
+        return leader.last_stable_offset if self.settings.isolation_level == "read_committed" else leader.high_watermark
+
+    def acquire(self, share: SharePartition, leader: Replica, lock: Lock, count: int, now: int) -> ShareResponse:
+        """Lock offsets for a member, and read their batches."""
+        log, is_read_committed = leader.log, self.settings.isolation_level == "read_committed"
+        if share.start_offset < log.start_offset:
+            share.learn(log.start_offset, ())
+        end_offset = self.end_offset(leader)
+        acquired = share.acquire(lock, count, end_offset, now)
+        found = list(dict.fromkeys(batch for offset in acquired for batch in log.serve(offset, 1, end_offset)))
+        batches = tuple(batch.data for batch in (log.committed_only(found) if is_read_committed else found))
+        return ShareResponse(Error.NONE, leader.state.current_leader, share.start_offset, acquired, batches)
 
     def load(self, request: ShareRequest, replica: Replica, now: int) -> None:
         """Ask for a group's state, and name where it starts if it is new. After an error, the next fetch asks again."""
@@ -142,12 +150,12 @@ class ShareService(NetworkClient):
             elif not error and share.start_offset == NO_OFFSET:
                 share.start_offset = replica.high_watermark
 
-        start_offset = replica.high_watermark if is_named else NO_OFFSET
+        start_offset = self.end_offset(replica) if is_named else NO_OFFSET
         self.persist(ShareGroupStateRequest(*key, share.leader_epoch, start_offset), proceed, now)
 
     def acknowledge(self, request_id: RequestId, request: ShareAcknowledgeRequest, now: int) -> None:
         """Release some records of a member, and confirm the others once the group's state has them."""
-        key, accepted = (request.group_id, request.partition), request.accepted
+        key, accepted = (request.group_id, request.partition), (*request.accepted, *request.gaps)
         share = self.shares.get(key)
         if error := self.broker.records.check(request.partition, NO_EPOCH):
             return self.answer(request_id, request, error)
@@ -162,15 +170,14 @@ class ShareService(NetworkClient):
         share.hold(accepted)
         if not accepted:
             return proceed(Error.NONE, now)
-        return self.persist(
-            ShareGroupStateRequest(*key, share.leader_epoch, share.start_offset, accepted), proceed, now
-        )
+        log_start_offset = self.broker.replicas[request.partition].log.start_offset
+        state = ShareGroupStateRequest(*key, share.leader_epoch, share.start_offset, accepted, log_start_offset)
+        return self.persist(state, proceed, now)
 
     def persist(self, request: ShareGroupStateRequest, proceed: Proceed, now: int) -> None:
         """Ask a coordinator. Its answer counts only if the leader has not forgotten the group meanwhile."""
-        key, metadata = (request.group_id, request.partition), self.broker.metadata
-        share, logs = self.shares[key], metadata.topics[SHARE_STATE_TOPIC]
-        coordinator = metadata.partitions[logs[index_of(key_of(request), len(logs))]].leader
+        key = request.group_id, request.partition
+        share, coordinator = self.shares[key], locate_coordinator(self.broker, self.settings.topic, key_of(request))
 
         def take(_number: int, response: Response | None, later: int) -> None:
             if self.shares.get(key) is not share:
@@ -185,4 +192,4 @@ class ShareService(NetworkClient):
         if coordinator is None:
             take(0, None, now)
         else:
-            self.ask(Exchange(coordinator, request, take), now)
+            self.client.ask(Exchange(coordinator, request, take), now, self.settings.request_timeout_ms)

@@ -49,11 +49,12 @@ class MemoryStorage:
 
     def restart(self, logs: Mapping[PartitionId, Log], loss: int | None) -> None:
         """Let each log lose so many batches, but none that retention or compaction has flushed."""
-        for log in logs.values() if loss else ():
+        for log in logs.values():
             if loss == WIPED:
                 log.start_at(0)
-            elif loss is not None:
+            elif loss:
                 log.truncate(max(log.ends[-loss - 1] if loss < len(log.ends) else 0, log.flushed_offset))
+            log.reload_producers(takes_snapshot=loss is None)
 
     def fail(self, fault: int) -> bool:
         """Memory never fails."""
@@ -85,6 +86,8 @@ class DiskStorage:
             index_interval_bytes=0,
             retention_ms=topic.retention_ms,
             cleanup_policy=CleanupPolicy.COMPACT_DELETE if topic.is_compacted else CleanupPolicy.DELETE,
+            delete_retention_ms=topic.delete_retention_ms or 0,
+            snapshot_batches=log.producers.switches.snapshot_batches,
         )
         opened = PartitionLog.open(self.disk, f"{partition}/{topic.name}-{index}", config, 0, was_clean=was_clean)
         log.load(Files(self.disk, opened, self.settings.flush_interval_messages))

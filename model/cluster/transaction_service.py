@@ -15,12 +15,13 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, Protocol
 
-from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.network_client import Exchange
+from logproof.model.cluster.broker_client import BrokerClient
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.group_service import GroupService, partition_of_group
 from logproof.model.cluster.record_service import RecordService, read_batch
 from logproof.model.cluster.replica import Replica
-from logproof.model.cluster.replicated_log import ReplicatedLog, index_of
+from logproof.model.cluster.replicated_log import ReplicatedLog, index_of, locate_coordinator, name_coordinator
 from logproof.model.events import NEVER
 from logproof.model.log.records import batch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
@@ -30,12 +31,10 @@ from logproof.model.protocol import (
     ACKS_ALL,
     NO_EPOCH,
     OFFSETS_TOPIC,
-    TRANSACTIONS_TOPIC,
     AddOffsetsToTxnRequest,
     AddPartitionsToTxnRequest,
     EndTxnRequest,
     Error,
-    FindCoordinatorResponse,
     FindTransactionCoordinatorRequest,
     InitTransactionsRequest,
     OffsetCommitResponse,
@@ -69,13 +68,14 @@ class TransactionHost(BrokerContext, Protocol):
     groups: GroupService
 
 
-class TransactionService(NetworkClient):
+class TransactionService:
     """What a broker does for transactions."""
 
-    def __init__(self, broker: TransactionHost, settings: TransactionSettings) -> None:
-        self.broker, self.settings = broker, settings
+    def __init__(self, broker: TransactionHost, client: BrokerClient, settings: TransactionSettings) -> None:
+        self.broker, self.client, self.settings = broker, client, settings
         self.rules = Rules(settings, broker.new_producer_id)
-        super().__init__(broker.number, broker.settings.brokers, broker.effects, settings.request_timeout_ms, NEVER)
+        self.coordinators: dict[int, TransactionCoordinator] = {}
+        """By the indexes of their partitions."""
         self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
             FindTransactionCoordinatorRequest: self.find_coordinator,
             **dict.fromkeys((InitTransactionsRequest, AddPartitionsToTxnRequest, EndTxnRequest), self.coordinate),
@@ -85,12 +85,9 @@ class TransactionService(NetworkClient):
             WriteTxnMarkerRequest: self.write_marker,
         }
 
-    def forget(self) -> None:
-        """Begin without coordinators. The broker's own metadata is all that it needs."""
-        super().forget()
-        self.is_asking = True
-        self.coordinators: dict[int, TransactionCoordinator] = {}
-        """By the indexes of their partitions."""
+    def ask(self, exchange: Exchange, now: int) -> None:
+        """Send a request to a broker."""
+        self.client.ask(exchange, now, self.settings.request_timeout_ms)
 
     # -- as a coordinator
 
@@ -105,17 +102,16 @@ class TransactionService(NetworkClient):
 
     def broker_of(self, transactional_id: str) -> int | None:
         """Who coordinates an id, as far as the broker has read."""
-        return self.leader_of(self.broker.metadata.topics[TRANSACTIONS_TOPIC][self.index_of(transactional_id)])
+        return locate_coordinator(self.broker, self.settings.topic, transactional_id)
 
     def find_coordinator(self, request_id: RequestId, request: FindTransactionCoordinatorRequest, _now: int) -> None:
         """Tell who coordinates an id."""
-        leader, refusal = self.broker_of(request.key), FindCoordinatorResponse(Error.COORDINATOR_NOT_AVAILABLE)
-        self.broker.answer(request_id, refusal if leader is None else FindCoordinatorResponse(Error.NONE, leader))
+        self.broker.answer(request_id, name_coordinator(self.broker_of(request.key)))
 
-    def follow(self, replica: Replica, now: int) -> None:
+    def follow(self, replica: Replica, now: int, *, is_deleted: bool) -> None:
         """Have a coordinator for a replica that leads in a new epoch, and none for one that does not lead."""
         index, epoch = replica.state.index, replica.state.leader_epoch
-        if index in self.coordinators and self.coordinators[index].epoch != epoch:
+        if index in self.coordinators and (is_deleted or self.coordinators[index].epoch != epoch):
             former = self.coordinators.pop(index)
             former.refuse_waiting()
             self.send_answers(former)
@@ -124,8 +120,8 @@ class TransactionService(NetworkClient):
             log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
             observer = self.broker.observer.observe_transactions()
             self.coordinators[index] = TransactionCoordinator(epoch, log, self.rules, observer, now)
-            replica.watchers[self] = self.wake_soon
-            self.wake_soon()
+            replica.watchers[self] = self.client.wake_soon
+            self.client.wake_soon()
 
     def coordinate(self, request_id: RequestId, request: TransactionRequest, now: int) -> None:
         """Hand a request to the coordinator of its id."""
@@ -134,7 +130,7 @@ class TransactionService(NetworkClient):
             self.broker.answer(request_id, TransactionResponse(Error.NOT_COORDINATOR))
         else:
             coordinator.handle(request_id, request, now)
-            self.run(now)
+            self.client.run(now)
 
     def add_offsets(self, request_id: RequestId, request: AddOffsetsToTxnRequest, now: int) -> None:
         """Add the partition of `__consumer_offsets` that has a group."""
@@ -245,7 +241,7 @@ class TransactionService(NetworkClient):
         broker, partition = self.broker, request.partition
         error = broker.records.check(partition, NO_EPOCH)
         result = Produced(error) if error else self.append_marker(broker.replicas[partition], request, now)
-        awaited = ProduceRequest(ACKS_ALL, self.timeout_ms, ((partition, b""),))
+        awaited = ProduceRequest(ACKS_ALL, self.settings.request_timeout_ms, ((partition, b""),))
         broker.records.answer_when_replicated(request_id, awaited, [result], now)
 
     def append_marker(self, replica: Replica, request: WriteTxnMarkerRequest, now: int) -> Produced:

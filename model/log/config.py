@@ -51,6 +51,8 @@ class LogConfig:
     min_compaction_lag_ms: int = 0
     max_message_bytes: int = 1_048_588
     producer_id_expiration_ms: int = 24 * HOUR_MS
+    snapshot_batches: int = 1
+    """How many of the last batches of each producer a snapshot has. Apache Kafka has no such setting."""
 
     def __post_init__(self) -> None:
         """Raises ValueError for a setting with which no log can work."""
@@ -66,6 +68,8 @@ class LogConfig:
             value = getattr(self, name)
             if value is not None and value < 0:
                 raise ValueError(f"{name} is {value}; it must not be negative")
+        if self.snapshot_batches < 1:
+            raise ValueError(f"snapshot_batches is {self.snapshot_batches}; it must be at least 1")
         if self.producer_id_expiration_ms < 1:
             raise ValueError(f"producer_id_expiration_ms is {self.producer_id_expiration_ms}; it must be at least 1")
 

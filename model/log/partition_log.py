@@ -184,9 +184,12 @@ class PartitionLog:
     def _roll(self, base_offset: int, now: int) -> None:
         """Create a new segment. All batches before it are durable afterwards, and recovery starts there."""
         end_offset = self.log_end_offset  # After a gap, this is less than base_offset, whose segment isn't durable yet.
-        write_snapshot(self._disk, self.directory, base_offset, self.producers)
+        self._write_snapshot(base_offset)
         self._local.roll(base_offset, now)
         self._checkpoints.put_recovery_point(end_offset)
+
+    def _write_snapshot(self, offset: int) -> None:
+        write_snapshot(self._disk, self.directory, offset, self.producers, self.config.snapshot_batches)
 
     def flush(self) -> None:
         """Make all appended batches durable before returning, and record that recovery can trust them."""
@@ -200,7 +203,7 @@ class PartitionLog:
     def close(self) -> None:
         """Flush everything, and allow no more changes. Afterwards, the log can be opened with `was_clean`."""
         with self._fail_stop.changing():
-            write_snapshot(self._disk, self.directory, self.log_end_offset, self.producers)
+            self._write_snapshot(self.log_end_offset)
             self._local.flush_all()
             self._checkpoints.put_recovery_point(self.log_end_offset)
             self._fail_stop.stop("it is closed")
@@ -264,7 +267,7 @@ class PartitionLog:
                 self._flush()
                 self.producers = reload_producers(self._disk, self._local, self.producers, self._high_watermark)
                 if not self._local.active.size_bytes:
-                    write_snapshot(self._disk, self.directory, self.log_end_offset, self.producers)
+                    self._write_snapshot(self.log_end_offset)
             self.epochs.truncate_from_end(self.log_end_offset)
 
     def truncate_fully_and_start_at(self, offset: int, now: int) -> None:

@@ -6,7 +6,9 @@ Left out: returning parts of files instead of bytes; ending a read at the end of
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum
+from itertools import chain
 
 from logproof.model.log.indexes.time_index import TimestampOffset
 from logproof.model.log.indexes.transaction_index import AbortedTransaction
@@ -64,12 +66,17 @@ def find_time(log: LocalLog, timestamp: int, start_offset: int, end_offset: int)
 
 def find_aborted_transactions(log: LocalLog, start: int, end: int) -> list[AbortedTransaction]:
     """The aborted transactions with records or a marker between `start` and `end` (exclusive), ordered by marker."""
+    indexes = (segment.transaction_index.entries for segment in log.segments[log.floor(start) :])
+    return select_aborted_transactions(chain.from_iterable(indexes), start, end)
+
+
+def select_aborted_transactions(index: Iterable[AbortedTransaction], start: int, end: int) -> list[AbortedTransaction]:
+    """The same, of the entries of an index."""
     found = list[AbortedTransaction]()
-    for segment in log.segments[log.floor(start) :]:
-        for entry in segment.transaction_index.entries:
-            if entry.last_offset >= start and entry.first_offset < end:
-                found.append(entry)
-            # Transactions that end later have no records below the last stable offset of this entry.
-            if entry.last_stable_offset >= end:
-                return found
+    for entry in index:
+        if entry.last_offset >= start and entry.first_offset < end:
+            found.append(entry)
+        # Transactions that end later have no records below the last stable offset of this entry.
+        if entry.last_stable_offset >= end:
+            break
     return found

@@ -6,8 +6,8 @@ requests meanwhile. Every request that it accepts is a record, and is answered o
 reads, too, so a coordinator that was replaced tells nobody an outdated state.
 
 Source: ShareCoordinatorShard and CoordinatorRuntime of Apache Kafka; KIP-932.
-Left out: delivery counts; state epochs, and the deletion of groups; updates that are smaller than a snapshot, and the
-removal of old ones; Apache Kafka's format of keys and values, which are JSON here.
+Left out: delivery counts; state epochs, and the deletion of groups; updates that are smaller than a snapshot;
+Apache Kafka's format of keys and values, which are JSON here. Compaction removes old snapshots.
 """
 
 from __future__ import annotations
@@ -40,8 +40,9 @@ class Snapshot(Struct, frozen=True):
     acknowledged: tuple[int, ...] = ()
 
     def after(self, request: ShareGroupStateRequest) -> Snapshot:
-        """The state after a request. The first start offset counts, and only acknowledgements move it."""
+        """The state after a request. The first start offset counts, and acknowledgements and retention move it."""
         start = request.start_offset if self.start_offset == NO_OFFSET else self.start_offset
+        start = max(start, request.log_start_offset) if request.log_start_offset else start
         done = {*self.acknowledged, *request.acknowledged}
         while start in done:
             start += 1
@@ -75,7 +76,9 @@ class ShareCoordinator:
 
     def load(self, count: int) -> None:
         """Read so many more batches of the log."""
-        for stored in self.log.read(self.position, count, self.load_end):
+        batches = () if self.is_loaded else self.log.read(self.position, count, self.load_end)
+        self.position = self.position if batches else self.load_end
+        for stored in batches:
             self.position = stored.header.next_offset
             for record in batch.records(stored.data):
                 self.states[(record.key or b"").decode()] = SNAPSHOTS.decode(record.value or b"")

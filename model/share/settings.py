@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Literal
 
 from logproof.model.protocol import SHARE_STATE_TOPIC, Topic
 
@@ -36,3 +36,6 @@ class ShareSettings:
     request_timeout_ms: int = 30_000
     metadata_max_age_ms: int = 300_000
     switches: ShareSwitches = NO_BUGS
+    topics: tuple[str, ...] = ("t",)
+    """What all members read."""
+    isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"

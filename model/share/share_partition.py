@@ -1,7 +1,7 @@
 """What the leader of a partition knows of one share group: which records are available, acquired or acknowledged.
 
 Source: kafka.server.share.SharePartition of Apache Kafka; KIP-932.
-Left out: the limits of deliveries and of locks; rejected records; offsets without a record, and transactions.
+Left out: the limits of deliveries and of locks; rejected records.
 """
 
 from __future__ import annotations

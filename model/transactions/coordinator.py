@@ -5,8 +5,7 @@ record, and takes effect when the record is committed. Meanwhile, other requests
 for verifications. Once an outcome is committed, the coordinator sends markers until all are confirmed.
 
 Source: kafka.coordinator.transaction.TransactionStateManager and TransactionMarkerChannelManager of Apache Kafka.
-Left out: the time that loading takes; compaction of the log; Apache Kafka's format of keys and values, which are JSON
-here.
+Left out: the time that loading takes; Apache Kafka's format of keys and values, which are JSON here.
 """
 
 from __future__ import annotations

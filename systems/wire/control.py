@@ -10,7 +10,7 @@ from typing import Any, Final
 from logproof.checkers.verdict import UserError
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
-from logproof.model.log.records.batch import Batch, BatchHeader, encode, records
+from logproof.model.log.records.batch import Batch, encode, records
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     ACKS_ALL,
@@ -131,18 +131,10 @@ class Control:
     def read(self, topic: str, index: int) -> list[StoredRecord]:
         """All records that a consumer with read_committed can read now."""
         replica = self.cluster.model.partitions[self.partition(topic, index)].replicas[self.leader(topic, index)]
-        log, aborted = replica.log, [ended for ended in replica.producers.ended if ended.is_aborted]
-
-        def is_visible(header: BatchHeader) -> bool:
-            own = (it for it in aborted if it.producer_id == header.producer_id)
-            return not header.is_control and not any(
-                it.first_offset <= header.base_offset < it.marker_offset for it in own
-            )
-
+        log = replica.log
         return [
             StoredRecord(index, it.offset, it.timestamp, it.key, it.value, it.headers)
-            for batch in log.read(log.start_offset, len(log.batches), replica.last_stable_offset)
-            if is_visible(batch.header)
+            for batch in log.committed_only(log.read(log.start_offset, len(log.batches), replica.last_stable_offset))
             for it in records(batch.data)
         ]
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.runs.judges.ledger import Ledger
-from logproof.model.client.share_consumer import TOPIC, Shared
+from logproof.model.client.share_consumer import Shared
 from logproof.model.deployment import Deployment
 
 Key = tuple[str, int]
@@ -28,7 +28,7 @@ def starts_of(told: Sequence[Shared]) -> dict[Key, int]:
 def pending(system: Deployment, ledger: Ledger) -> str | None:
     """None once each leader knows that each group is done with all records."""
     cluster = system.cluster
-    for partition in cluster.metadata.topics[TOPIC]:
+    for partition in cluster.metadata.topics["t"]:
         service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
         for group_id in system.system.share_members:
             share = service.shares.get((group_id, partition)) if service else None

@@ -55,7 +55,7 @@ def read_system(node: Node) -> System:
     if cluster.quorum is not None:
         read_quorum(place.mapping()["quorum"])
     refuse_beyond(place, cluster, {"brokers": REPLICAS_MAX + 1, "fetch_size": FETCH_SIZE_MAX})
-    for topic in (*cluster.topics, *([cluster.offsets_topic] if cluster.groups else [])):
+    for topic in cluster.first_topics:
         replicas = min(len(topic.replicas) or topic.replication_factor, REPLICAS_MAX)
         limits = {"replication_factor": REPLICAS_MAX, "min_insync_replicas": replicas, "partitions": PARTITIONS_MAX}
         refuse_beyond(place, topic, limits)

@@ -44,6 +44,7 @@ from logproof.model.protocol import (
     OffsetDeleteResponse,
     OffsetFetchRequest,
     OffsetFetchResponse,
+    PartitionSet,
     RequestId,
     Response,
     TxnOffsetCommitRequest,
@@ -104,12 +105,12 @@ class HostedGroup:
             self.group.is_unloadable |= self.group.is_unknown and bool(self.offsets.latest)
         self.group.replay(record)
 
-    def handle(self, request_id: RequestId, request: GroupRequest, now: int) -> None:
+    def handle(self, request_id: RequestId, request: GroupRequest, staged: StagedOffsets, now: int) -> None:
         """Carry out a request that may write to the log."""
         if isinstance(request, OffsetCommitRequest):
             self.commit_offsets(request_id, request, now)
         elif isinstance(request, OffsetDeleteRequest):
-            self.delete_offsets(request_id, request)
+            self.delete_offsets(request_id, request, staged.partitions(request.group_id))
         elif isinstance(request, ConsumerGroupHeartbeatRequest) == isinstance(self.group, ConsumerGroup):
             self.group.handle(request_id, request, now)
         else:
@@ -125,20 +126,20 @@ class HostedGroup:
             self.observer.accept_commit(request_id)
         self.outbox.answers.append((request_id, OffsetCommitResponse(error or Error.NONE)))
 
-    def delete_offsets(self, request_id: RequestId, request: OffsetDeleteRequest) -> None:
+    def delete_offsets(self, request_id: RequestId, request: OffsetDeleteRequest, staged: PartitionSet) -> None:
         """Delete offsets, unless the group has members."""
         error = Error.NONE if self.group.is_empty else Error.GROUP_SUBSCRIBED_TO_TOPIC
         if not error:
-            self.outbox.records += self.offsets.tombstones(lambda partition: request.partitions >> partition & 1)
+            self.outbox.records += self.offsets.tombstones(lambda p: request.partitions >> p & 1, staged)
             self.observer.delete_offsets()
         self.outbox.answers.append((request_id, OffsetDeleteResponse(error)))
 
-    def expire_offsets(self, before_ms: int, metadata: Metadata) -> None:
+    def expire_offsets(self, before_ms: int, metadata: Metadata, staged: PartitionSet) -> None:
         """Remove the offsets of deleted partitions, and old ones if the group has been empty for as long."""
         self.outbox.records += self.offsets.tombstones(metadata.is_deleted)
         is_unused = self.group.is_empty and self.group.empty_ms < before_ms
         if is_unused or self.settings.switches.expiry_while_rebalancing:
-            tombstones = self.offsets.expired(before_ms)
+            tombstones = self.offsets.expired(before_ms, staged)
             self.outbox.records += tombstones
             if tombstones:
                 self.observer.expire(before_ms)
@@ -211,7 +212,7 @@ class Coordinator:
             if producer_id is not None and commits is not None:
                 self.end_transaction(producer_id, self.position, commits=commits)
             elif producer_id is not None:
-                self.staged.stage(producer_id, group_id, records)
+                self.staged.stage(producer_id, group_id, records, self.position)
             for record in records if producer_id is None else ():
                 if (kind := record.key.kind) is not Kind.LEADER_EPOCH:
                     is_consumer_group = None if kind is Kind.OFFSET else Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
@@ -256,7 +257,7 @@ class Coordinator:
             self.stage_offsets(hosted, request_id, request, now)
             return
         before = self.copy_group(hosted)
-        hosted.handle(request_id, request, now)
+        hosted.handle(request_id, request, self.staged, now)
         if not self.flush(hosted, now, before):
             self.sent.append((request_id, kind(Error.COORDINATOR_NOT_AVAILABLE)))
 
@@ -273,15 +274,15 @@ class Coordinator:
             return
         records = tuple(commit_records(request.offsets, now))
         self.end_offset = self.log.append(encode_batch(request.group_id, records, now, Producer(*request.producer, 0)))
-        self.staged.stage(request.producer[0], request.group_id, records)
+        self.staged.stage(request.producer[0], request.group_id, records, self.end_offset)
         hosted.outbox.answers.append((request_id, OffsetCommitResponse(Error.NONE)))
         self.flush(hosted, now)
 
     def end_transaction(self, producer_id: int, end_offset: int, *, commits: bool) -> None:
         """Apply a marker of the log to the offsets that its transaction has staged."""
-        for group_id, record in self.staged.end(producer_id, end_offset):
+        for group_id, record, written in self.staged.end(producer_id, end_offset):
             if commits:
-                self.group_of(group_id, is_consumer_group=None).offsets.replay(record, end_offset)
+                self.group_of(group_id, is_consumer_group=None).offsets.replay(record, written, end_offset)
 
     def take_answers(self) -> list[tuple[RequestId, Response]]:
         """The answers that are ready. The caller sends them."""
@@ -305,7 +306,8 @@ class Coordinator:
             before, is_expiry_due = self.copy_group(hosted), now >= hosted.expiry_check_ms
             hosted.group.check_time(now)
             if is_expiry_due:
-                hosted.expire_offsets(now - hosted.settings.offsets_retention_ms, self.metadata)
+                staged = self.staged.partitions(hosted.settings.group_id)
+                hosted.expire_offsets(now - hosted.settings.offsets_retention_ms, self.metadata, staged)
             if not self.flush(hosted, now, before):
                 hosted.retry_ms = now + RETRY_MS
             elif is_expiry_due:

@@ -26,18 +26,23 @@ class Offsets:
         """All that was appended."""
         self.committed: dict[int, PartitionOffset] = {}
         """What the followers have, too."""
+        self._written: dict[int, int] = {}
+        """For each partition, the end offset of the batch with its last record, which may be a tombstone."""
         self._pending = deque[tuple[int, PartitionOffset]]()
         """The end offset in the log, and the offset of each commit that is yet to be copied."""
 
-    def replay(self, record: Record, end_offset: int) -> None:
-        """Apply a record of the log."""
+    def replay(self, record: Record, end_offset: int, marker_end_offset: int | None = None) -> None:
+        """Apply a record of the log, unless a later one replaces it. That of a transaction counts with its marker."""
         partition, value = record.key.item, record.value
+        if end_offset < self._written.get(partition, 0):
+            return
+        self._written[partition] = end_offset
         if value is None:
             self.latest.pop(partition, None)
         else:
             self.latest[partition] = value
         position = (NO_OFFSET,) if value is None else (value.offset, value.leader_epoch)
-        self._pending.append((end_offset, PartitionOffset(partition, *position)))
+        self._pending.append((marker_end_offset or end_offset, PartitionOffset(partition, *position)))
 
     def commit(self, high_watermark: int) -> None:
         """Learn that the followers have the log up to an offset."""
@@ -50,13 +55,14 @@ class Offsets:
         """The committed offset of each partition, or `NO_OFFSET`."""
         return tuple(self.committed.get(p) or PartitionOffset(p, NO_OFFSET) for p in partitions_of(partitions))
 
-    def expired(self, before_ms: int) -> tuple[Record, ...]:
-        """The tombstones of the offsets that were committed before a time."""
-        return self.tombstones(lambda partition: self.latest[partition].committed_ms < before_ms)
+    def expired(self, before_ms: int, staged: PartitionSet = 0) -> tuple[Record, ...]:
+        """The tombstones of the offsets that were committed before a time, unless transactions have staged others."""
+        return self.tombstones(lambda p: self.latest[p].committed_ms < before_ms and not staged >> p & 1)
 
-    def tombstones(self, is_gone: Callable[[int], object]) -> tuple[Record, ...]:
-        """The tombstones of the offsets of some partitions."""
-        return tuple(Record(Key(Kind.OFFSET, p), None) for p in sorted(self.latest) if is_gone(p))
+    def tombstones(self, is_gone: Callable[[int], object], staged: PartitionSet = 0) -> tuple[Record, ...]:
+        """The tombstones of the offsets of some partitions, also of those that are only staged."""
+        known = sorted({*self.latest, *partitions_of(staged)})
+        return tuple(Record(Key(Kind.OFFSET, p), None) for p in known if is_gone(p))
 
 
 def commit_records(offsets: tuple[PartitionOffset, ...], now: int) -> list[Record]:

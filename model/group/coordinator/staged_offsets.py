@@ -1,8 +1,9 @@
 """The offsets that transactions have staged at a group's coordinator. They count once their commit marker is written.
 
+Of two records for a partition, the later one in the log counts, whichever marker comes first: compaction keeps only
+that one. See `specs.groups.transactional_offsets`.
+
 Source: OffsetMetadataManager of Apache Kafka (pendingTransactionalOffsets, replayEndTransactionMarker); KIP-447.
-Left out: offsets of the same partition that are committed, expire or are deleted meanwhile, which
-`specs.groups.transactional_offsets` has.
 """
 
 from __future__ import annotations
@@ -12,10 +13,10 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from logproof.model.group.coordinator.records import Record
-from logproof.model.group.partitions import PartitionSet
+from logproof.model.group.partitions import PartitionSet, set_of
 
-Staged = tuple[str, Record]
-"""A record of an offset, with its group."""
+Staged = tuple[str, Record, int]
+"""A record of an offset, with its group and the end offset of its batch."""
 
 
 class StagingSwitches(NamedTuple):
@@ -33,9 +34,9 @@ class StagedOffsets:
         self.ended = deque[tuple[int, list[Staged]]]()
         """Those whose markers may not be replicated yet, with the end offset of each marker."""
 
-    def stage(self, producer_id: int, group_id: str, records: Iterable[Record]) -> None:
+    def stage(self, producer_id: int, group_id: str, records: Iterable[Record], end_offset: int) -> None:
         """Note the records of a transactional batch."""
-        self.by_producer.setdefault(producer_id, []).extend((group_id, record) for record in records)
+        self.by_producer.setdefault(producer_id, []).extend((group_id, record, end_offset) for record in records)
 
     def end(self, producer_id: int, end_offset: int) -> list[Staged]:
         """Note a marker. Returns what its transaction has staged."""
@@ -43,11 +44,15 @@ class StagedOffsets:
         self.ended.append((end_offset, staged))
         return staged
 
+    def partitions(self, group_id: str) -> PartitionSet:
+        """The partitions for which open transactions have offsets of a group."""
+        return set_of(it.key.item for staged in self.by_producer.values() for name, it, _ in staged if name == group_id)
+
     def is_unstable(self, group_id: str, partitions: PartitionSet, high_watermark: int) -> bool:
         """Whether a transaction may still change the offset of one of some partitions."""
         while self.ended and self.ended[0][0] <= high_watermark:
             self.ended.popleft()
         every = (*self.by_producer.values(), *(staged for _, staged in self.ended))
         return any(
-            name == group_id and partitions >> record.key.item & 1 for staged in every for name, record in staged
+            name == group_id and partitions >> record.key.item & 1 for staged in every for name, record, _ in staged
         )

@@ -12,8 +12,9 @@
       coordinator epoch                 int32
       current transaction first offset  int64  -1 without an open transaction
 
-Only the last batch of each producer is stored. So after a restart, older batches are no longer recognized as
-duplicates, unless they are in the part of the log after the snapshot.
+By default, only the last batch of each producer is stored, as in Apache Kafka. So after a restart, older batches are no
+longer recognized as duplicates, unless they are in the part of the log after the snapshot. With `snapshot_batches`, a
+producer has an entry for each of its batches, oldest first. Apache Kafka would keep the last of them.
 
 Source: Apache Kafka's ProducerStateManager, ProducerSnapshot.json.
 Left out: transactions whose marker is not replicated yet. After a restart, the last stable offset no longer waits for
@@ -31,7 +32,13 @@ from logproof.model.log.disk.checkpoints import replace_file
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import SNAPSHOT, LogFile, join_path, log_files
 from logproof.model.log.local_log import LocalLog
-from logproof.model.log.producers.state import ProducerEntry, ProducerStates, SentBatch, decode_end_of_transaction
+from logproof.model.log.producers.state import (
+    BATCHES_KEPT,
+    ProducerEntry,
+    ProducerStates,
+    SentBatch,
+    decode_end_of_transaction,
+)
 from logproof.model.log.records.batch import CorruptBatch
 from logproof.model.log.records.control import EndTransaction
 from logproof.model.log.segment import StoredBatch
@@ -47,15 +54,15 @@ class CorruptSnapshot(ValueError):
     """The file is not a valid snapshot. An earlier snapshot and the log are used instead."""
 
 
-def encode_snapshot(states: ProducerStates) -> bytes:
-    """Encode the state of all producers."""
-    parts = [COUNT.pack(len(states.entries))]
+def encode_snapshot(states: ProducerStates, batches_max: int = 1) -> bytes:
+    """Encode the state of all producers, each with up to so many batches."""
+    parts = list[bytes]()
     for _, entry in sorted(states.entries.items()):
-        last = entry.batches[-1] if entry.batches else SentBatch(NONE, NONE, 0, entry.timestamp)
         start = NONE if entry.transaction_start is None else entry.transaction_start
-        numbers = last.last_sequence, last.last_offset, last.offset_delta, entry.timestamp, entry.coordinator_epoch
-        parts.append(ENTRY.pack(entry.producer_id, entry.epoch, *numbers, start))
-    body = b"".join(parts)
+        for sent in entry.batches[-batches_max:] or (SentBatch(NONE, NONE, 0, entry.timestamp),):
+            numbers = sent.last_sequence, sent.last_offset, sent.offset_delta, entry.timestamp, entry.coordinator_epoch
+            parts.append(ENTRY.pack(entry.producer_id, entry.epoch, *numbers, start))
+    body = COUNT.pack(len(parts)) + b"".join(parts)
     return PREFIX.pack(VERSION, google_crc32c.value(body)) + body
 
 
@@ -75,11 +82,12 @@ def decode_snapshot(data: bytes, path: str) -> ProducerStates:
         raise CorruptSnapshot(
             f"{path}: it has {len(body)} bytes of entries; {count} of {ENTRY.size} bytes are announced"
         )
-    entries = list[ProducerEntry]()
+    entries = dict[int, ProducerEntry]()
     for id_, epoch, sequence, offset, delta, timestamp, coordinator, start in ENTRY.iter_unpack(body):
-        sent = () if offset == NONE else (SentBatch(sequence, offset, delta, timestamp),)
-        entries.append(ProducerEntry(id_, epoch, sent, coordinator, timestamp, None if start == NONE else start))
-    return ProducerStates.of(entries)
+        earlier = entries[id_].in_epoch(epoch).batches[1 - BATCHES_KEPT :] if id_ in entries else ()
+        sent = () if offset == NONE else (*earlier, SentBatch(sequence, offset, delta, timestamp))
+        entries[id_] = ProducerEntry(id_, epoch, sent, coordinator, timestamp, None if start == NONE else start)
+    return ProducerStates.of(entries.values())
 
 
 def snapshot_path(directory: str, offset: int) -> str:
@@ -92,12 +100,12 @@ def snapshot_offsets(disk: Disk, directory: str) -> list[int]:
     return sorted(f.offset for f in log_files(disk, directory) if f.kind == SNAPSHOT and not f.stage)
 
 
-def write_snapshot(disk: Disk, directory: str, offset: int, states: ProducerStates) -> None:
+def write_snapshot(disk: Disk, directory: str, offset: int, states: ProducerStates, batches_max: int = 1) -> None:
     """Write a snapshot durably. A crash leaves either the previous file or the complete new one.
 
     After earlier segments were deleted, the snapshot at the start of the log is the only record of their producers.
     """
-    replace_file(disk, snapshot_path(directory, offset), encode_snapshot(states))
+    replace_file(disk, snapshot_path(directory, offset), encode_snapshot(states, batches_max))
 
 
 def load_latest_snapshot(disk: Disk, directory: str, least: int, last: int) -> tuple[ProducerStates, int]:

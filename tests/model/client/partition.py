@@ -13,7 +13,7 @@ from logproof.checkers.simulation.choices import Choices
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.cluster.producer_state import ProducerStateManager, ProducerStateSwitches
+from logproof.model.cluster.producer_state import MemoryProducers, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader, records
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
@@ -29,7 +29,7 @@ EVENTS = {
 class Replica:
     """Its log, and what it knows of producers."""
 
-    producers: ProducerStateManager
+    producers: MemoryProducers
     log: list[tuple[BatchHeader, EncodedBatch]] = field(default_factory=list)
 
     @property
@@ -62,7 +62,7 @@ class Partition:
     ) -> None:
         self.choices = choices
         self.producer = Producer(7, settings)
-        self.replicas = [Replica(ProducerStateManager(switches)) for _ in range(replicas)]
+        self.replicas = [Replica(MemoryProducers(switches)) for _ in range(replicas)]
         self.leader, self.epoch, self.now, self.tickets = 0, 0, 0, 0
         self.requests: list[Sending] = []
         self.waiting: list[tuple[int, int, int, int]] = []

@@ -7,7 +7,7 @@ from logproof.model.client.network_client import NetworkClient
 from logproof.model.client.processor import Attempt, Processor, Supervisor
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.transactional_producer import Transaction, TransactionalProducer
-from logproof.model.cluster.observer import TransactionObserver
+from logproof.model.cluster.observer import GroupObserver, TransactionObserver
 from logproof.model.events import NEVER
 from logproof.model.protocol import (
     EndTxnRequest,
@@ -80,7 +80,9 @@ def test_a_refused_commit_may_have_succeeded_if_an_answer_was_lost(lost, outcome
 
 @pytest.mark.parametrize("outcome", Outcome)
 def test_a_processor_keeps_its_positions_only_after_a_commit_that_it_knows_of(outcome):
-    processor = Processor(200, "a", Supervisor(SETTINGS, Applications(1, [], print), TransactionObserver()), range(9))
+    processor = Processor(
+        200, "a", Supervisor(SETTINGS, Applications(1, [], print), TransactionObserver(), GroupObserver()), range(9)
+    )
     processor.fetcher.add(0, 5)
     processor.end(Attempt(0, "a", [], Transaction((), outcome=outcome)), 0)
     assert bool(processor.fetcher.positions) == (outcome is Outcome.ACKNOWLEDGED)

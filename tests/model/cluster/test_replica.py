@@ -26,7 +26,7 @@ def replica_with(*batches, leader=0, isr=(0, 1, 2), epochs=None, **topic):
     replica = Replica(0, 0, state, Settings(), Observer())
     replica.adopt(state)
     for offset, data in enumerate(batches):
-        replica.append(EncodedBatch.of(data).at(offset, epochs[offset] if epochs else 5))
+        replica.log.append(EncodedBatch.of(data).at(offset, epochs[offset] if epochs else 5))
     return replica
 
 
@@ -86,8 +86,8 @@ def test_a_truncated_batch_is_no_duplicate_when_the_log_has_grown_again():
     lost = replica.log.batches[1].header
     replica.producers.take_snapshot(2)
     replica.truncate(1)
-    replica.append(EncodedBatch.of(batch()).at(1, 5))
-    replica.reload_producers()
+    replica.log.append(EncodedBatch.of(batch()).at(1, 5))
+    replica.log.reload_producers()
     assert replica.producers.find_duplicate(lost) is None
 
 
@@ -95,5 +95,5 @@ def test_a_transaction_whose_abort_was_truncated_may_be_committed():
     replica = replica_with(batch(0, is_transactional=True), marker(ControlType.ABORT, 7))
     assert replica.producers.aborted_between(0, 2) == ((7, 0),)
     replica.truncate(1)
-    replica.append(EncodedBatch.of(marker(ControlType.COMMIT, 7)).at(1, 5))
+    replica.log.append(EncodedBatch.of(marker(ControlType.COMMIT, 7)).at(1, 5))
     assert replica.producers.aborted_between(0, 2) == ()

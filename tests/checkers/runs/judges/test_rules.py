@@ -12,7 +12,7 @@ from logproof.checkers.runs.random_runs import Order, Shape, simulate
 from logproof.model.client.fetcher import Position
 from logproof.model.cluster.controller_quorum import ControllerQuorum
 from logproof.model.cluster.log import Log
-from logproof.model.cluster.producer_state import ProducerStateManager
+from logproof.model.cluster.producer_state import MemoryProducers
 from logproof.model.quorum.quorum import Quorum
 
 ALONE = Order(shape=Shape(groups=0))
@@ -22,7 +22,7 @@ PLANTED = [
         Order("replication"), 7, "a broker was fenced before its session had ended",
     ),
     (
-        ProducerStateManager.replay, "start <= header", "start < header",
+        MemoryProducers.replay, "start <= header", "start < header",
         ALONE, 16, "a replica has restored other batches of a producer than its log has",
     ),
     (

@@ -1,0 +1,29 @@
+"""A broker as a client of the others: for verifications, markers, and the state of share groups.
+
+Source: InterBrokerSendThread of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from logproof.model.client.network_client import NetworkClient
+from logproof.model.events import NEVER, Effect
+
+
+class BrokerClient(NetworkClient):
+    """The requests and the timer that the services of a broker share. Each request has a time limit of its own."""
+
+    def __init__(self, number: int, brokers: int, effects: list[Effect]) -> None:
+        super().__init__(number, brokers, effects, 0, NEVER)
+
+    def forget(self) -> None:
+        """Begin without services. The broker's own metadata is all that it needs."""
+        super().forget()
+        self.is_asking = True
+        self.tasks: list[Callable[[int], int]] = []
+        """For each service, what does its due work and returns when there is more."""
+
+    def work(self, now: int) -> int:
+        """Let all services work."""
+        return min([task(now) for task in self.tasks], default=NEVER)
