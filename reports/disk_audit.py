@@ -12,29 +12,21 @@ from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 
 
-def summary(result: DiskAudit) -> tuple[str, str]:
-    """The verdict in a sentence, and what was read."""
-    verdicts = Counter(one.verdict for one in result.partitions)
+def summary(result: DiskAudit) -> str:
+    """The verdict in a sentence."""
+    damaged = sum(one.verdict == "violated" for one in result.partitions)
     total = quantity(len(result.partitions), "partition")
     said = {
         "holds": f"no damage in {total}",
-        "violated": f"damage in {verdicts['violated']:,} of {total}"
-        if verdicts["violated"]
-        else "a checkpoint is damaged",
-        "unknown": f"no damage was found, but not all of {total} could be judged",
+        "violated": f"damage in {damaged:,} of {total}" if damaged else "a file of a log directory is damaged",
+        "unknown": f"no damage was found in {total}, but not everything could be judged",
     }
-    audits = [audit for one in result.partitions for audit in one.audits]
-    single = sum(len(one.audits) == 1 for one in result.partitions)
-    read = f"copies: {len(audits):,}, batches: {sum(audit.batches for audit in audits):,}, bytes: {result.size_bytes:,}"
-    return said[
-        result.verdict
-    ], f"{read}; partitions with only one copy, which can't be compared: {single:,}" if single else read
+    return said[result.verdict]
 
 
 def lines_of(result: DiskAudit) -> Iterator[str]:
-    """The verdict, the partitions with damage or without a verdict, and then what is no fault."""
-    verdict, read = summary(result)
-    yield from (f"{result.verdict}: {verdict}", read)
+    """The verdict, the partitions with damage or without a verdict, what is no fault, and the account."""
+    yield f"{result.verdict}: {summary(result)}"
     for findings in result.directories:
         yield from describe_findings(findings)
     for one in (one for one in result.partitions if one.verdict != "holds"):
@@ -47,11 +39,12 @@ def lines_of(result: DiskAudit) -> Iterator[str]:
         for kind, count in Counter(note.kind for note in notes).items():
             first = next(note for note in notes if note.kind == kind)
             yield printable(f"  {kind} ({count:,}), such as {first.place}: {first.text}")
+    yield from ("", *result.conclusion.scope.lines())
 
 
 def describe_whole(one: PartitionAudit) -> str:
     """Which copies are whole."""
-    return f"whole: {', '.join(map(str, one.whole))}" if one.whole else "no copy is whole"
+    return f"whole: {', '.join(map(str, one.whole))}" if one.whole else "no copy is known to be whole"
 
 
 def describe_findings(findings: Findings) -> Iterator[str]:
@@ -67,6 +60,7 @@ def as_json(result: DiskAudit) -> dict[str, Any]:
     """What --json prints."""
     return {
         "verdict": result.verdict,
+        **result.conclusion.scope.as_json(),
         "bytes": result.size_bytes,
         "findings": [finding_as_json(finding) for findings in result.directories for finding in findings.shown],
         "partitions": [
@@ -116,6 +110,6 @@ def as_page(result: DiskAudit) -> str:
         )
         for one, audit in sorted(audits, key=lambda pair: pair[0].verdict == "holds")
     ]
-    title, read = summary(result)
     findings = [(f.kind + (" (no fault)" if f.severity == "note" else ""), f.place, f.text) for f in found]
-    return render_page("disk_audit.html", title, verdict=result.verdict, read=read, findings=findings, copies=copies)
+    parts = {"verdict": result.verdict, "scope": result.conclusion.scope, "findings": findings, "copies": copies}
+    return render_page("disk_audit.html", summary(result), audit=parts)

@@ -2,24 +2,35 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+import os
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from logproof.checkers.audit.disks.copies import Copy, find_copies
+from logproof.checkers.audit.disks.copies import Copy
 from logproof.checkers.audit.disks.copy_audit import CopyAudit
+from logproof.checkers.audit.disks.directories import BOOTSTRAP, CLEAN_SHUTDOWN, REMOTE_CACHE, LogDirectory
+from logproof.checkers.audit.disks.discovery import Discovery
 from logproof.checkers.audit.disks.findings import Finding, Findings
 from logproof.checkers.audit.disks.replicas import Comparison
+from logproof.checkers.audit.disks.snapshots import check_snapshot
+from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.verdict import VerdictName, worst
 from logproof.model.log.disk.checkpoints import CLEANER
-from logproof.model.log.disk.file_names import TopicPartition
+from logproof.model.log.disk.file_names import OFFSET_MAX, TopicPartition
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
 TRANSACTION_TIMEOUT_MS = 15 * 60_000
 """Apache Kafka's default of transaction.max.timeout.ms."""
 LATE_MS = 5 * 60_000
 """What Apache Kafka adds to it before it calls a transaction late."""
+REMOTE_METADATA_TOPIC = "__remote_log_metadata"
+NEVER_KNOWN = NotExamined(
+    "whether entries of indexes, old snapshots or the latest offsets of checkpoints are absent",
+    "no file says which there should be",
+    "indexes are sparse, checkpoints lag, and a broker restores all three from the log",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,13 +80,14 @@ class DiskAudit:
 
     partitions: tuple[PartitionAudit, ...]
     directories: tuple[Findings, ...]
-    """The findings about the checkpoints of each log directory."""
+    """The findings about the checkpoints of each log directory, and about what is in none."""
     size_bytes: int
+    conclusion: Conclusion
 
     @property
     def verdict(self) -> VerdictName:
-        """The worst one."""
-        return worst([*(one.verdict for one in self.partitions), *map(verdict_of, self.directories)])
+        """Violated if there is damage, and unknown if something could not be read or decided."""
+        return self.conclusion.verdict
 
 
 def verdict_of(findings: Findings) -> VerdictName:
@@ -84,8 +96,9 @@ def verdict_of(findings: Findings) -> VerdictName:
 
 
 def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
-    """Audit log directories, or directories of single partitions. Raises UserError if one has no partition."""
-    copies = find_copies(paths)
+    """Audit log directories, or directories of single partitions. Raises UserError; see `Discovery`."""
+    found = Discovery(paths)
+    copies, directories = found.copies, list(found.directories.values())
     total, done = sum(copy.size_bytes for copy in copies), 0
 
     def on_bytes(count: int) -> None:
@@ -93,15 +106,53 @@ def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
         done += count
         options.progress(min(done, total), total)
 
-    comparisons = [Comparison([CopyAudit(copy) for copy in same]) for same in copies_by_partition(copies)]
+    is_tiered = any(copy.partition.topic == REMOTE_METADATA_TOPIC for copy in copies) or any(
+        os.path.lexists(directory.path / REMOTE_CACHE) for directory in directories
+    )
+    comparisons = [
+        Comparison([CopyAudit(copy, may_be_tiered=is_tiered) for copy in same]) for same in copies_by_partition(copies)
+    ]
     for comparison in comparisons:
         comparison.run(on_bytes)
     audits = [audit for comparison in comparisons for audit in comparison.audits]
     compacted = {*options.compacted, *(audit.copy.partition.topic for audit in audits if is_compacted(audit))}
     partitions = [conclude(comparison, compacted, options) for comparison in comparisons]
     check_commits(partitions)
-    directories = {id(copy.directory): copy.directory.findings for copy in copies}
-    return DiskAudit(tuple(partitions), tuple(directories.values()), total)
+    for directory in directories:
+        check_directory(directory, [copy for copy in copies if copy.directory is directory])
+    others = (*(directory.findings for directory in directories), found.outside)
+    brokers = sum(directory.is_of_broker for directory in directories)
+    return DiskAudit(tuple(partitions), others, total, conclusion_of(partitions, others, brokers))
+
+
+def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
+    """Read the metadata with which it was formatted, and note if its broker may have been writing."""
+    if os.path.lexists(directory.path / BOOTSTRAP):
+        check_snapshot(directory.path / BOOTSTRAP, directory.findings)
+    elif directory.is_of_broker and any(copy.is_metadata for copy in copies):
+        directory.findings.excuse(directory.path / BOOTSTRAP, "missing")
+    if directory.is_of_broker and not directory.is_clean and not all(copy.is_metadata for copy in copies):
+        directory.findings.excuse(directory.path / CLEAN_SHUTDOWN, "unclean")
+
+
+def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Findings], directories: int) -> Conclusion:
+    """The verdict with its account."""
+    audits, unread = [audit for one in partitions for audit in one.audits], Findings()
+    for name, count in Counter(one.partition.directory for one in partitions).items():
+        if count > 1:
+            unread.excuse(name, "other id")
+    for one in (one for one in partitions if len(one.audits) == 1):
+        unread.excuse(one.partition.directory, "single")
+    findings = (*others, *(audit.findings for audit in audits), unread)
+    examined = (
+        Examined(directories, "log directory", plural="log directories"),
+        Examined(sum(bool(audit.segments) for audit in audits), "replica"),
+        Examined(sum(len(audit.segments) for audit in audits), "segment"),
+        Examined(sum(audit.batches for audit in audits), "batch", plural="batches"),
+        Examined(sum(each.snapshots for each in findings), "snapshot"),
+    )
+    scope = Scope(examined, (*(it for each in findings for it in each.not_examined), NEVER_KNOWN))
+    return Conclusion(scope, is_violated=any(each.has("damage") for each in findings))
 
 
 def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
@@ -126,11 +177,12 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
     result = PartitionAudit(comparison.audits[0].copy.partition, tuple(comparison.audits))
     topic = result.partition.topic
     comparison.report(is_compacted=topic in compacted)
+    cleaned = max(max(audit.cleaned_end, audit.copy.checkpoint(CLEANER) or 0) for audit in result.audits)
     for audit in result.audits:
-        for gap in () if topic in compacted else audit.gaps.shown:
-            hint = f"if the topic is compacted, add --compacted {topic}"
-            is_known = audit.copy.directory.offsets[CLEANER] is not None and not audit.copy.has_changed
-            audit.findings.add(replace(gap, kind=gap.kind if is_known else "not decided", text=f"{gap.text}; {hint}"))
+        if audit.last_gap is not None:
+            report_gaps(
+                audit, None if topic not in compacted else OFFSET_MAX if topic in options.compacted else cleaned
+            )
         if audit.end < result.committed and audit.findings.is_faithful:
             text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"
             audit.findings.add(Finding("behind", audit.copy.path, text, None, audit.end))
@@ -139,6 +191,23 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
         for finding in longest.producers.open_transactions(options.transaction_timeout_ms + LATE_MS):
             longest.findings.add(finding)
     return result
+
+
+def report_gaps(audit: CopyAudit, cleaned: int | None) -> None:
+    """Report offsets without a batch. `cleaned` is how far any copy is known to be compacted, if its topic is."""
+    copy, last = audit.copy, audit.last_gap
+    hint = f"if compaction explains that, add --compacted {copy.partition.topic}"
+    if cleaned is None:
+        is_known = copy.is_metadata or (copy.directory.offsets[CLEANER] is not None and not copy.has_changed)
+        for gap in audit.gaps.shown:
+            text = gap.text if copy.is_metadata else f"{gap.text}; {hint}"
+            audit.findings.add(replace(gap, kind=gap.kind if is_known else "not decided", text=text))
+    elif last is not None and (last.offset or 0) >= cleaned:  # a follower may have the gap from its leader
+        audit.findings.add(
+            replace(last, kind="not decided", text=f"{last.text}, and no copy is compacted so far; {hint}")
+        )
+    else:
+        audit.findings.excuse(copy.path, "compacted")
 
 
 def check_commits(partitions: Sequence[PartitionAudit]) -> None:

@@ -14,6 +14,7 @@ from typing import Final
 from logproof.checkers.audit.disks.copies import Copy
 from logproof.checkers.audit.disks.findings import Finding
 from logproof.checkers.audit.disks.segments import ATTRIBUTES, BASE, MARKER, POSITION, PRODUCER, Break, SegmentReader
+from logproof.checkers.files.regular_file import open_regular
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import id_text
 from logproof.model.log.disk.file_names import TopicPartition
@@ -81,7 +82,7 @@ def batches_of(copy: Copy) -> Iterator[tuple[Path, list[int], bytes]]:
     for base_offset in copy.segments:
         path = copy.file(base_offset)
         try:
-            with path.open("rb", buffering=0) as file, path.open("rb") as again:
+            with open_regular(path) as file, path.open("rb") as again:
                 for part in reader.read(file, path.stat().st_size, base_offset):
                     for row in () if isinstance(part, Break) else part.tolist():
                         again.seek(row[POSITION])

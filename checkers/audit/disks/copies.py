@@ -1,52 +1,28 @@
-"""Finds the copies of partitions in log directories, and what their brokers have noted of them.
+"""One replica of a partition: its files, and what its broker has noted of it.
 
-Source: Apache Kafka's LogManager, ReplicaManager and PartitionMetadataFile, for the files of a log directory.
-Left out: directories of partitions that are being deleted or moved to another disk; segments in tiered storage.
+Source: Apache Kafka's LogLoader, PartitionMetadataFile and Snapshots, for the files of a partition.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.audit.disks.directories import LogDirectory
 from logproof.checkers.audit.disks.findings import Finding, Findings
-from logproof.checkers.verdict import UserError
-from logproof.model.log.disk.checkpoints import (
-    CLEANER,
-    LOG_START,
-    RECOVERY_POINT,
-    CorruptCheckpoint,
-    parse_offsets,
-)
-from logproof.model.log.disk.file_names import LOG, BadFileName, LogFile, TopicPartition, parse_file_name
+from logproof.model.log.disk.file_names import LOG, SWAP, BadFileName, LogFile, TopicPartition, parse_file_name
+from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 
-HIGH_WATERMARK: Final = "replication-offset-checkpoint"
-CLEAN_SHUTDOWN: Final = ".kafka_cleanshutdown"
-PARTITION: Final = re.compile(r"([A-Za-z0-9._-]+)-(\d{1,9})")
-
-
-class LogDirectory:
-    """The checkpoints of a broker's directory. They are read first, so the logs are at least as new."""
-
-    def __init__(self, path: Path) -> None:
-        self.path, self.findings = path, Findings()
-        self.is_clean = (path / CLEAN_SHUTDOWN).exists()
-        """Whether the broker was shut down cleanly. If not, it may still have been writing."""
-        self.offsets = {name: self.read(name) for name in (HIGH_WATERMARK, RECOVERY_POINT, LOG_START, CLEANER)}
-
-    def read(self, name: str) -> dict[TopicPartition, int] | None:
-        """The offsets of a checkpoint, or None if they are not known."""
-        try:
-            return parse_offsets((self.path / name).read_bytes(), name) if (self.path / name).exists() else None
-        except CorruptCheckpoint as error:
-            self.findings.add(Finding("damaged file", self.path / name, str(error).removeprefix(f"{name}: ")))
-        except OSError as error:
-            self.findings.add(Finding("not read", self.path / name, str(error.strerror)))
-        return None
+METADATA_TOPIC, TOPIC_ID, QUORUM_STATE = "__cluster_metadata", "partition.metadata", "quorum-state"
+REMOTE_SNAPSHOT: Final = "remote_log_snapshot"
+"""Brokers before 3.8 write this for a partition in tiered storage."""
+KRAFT_SNAPSHOT: Final = re.compile(r"([0-9]{20})-([0-9]{10})\.checkpoint")
+LEFTOVER: Final = re.compile(r".*\.(deleted|cleaned|part|tmp)")
+OF_PARTITIONS: Final = re.compile(rf"[0-9]{{20}}[.-].*|{LEADER_EPOCH_CHECKPOINT}|{re.escape(TOPIC_ID)}")
+"""The names that make a folder a partition."""
 
 
 @dataclass
@@ -57,8 +33,14 @@ class Copy:
     partition: TopicPartition
     directory: LogDirectory
     files: list[LogFile] = field(default_factory=list)
+    kraft_snapshots: list[str] = field(default_factory=list)
     topic_id: str | None = None
     findings: Findings = field(default_factory=Findings)
+
+    @property
+    def is_metadata(self) -> bool:
+        """Whether it is KRaft's log, which no checkpoint of its directory has."""
+        return self.partition.topic == METADATA_TOPIC
 
     @property
     def segments(self) -> list[int]:
@@ -88,63 +70,43 @@ class Copy:
         return total
 
 
-def find_copies(paths: Sequence[Path]) -> list[Copy]:
-    """The copies in some log directories, or in directories of single partitions. Raises UserError."""
-    directories: dict[Path, LogDirectory] = {}
-    copies: dict[Path, Copy] = {}
-    for given in paths:
-        found = list(partitions_in(given))
-        if not found:
-            raise UserError(
-                f"{given}: has no partition: name a broker's log directory, which has directories such as orders-0, "
-                "or one of these"
-            )
-        for path, partition in found:
-            parent = path.resolve().parent
-            if parent not in directories:
-                directories[parent] = LogDirectory(path.parent if path.parent.resolve() == parent else parent)
-            copies.setdefault(path.resolve(), list_files(Copy(path, partition, directories[parent])))
-    return list(copies.values())
-
-
-def partitions_in(path: Path) -> Iterator[tuple[Path, TopicPartition]]:
-    """The directories of partitions at a path. One that has segments itself is a partition, whatever its name."""
-    try:
-        inside = sorted(path.iterdir())
-    except OSError as error:
-        raise UserError(f"{path}: can't be read: {error.strerror}") from error
-    if any(re.fullmatch(r"\d{20}\.log", one.name) for one in inside):
-        name = path.resolve().name
-        match = PARTITION.fullmatch(name)
-        yield path, TopicPartition(match[1], int(match[2])) if match else TopicPartition(name, 0)
-        return
-    for one in inside:
-        match = PARTITION.fullmatch(one.name)
-        if match and one.is_dir() and not any(child.is_dir() for child in children(one)):  # broker-1 has directories
-            yield one, TopicPartition(match[1], int(match[2]))
-
-
-def children(path: Path) -> list[Path]:
-    """What a directory has. If it can't be read, that is reported when its files are listed."""
-    with suppress(OSError):
-        return list(path.iterdir())
-    return []
-
-
 def list_files(copy: Copy) -> Copy:
-    """Add the files and the topic id to a copy."""
+    """Add the files and the topic id to a copy, and account for all else in its directory."""
     try:
-        for path in sorted(copy.path.iterdir()):
-            try:
-                copy.files += filter(None, [parse_file_name(path.name)])
-            except BadFileName as error:
-                copy.findings.add(Finding("damaged file", path, f"a broker refuses its name: {error}"))
-        metadata = copy.path / "partition.metadata"
-        if metadata.exists() and (text := metadata.read_text(encoding="utf-8", errors="replace")):
-            match = re.fullmatch(r"version: 0\s+topic_id: ([\w-]{22})\s*", text)
-            copy.topic_id = match[1] if match else None
-            if match is None:
-                copy.findings.add(Finding("damaged file", metadata, "it should have `version: 0` and a topic id"))
+        paths = sorted(copy.path.iterdir())
     except OSError as error:
-        copy.findings.add(Finding("not read", copy.path, str(error.strerror)))
+        why = "it is a link to nothing" if isinstance(error, FileNotFoundError) else str(error.strerror)
+        copy.findings.add(Finding("not read", copy.path, why))
+        return copy
+    for path in paths:
+        try:
+            add_file(copy, path)
+        except BadFileName as error:
+            copy.findings.add(Finding("damaged file", path, f"a broker refuses its name: {error}"))
+    if data := copy.findings.read(copy.path / TOPIC_ID):
+        match = re.fullmatch(r"version: 0\s+topic_id: ([\w-]{22})\s*", data.decode("latin-1"), re.ASCII)
+        copy.topic_id = match[1] if match else None
+        if match is None:
+            copy.findings.add(
+                Finding("damaged file", copy.path / TOPIC_ID, "it should have `version: 0` and a topic id")
+            )
+    elif data is not None:
+        copy.findings.excuse(copy.path / TOPIC_ID, "missing")
     return copy
+
+
+def add_file(copy: Copy, path: Path) -> None:
+    """Note one name in the directory of a copy. Raises BadFileName."""
+    name = path.name
+    file = None if name.startswith("._") else parse_file_name(name)  # macOS puts such files beside copies
+    copy.files += filter(None, [file])
+    if LEFTOVER.fullmatch(name):
+        copy.findings.excuse(path, "leftover")
+    elif file is not None and file.stage == SWAP:
+        copy.findings.add(Finding("not read", path, "compaction was interrupted, and a broker will put it in place"))
+    elif copy.is_metadata and KRAFT_SNAPSHOT.fullmatch(name):
+        copy.kraft_snapshots.append(name)
+    elif file is None and re.match(r"[0-9]{20}\.log\W", name):
+        copy.findings.add(Finding("not read", path, "it is named like a segment, but has another suffix"))
+    elif file is None and name not in (LEADER_EPOCH_CHECKPOINT, TOPIC_ID, *[QUORUM_STATE] * copy.is_metadata):
+        copy.findings.excuse(path, "foreign")

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import numpy as np
 
-from logproof.checkers.audit.disks.copies import HIGH_WATERMARK, Copy
+from logproof.checkers.audit.disks.copies import REMOTE_SNAPSHOT, Copy
+from logproof.checkers.audit.disks.directories import HIGH_WATERMARK, META, read_checkpoint
 from logproof.checkers.audit.disks.findings import Finding, Findings
 from logproof.checkers.audit.disks.indexes import Indexes
 from logproof.checkers.audit.disks.producers import Producers
@@ -22,8 +23,10 @@ from logproof.checkers.audit.disks.segments import (
     Table,
     is_rewritten,
 )
-from logproof.model.log.disk.checkpoints import LOG_START, RECOVERY_POINT, CorruptCheckpoint, parse_lines
-from logproof.model.log.disk.file_names import LOG, SNAPSHOT, SWAP
+from logproof.checkers.audit.disks.snapshots import check_metadata
+from logproof.checkers.files.regular_file import open_regular, read_regular
+from logproof.model.log.disk.checkpoints import LOG_START, RECOVERY_POINT, parse_lines
+from logproof.model.log.disk.file_names import DELETED, LOG, OFFSET_MAX, SNAPSHOT, SWAP
 from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 from logproof.model.log.producers.snapshot import CorruptSnapshot, decode_snapshot
 
@@ -31,7 +34,9 @@ from logproof.model.log.producers.snapshot import CorruptSnapshot, decode_snapsh
 class CopyAudit:
     """What has been read of a copy."""
 
-    def __init__(self, copy: Copy) -> None:
+    def __init__(self, copy: Copy, *, may_be_tiered: bool = False) -> None:
+        """`may_be_tiered` says that the cluster has tiered storage."""
+        self.may_be_tiered = may_be_tiered
         self.copy, self.findings, self.segments = copy, copy.findings, copy.segments
         self.producers = Producers(copy)
         self.start = self.end = self.segments[0] if self.segments else 0
@@ -42,8 +47,19 @@ class CopyAudit:
         self.is_after_break = False
         self.gaps = Findings()
         """Offsets without a batch. Whether that is damage is known only when it is known what is compacted."""
-        self.shows_compaction = any(file.stage == SWAP for file in copy.files)
-        self.epoch_starts = self.read_epochs()
+        self.last_gap: Finding | None = None
+        self.cleaned_end = max((self.after(file.offset) for file in copy.files if file.stage == SWAP), default=0)
+        """The end of the last segment that shows compaction."""
+        self.epoch_starts = self.read_epochs() if self.segments else np.zeros((0, 2), np.int64)
+
+    @property
+    def shows_compaction(self) -> bool:
+        """Whether a batch or a file has been rewritten."""
+        return self.cleaned_end > 0
+
+    def after(self, base_offset: int) -> int:
+        """Where the segment after one begins."""
+        return next((other for other in self.segments if other > base_offset), OFFSET_MAX)
 
     @property
     def high_watermark(self) -> int | None:
@@ -60,16 +76,20 @@ class CopyAudit:
                 path = Path(error.filename or self.copy.file(base_offset))
                 self.findings.add(Finding("not read", path, str(error.strerror)))
                 self.is_after_break = True
-        self.check_ends()
+        if self.segments or not self.findings.counts:
+            self.check_start()
+            self.check_end()
         self.check_other_files()
+        if self.copy.is_metadata:
+            check_metadata(self.copy)
 
     def read_segment(self, reader: SegmentReader, base_offset: int) -> Iterator[Table]:
         """The same for a segment. Raises OSError."""
         path, is_sound = self.copy.file(base_offset), True
         is_open = base_offset == self.segments[-1] and not self.copy.directory.is_clean
         indexes = Indexes(self.copy, base_offset, is_open=is_open)
-        with path.open("rb", buffering=0) as file:
-            self.written_ms = path.stat().st_mtime * 1000
+        with open_regular(path) as file:
+            self.written_ms = self.producers.written_ms[base_offset] = path.stat().st_mtime * 1000
             for part in reader.read(file, path.stat().st_size, base_offset):
                 if isinstance(part, Break):
                     reader.report(part, path, self.findings, may_be_unfinished=is_open)
@@ -96,7 +116,8 @@ class CopyAudit:
     def check_offsets(self, table: Table, base_offset: int) -> Table:
         """Note gaps, report batches that go back, and return the others."""
         self.batches += len(table)
-        self.shows_compaction = self.shows_compaction or bool(is_rewritten(table).any())
+        if self.cleaned_end <= base_offset and is_rewritten(table).any():
+            self.cleaned_end = self.after(base_offset)
         expected = np.concatenate(([self.end], table[:-1, LAST] + 1))
         is_after_break, self.is_after_break = self.is_after_break, False
         if (table[:, BASE] == expected).all() and table[0, BASE] >= base_offset:
@@ -108,7 +129,8 @@ class CopyAudit:
             self.report("offsets go back", table, wrong, text)
         table = table[~is_outside]
         reached = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
-        for k in np.flatnonzero(table[:, BASE] > reached[:-1])[:10].tolist():
+        gaps = np.flatnonzero(table[:, BASE] > reached[:-1])
+        for k in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):
             if k or not is_after_break:
                 self.note_gap(
                     self.copy.file(base_offset), int(table[k, POSITION]), int(reached[k]), int(table[k, BASE])
@@ -120,19 +142,14 @@ class CopyAudit:
     def note_gap(self, path: Path, position: int, first: int, end: int) -> None:
         """Note offsets that no batch has, unless they are before the start of the log."""
         if end > (self.copy.checkpoint(LOG_START) or 0):
-            self.gaps.add(
-                Finding("records are missing", path, f"no batch has offsets {first} to {end - 1}", position, first)
-            )
+            gap = Finding("records are missing", path, f"no batch has offsets {first} to {end - 1}", position, first)
+            self.gaps.add(gap)
+            self.last_gap = gap if first >= self.start else self.last_gap or gap
 
     def read_epochs(self) -> Table:
         """The leader epochs that the broker has noted, each with its first offset."""
-        path, rows = self.copy.path / LEADER_EPOCH_CHECKPOINT, list[list[str]]()
-        try:
-            rows = parse_lines(path.read_bytes(), "", 2) if path.exists() else []
-        except CorruptCheckpoint as error:
-            self.findings.add(Finding("damaged file", path, str(error).partition(": ")[2]))
-        except OSError as error:
-            self.findings.add(Finding("not read", path, str(error.strerror)))
+        path = self.copy.path / LEADER_EPOCH_CHECKPOINT
+        rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, 2)) or []
         starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
         if len(falls := np.flatnonzero((np.diff(starts[:, 0]) <= 0) | (np.diff(starts[:, 1]) < 0))):
             text = f"line {falls[0] + 4} has epoch {starts[falls[0] + 1, 0]}, after {starts[falls[0], 0]}"
@@ -162,20 +179,50 @@ class CopyAudit:
                 text = f"the batch has leader epoch {epoch}, but {LEADER_EPOCH_CHECKPOINT} says {other}"
                 self.report("wrong index", table, wrong, text)
 
-    def check_ends(self) -> None:
-        """The log must begin and end where the broker has noted that it does."""
-        copy = self.copy
-        noted = {"high watermark": self.high_watermark, "recovery point": copy.checkpoint(RECOVERY_POINT)}
-        name, offset = max(noted.items(), key=lambda item: item[1] or 0)
-        if offset is not None and offset > self.end and not self.findings.has("unknown"):
-            text = f"the log ends at offset {self.end}, below its {name} {offset}"
-            if not copy.directory.is_clean:
-                text += " (if the broker ran while this was copied, copy its checkpoints first)"
-            path = copy.file(self.segments[-1]) if self.segments else copy.path
-            self.findings.add(Finding("records are missing", path, text, None, self.end))
+    def check_start(self) -> None:
+        """The log must begin where the broker has noted that it does, unless the rest is in tiered storage.
+
+        A broker notes a log start offset below its first segment only for such a partition.
+        """
+        copy, noted = self.copy, self.copy.checkpoint(LOG_START)
         first = int(self.epoch_starts[0, 1]) if len(self.epoch_starts) else self.start
-        if first < self.start and copy.directory.is_clean and not (copy.path / "remote_log_snapshot").exists():
-            self.note_gap(copy.file(self.start), 0, first, self.start)
+        if copy.is_metadata or min(first, self.start if noted is None else noted) >= self.start:
+            return
+        is_tiered = noted is not None and noted < self.start and (self.may_be_tiered or noted == 0)
+        if is_tiered or (copy.path / REMOTE_SNAPSHOT).exists():
+            self.findings.excuse(copy.path, "tiered")
+        elif copy.directory.is_clean:
+            self.note_gap(copy.file(self.start), 0, min(first, first if noted is None else noted), self.start)
+        elif first < self.start > (noted or 0) and not any(file.stage == DELETED for file in copy.files):
+            text = f"its leader epochs begin at offset {first}, but no segment does; retention may just have removed it"
+            self.findings.add(Finding("not decided", copy.file(self.start), text, None, first))
+
+    def check_end(self) -> None:
+        """The log must reach every offset that the broker has noted."""
+        copy, is_clean = self.copy, self.copy.directory.is_clean
+        path = copy.file(self.segments[-1]) if self.segments else copy.path
+        noted = {"high watermark": self.high_watermark, "recovery point": copy.checkpoint(RECOVERY_POINT)}
+        name, offset = max(noted.items(), key=lambda item: -1 if item[1] is None else item[1])
+        snapshot = max((file.offset for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")), default=0)
+        if self.is_after_break and self.findings.has("unknown"):
+            return
+        if offset is not None and offset > self.end:
+            text = f"the log ends at offset {self.end}, below its {name} {offset}"
+            if not is_clean:
+                text += " (if the broker ran while this was copied, copy its checkpoints first)"
+            self.findings.add(Finding("records are missing", path, text, None, self.end))
+        elif snapshot > self.end:
+            text = f"the log ends at offset {self.end}, below its snapshot of producers at {snapshot}"
+            self.findings.add(Finding("records are missing" if is_clean else "not decided", path, text, None, self.end))
+        elif not self.segments:
+            self.findings.add(Finding("not decided", path, "it has no segment, though a broker always keeps one"))
+        elif copy.is_metadata or (offset is None and not (copy.directory.path / META).exists()):
+            self.findings.excuse(copy.path, "metadata" if copy.is_metadata else "alone")
+        elif offset is None:
+            self.findings.add(Finding("not decided", copy.path, "no checkpoint says where its log should end"))
+        elif None in noted.values():
+            name = HIGH_WATERMARK if self.high_watermark is None else RECOVERY_POINT
+            self.findings.excuse(f"its line in {copy.directory.path / name}", "missing")
 
     def check_other_files(self) -> None:
         """An index must have its segment, and a snapshot of producers must be sound."""
@@ -190,12 +237,12 @@ class CopyAudit:
         for file in snapshots:
             path = copy.path / file.name
             try:
-                decode_snapshot(path.read_bytes(), "")
+                if (data := read_regular(path)) is not None:  # a running broker removes old ones
+                    self.findings.snapshots += 1
+                    decode_snapshot(data, "")
             except CorruptSnapshot as error:
                 is_unfinished = file is snapshots[-1] and not copy.directory.is_clean and "CRC" not in str(error)
                 kind = "unfinished tail" if is_unfinished else "damaged file"
                 self.findings.add(Finding(kind, path, str(error).removeprefix(": "), 0, file.offset))
-            except FileNotFoundError:
-                continue  # a running broker removes old ones
             except OSError as error:
                 self.findings.add(Finding("not read", path, str(error.strerror)))

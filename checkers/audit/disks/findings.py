@@ -8,6 +8,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Literal
 
+from logproof.checkers.conclusion import NotExamined
+from logproof.checkers.files.regular_file import read_regular
+
 Severity = Literal["damage", "unknown", "note"]
 KINDS: Final[Mapping[str, Severity]] = {
     "damaged batch": "damage",
@@ -30,6 +33,21 @@ KINDS: Final[Mapping[str, Severity]] = {
 }
 OF_THE_PARTITION: Final = frozenset({"sequence repeats", "hanging transaction", "committed offset beyond the log"})
 """Damage that a faithful copy has, too. It does not count against the copy."""
+EXCUSES: Final[Mapping[str, tuple[str, str]]] = {
+    "foreign": ("no segment, index or checkpoint", "a broker reads no records from there"),
+    "missing": ("missing or empty", "such files have no records, and a broker writes them again"),
+    "leftover": ("left by an unfinished operation", "a broker removes such files when it starts"),
+    "set aside": ("a partition that is being deleted or moved", "no broker serves it from there"),
+    "deleted": ("only an old high watermark names it", "a broker keeps that when it deletes its last partition"),
+    "alone": ("no checkpoint says where the log should end", "it is in no directory with a meta.properties"),
+    "metadata": ("no checkpoint says where the log should end", "KRaft stores no high watermark"),
+    "unclean": ("missing, so the logs are known only up to the checkpoints", "a broker runs, or was killed"),
+    "tiered": ("its oldest records are in tiered storage", "the audit is of the brokers' disks"),
+    "compacted": ("some offsets have no record", "the topic is compacted, so records are removed on purpose"),
+    "single": ("there is no other copy to compare it with", "the audit is of the directories that were given"),
+    "other id": ("its copies have different topic ids, and are not compared", "a topic that is created again is new"),
+}  # fmt: skip
+"""Why something is not examined, and the rule by which that can't matter."""
 SHOWN_MAX: Final = 5
 """How many findings of a kind are kept for a copy. The others are only counted."""
 
@@ -62,12 +80,35 @@ class Findings:
 
     shown: list[Finding] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
+    excused: list[NotExamined] = field(default_factory=list)
+    snapshots: int = 0
+    """The number of snapshots that were read."""
 
     def add(self, finding: Finding, more: int = 0) -> None:
         """Add a finding, and count `more` of its kind."""
         if self.counts[finding.kind] < SHOWN_MAX:
             self.shown.append(finding)
         self.counts[finding.kind] += 1 + more
+
+    def excuse(self, what: object, why: str) -> None:
+        """Note something that is not examined, for one of the `EXCUSES`."""
+        self.excused.append(NotExamined(str(what), *EXCUSES[why]))
+
+    def read(self, path: Path, bytes_max: int = 1 << 28) -> bytes | None:
+        """The content of a file that a broker can do without. None if it is missing or unreadable, which is noted."""
+        try:
+            data = read_regular(path, bytes_max)
+        except OSError as error:
+            self.add(Finding("not read", path, str(error.strerror)))
+            return None
+        if data is None:
+            self.excuse(path, "missing")
+        return data
+
+    @property
+    def not_examined(self) -> list[NotExamined]:
+        """What could not be read or decided, and what is excused."""
+        return [*(NotExamined(it.place, it.text) for it in self.shown if it.severity == "unknown"), *self.excused]
 
     def has(self, severity: Severity) -> bool:
         """Whether some finding has a severity."""

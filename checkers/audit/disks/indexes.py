@@ -8,14 +8,14 @@ Source: Apache Kafka's OffsetIndex, TimeIndex, TransactionIndex and LogSegment.a
 
 from __future__ import annotations
 
-from pathlib import Path
+import os
 from typing import Any, Final
 
 import numpy as np
 
 from logproof.checkers.audit.disks.copies import Copy
 from logproof.checkers.audit.disks.findings import Finding
-from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, PRODUCER, TIME, Table
+from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, PRODUCER, TIME, Table, is_rewritten
 from logproof.model.log.disk.file_names import OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX
 from logproof.model.log.records.control import ControlType
 
@@ -33,9 +33,11 @@ class Index:
     """The entries of an index file, and which of them the batches have confirmed."""
 
     def __init__(self, copy: Copy, base_offset: int, kind: str, *, is_open: bool) -> None:
-        """An open segment is one to which a broker may have been writing. Raises OSError."""
+        """An open segment is one to which a broker may have been writing."""
         self.path, self.findings, self.size = copy.file(base_offset, kind), copy.findings, ENTRIES[kind].itemsize
-        data = read_without_zeros(self.path, self.size)
+        is_absent = kind == TRANSACTION_INDEX and not os.path.lexists(self.path)  # as in segments without aborts
+        data = b"" if is_absent else without_zeros(self.findings.read(self.path, BYTES_MAX) or b"", self.size)
+        self.is_read = is_absent or self.path.is_file()
         if len(data) % self.size and not is_open:
             self.report(len(data) // self.size, f"it ends within an entry of {self.size} bytes")
         self.entries = np.frombuffer(data, ENTRIES[kind], len(data) // self.size)
@@ -71,12 +73,8 @@ class Index:
             self.report(int(wrong[0]), text, int(self.offsets[wrong[0]]), len(wrong) - 1)
 
 
-def read_without_zeros(path: Path, entry_bytes: int) -> bytes:
-    """An index without the zeros at its end, which a broker allocates in advance. A missing one is empty."""
-    if not path.exists():
-        return b""
-    with path.open("rb") as file:
-        data = file.read(BYTES_MAX)
+def without_zeros(data: bytes, entry_bytes: int) -> bytes:
+    """An index without the zeros at its end, which a broker allocates in advance."""
     words = np.frombuffer(data, np.uint8) != 0
     used = len(data) - int(words[::-1].argmax()) if words.any() else 0
     return data[: -(-used // entry_bytes) * entry_bytes]
@@ -86,7 +84,6 @@ class Indexes:
     """The three indexes of a segment."""
 
     def __init__(self, copy: Copy, base_offset: int, *, is_open: bool) -> None:
-        """Raises OSError."""
         self.is_open = is_open
         self.by_offset, self.by_time, self.aborted = (Index(copy, base_offset, k, is_open=is_open) for k in ENTRIES)
         self.positions = self.by_offset.entries["position"].astype(np.int64)
@@ -100,11 +97,15 @@ class Indexes:
         rows = table[np.minimum(np.searchsorted(table[:, POSITION], self.positions[first:end]), len(table) - 1)]
         # A follower appends several batches at once, and notes the start of the first with the offset of the last.
         self.is_start[first:end] = (rows[:, POSITION] == self.positions[first:end]) & (
-            rows[:, LAST] <= self.by_offset.offsets[first:end]
+            rows[:, BASE] <= self.by_offset.offsets[first:end]
         )
         lasts = np.ascontiguousarray(table[:, LAST])  # or each search would copy it
         some, rows = self.by_offset.within(table, lasts)
-        self.by_offset.is_right[some] = self.is_start[some] & (rows[:, LAST] == self.by_offset.offsets[some])
+        # Up to 3.9.0, the cleaner notes the last record that it keeps. Before 2.0, brokers note the first of a batch.
+        offsets = self.by_offset.offsets[some]
+        is_within = (rows[:, BASE] <= offsets) & is_rewritten(rows)
+        is_first = (rows[:, BASE] == offsets) & (rows[:, POSITION] == self.positions[some])
+        self.by_offset.is_right[some] = self.is_start[some] & ((rows[:, LAST] == offsets) | is_within | is_first)
         some, rows = self.by_time.within(table, lasts)
         self.by_time.is_right[some] = rows[:, TIME] == self.by_time.entries["time"][some]
         some, rows = self.aborted.within(table, lasts)
@@ -128,9 +129,11 @@ class Indexes:
         self.by_time.finish(end, "it says that the batch of this offset has the timestamp {time}")
         self.aborted.finish(end, "it says that producer {producer} aborts a transaction from offset {first} here")
         listed = int(self.aborted.offsets.max(initial=-1))
-        for marker, first in self.unlisted:
+        for marker, first in self.unlisted if self.aborted.is_read else ():
             if marker < listed or not self.is_open:
                 text = (
                     f"it lacks the transaction from offset {first} that is aborted here, so consumers get its records"
                 )
                 self.aborted.report(int(np.searchsorted(self.aborted.offsets, marker)), text, marker)
+            else:
+                self.aborted.findings.excuse(self.aborted.path, "missing")

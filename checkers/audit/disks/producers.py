@@ -28,13 +28,15 @@ from logproof.checkers.audit.disks.segments import (
     Table,
 )
 from logproof.checkers.machine_code.kernel import machine_code
-from logproof.model.log.records.header import CONTROL_BIT, TRANSACTIONAL_BIT
+from logproof.model.log.records.header import APPEND_TIME_BIT, CONTROL_BIT, TRANSACTIONAL_BIT
 from logproof.model.log.records.varint import INT32_MAX
 
-EPOCH_NOW, LAST_SEQUENCE, LAST_TIME, OPEN_OFFSET, OPEN_SEGMENT, OPEN_POSITION, OPEN_TIME = range(7)
-"""What is known of a producer. OPEN_OFFSET is -1 without an open transaction; OPEN_TIME is the log's time then."""
-LATEST, LATEST_MARKER, LAST_MARKER_OFFSET = range(3)
-"""What is known of the log: the highest timestamp of all batches and of the markers, and the last marker."""
+EPOCH_NOW, LAST_SEQUENCE, LAST_TIME, OPEN_OFFSET, OPEN_SEGMENT, OPEN_POSITION, OPEN_TIME, OPEN_BY = range(8)
+"""What is known of a producer. OPEN_OFFSET is -1 without an open transaction. OPEN_TIME is the log's highest timestamp
+when it began, and OPEN_BY the first time that a broker has written into the log since then, or -1."""
+STATE_COLUMNS: Final = 8
+LATEST, LATEST_PRODUCER, LATEST_OF_OTHERS = range(3)
+"""What is known of the log: its highest timestamp, the producer of that, and the highest one of all other producers."""
 PRODUCERS_MAX: Final = 1 << 16
 """When there are more, those that wrote longest ago are forgotten, unless they have an open transaction."""
 
@@ -44,14 +46,17 @@ class Producers:
 
     def __init__(self, copy: Copy) -> None:
         self.copy = copy
-        self.ids, self.states = np.zeros(0, np.int64), np.zeros((0, 7), np.int64)
+        self.ids, self.states = np.zeros(0, np.int64), np.zeros((0, STATE_COLUMNS), np.int64)
         self.clock = np.full(3, -1, np.int64)
+        self.written_ms: dict[int, float] = {}
+        """When each segment was last written or copied."""
 
     def follow(self, table: Table) -> Any:
         """Take in some batches. Returns for each marker the first offset of the transaction that it ends, or -1."""
         numbers, starts = self.numbers_of(table[:, PRODUCER]), np.full(len(table), -1, np.int64)
         repeats = np.zeros(len(table), np.bool_)
         follow_batches(table, numbers, (self.states, self.clock), starts, repeats)
+        self.note_times_of_brokers(table)
         if repeats.any() and not self.copy.partition.topic.startswith("__"):  # coordinators always send sequence 0
             row = table[repeats.argmax()].tolist()
             text = (
@@ -61,6 +66,15 @@ class Producers:
             finding = Finding("sequence repeats", self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE])
             self.copy.findings.add(finding, int(repeats.sum()) - 1)
         return starts
+
+    def note_times_of_brokers(self, table: Table) -> None:
+        """Find OPEN_BY. Brokers stamp markers, the records of coordinators, and topics with LogAppendTime."""
+        waiting = np.flatnonzero((self.states[:, OPEN_OFFSET] >= 0) & (self.states[:, OPEN_BY] < 0))
+        if len(waiting):
+            is_internal = self.copy.partition.topic.startswith("__")
+            rows = np.flatnonzero((table[:, ATTRIBUTES] & (CONTROL_BIT | APPEND_TIME_BIT) > 0) | is_internal)
+            first = np.searchsorted(table[rows, BASE], self.states[waiting, OPEN_OFFSET])
+            self.states[waiting, OPEN_BY] = np.append(table[rows, TIME], -1)[first]
 
     def numbers_of(self, ids: Any) -> Any:
         """The row of each producer in `states`."""
@@ -74,23 +88,34 @@ class Producers:
             self.ids, self.states = self.ids[kept], self.states[kept]
         known, both = self.ids, np.sort(np.concatenate((self.ids, ids)))
         self.ids = both[np.concatenate(([True], both[1:] != both[:-1]))]  # np.union1d would load numpy.ma
-        states, self.states = self.states, np.full((len(self.ids), 7), -1, np.int64)
+        states, self.states = self.states, np.full((len(self.ids), STATE_COLUMNS), -1, np.int64)
         self.states[np.searchsorted(self.ids, known)] = states
         return np.searchsorted(self.ids, ids)
 
     def open_transactions(self, timeout_ms: int) -> Iterator[Finding]:
         """The transactions that have no marker. One hangs if the log has gone on for longer than it may be open.
 
-        Markers have the time of a broker. So if one follows, their times count, and not those that producers give.
+        A producer may give its records the times of old events. So only a time of the broker proves that a transaction
+        had begun: that of a later batch, or of the file. The timestamps of other producers show that the log went on.
         """
         for number in np.flatnonzero(self.states[:, OPEN_OFFSET] >= 0).tolist():
-            state = self.states[number].tolist()
-            now = self.clock[LATEST_MARKER if self.clock[LAST_MARKER_OFFSET] > state[OPEN_OFFSET] else LATEST]
-            age_ms = int(now) - state[OPEN_TIME]
-            text = f"producer {self.ids[number]} in epoch {state[EPOCH_NOW]} has not ended the transaction from here"
-            if age_ms > timeout_ms:
-                text += f", {age_ms // 60_000:,} minutes before the log's end: read_committed consumers stop here"
-            kind = "hanging transaction" if age_ms > timeout_ms else "open transaction"
+            state, producer = self.states[number].tolist(), self.ids[number]
+            latest = int(self.clock[LATEST_OF_OTHERS if self.clock[LATEST_PRODUCER] == producer else LATEST])
+            now = min(latest, max(self.written_ms.values()))
+            begun = min(self.written_ms[state[OPEN_SEGMENT]], now if state[OPEN_BY] < 0 else state[OPEN_BY])
+            kind = "open transaction"
+            text = f"producer {producer} in epoch {state[EPOCH_NOW]} has not ended the transaction from here"
+            if now - begun > timeout_ms:
+                kind = "hanging transaction"
+                text += (
+                    f", {(now - begun) // 60_000:,.0f} minutes before the log's end: read_committed consumers stop here"
+                )
+            elif latest - state[OPEN_TIME] > timeout_ms:
+                kind = "not decided"
+                text += (
+                    f", {(latest - state[OPEN_TIME]) // 60_000:,} minutes before the log's end by the producers' "
+                    "timestamps. It hangs, unless they are old ones: ask kafka-transactions.sh find-hanging"
+                )
             yield Finding(kind, self.copy.file(state[OPEN_SEGMENT]), text, state[OPEN_POSITION], state[OPEN_OFFSET])
 
 
@@ -100,19 +125,21 @@ def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: A
     states, clock = known
     for n in range(table.shape[0]):
         row, state = table[n], states[numbers[n]]
-        clock[LATEST] = max(clock[LATEST], row[TIME])
+        if row[PRODUCER] != clock[LATEST_PRODUCER]:
+            clock[LATEST_OF_OTHERS] = max(clock[LATEST_OF_OTHERS], min(clock[LATEST], row[TIME]))
+        if row[TIME] > clock[LATEST]:
+            clock[LATEST], clock[LATEST_PRODUCER] = row[TIME], row[PRODUCER]
         if row[PRODUCER] < 0:
             continue
         if row[ATTRIBUTES] & CONTROL_BIT:
             starts[n], state[OPEN_OFFSET] = state[OPEN_OFFSET] if row[MARKER] >= 0 else -1, -1
-            clock[LATEST_MARKER], clock[LAST_MARKER_OFFSET] = max(clock[LATEST_MARKER], row[TIME]), row[BASE]
             continue
         repeats[n] = goes_back(row, state)
         state[EPOCH_NOW], state[LAST_TIME] = row[PRODUCER_EPOCH], row[TIME]
         state[LAST_SEQUENCE] = (row[SEQUENCE] + row[LAST] - row[BASE]) & INT32_MAX if row[SEQUENCE] >= 0 else -1
         if row[ATTRIBUTES] & TRANSACTIONAL_BIT and row[COUNT] > 0 and state[OPEN_OFFSET] < 0:
             state[OPEN_OFFSET], state[OPEN_SEGMENT], state[OPEN_POSITION] = row[BASE], row[SEGMENT], row[POSITION]
-            state[OPEN_TIME] = clock[LATEST]
+            state[OPEN_TIME], state[OPEN_BY] = clock[LATEST], -1
 
 
 @machine_code

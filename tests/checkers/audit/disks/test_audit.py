@@ -66,6 +66,8 @@ DAMAGE = {
     "a batch is missing": (lambda b: b.write(without(3)), "records are missing", position(3), 6),
     "the last segment is missing": (lambda b: b.remove(LAST), "records are missing", None, 11),
     "the first segment is missing": (lambda b: b.remove(0), "records are missing", 0, 0),
+    "the end is lost, below a snapshot": (
+        lambda b: b.file("snapshot", 24).write_bytes(SNAPSHOT), "records are missing", None, 22),
     "only an index is left": (lambda b: (b.kill(), b.remove(0, "log")), "records are missing", 0, 0),
     "a compacted copy lacks a new batch": (
         lambda b: (b.note_compaction(), b.write(without(10))), "records are missing", None, 18),
@@ -114,7 +116,8 @@ OF_THE_PARTITION = {
         "sequence repeats", 2),
     "a zombie writes": (lambda b: b.write_changed(5, *ALL, producer=Producer(7, 1, 0)), "sequence repeats", 14),
     "a transaction hangs": (
-        lambda b: b.write([*orders(), data(22, 3, (9, 0, 0), transactional=True), data(24, 3, minute=21)], *ALL),
+        lambda b: b.write([*orders(), data(22, 3, (9, 0, 0), transactional=True), marker(24, 3, 8, ControlType.COMMIT),
+                           data(25, 3, minute=21)], *ALL),
         "hanging transaction", 22),
     "a commit beyond the log": (
         lambda b: b.write_commits(commit(0, 5), commit(1, 23)), "committed offset beyond the log", 1),
@@ -152,6 +155,20 @@ HEALTHY = {
     "a transaction has old timestamps": (
         lambda b: b.write([*orders(), data(22, 3, (9, 0, 0), transactional=True, minute=-999)], *ALL),
         {"open transaction"}),
+    "a transaction works through old events": (
+        lambda b: b.write([*orders(), data(22, 3, (9, 0, 0), transactional=True, minute=60),
+                           data(24, 3, (9, 0, 2), transactional=True, minute=120)], *ALL),
+        {"open transaction"}),
+    "the cleaner notes the last record that it has kept": (
+        lambda b: (b.write([*orders()[:1], replace(orders()[1], records=orders()[1].records[:1], last_offset=3),
+                            *orders()[2:]]), b.patch(0, number(2), "index"), b.remove(0, "timeindex")), set()),
+    "tiered storage": (
+        lambda b: (b.remove(0), write_checkpoint(b.paths[1] / "log-start-offset-checkpoint", ["orders 0 0"])), set()),
+    "a subfolder, a dangling link and a FIFO": (
+        lambda b: [((path / "old").mkdir(), (path / "link").symlink_to("nothing"), os.mkfifo(path / "pipe"))
+                   for path in (b.folder(), b.paths[1])], set()),
+    "a partition is being deleted": (
+        lambda b: b.folder().rename(f"{b.folder()}.{'0' * 32}-delete"), set()),
     "a forgotten producer begins again": (
         lambda b: b.write([*orders(), data(22, 3, (7, 0, 0), minute=9_999)], *ALL), set()),
     "sequences wrap": (
@@ -240,7 +257,9 @@ def test_what_can_not_be_read_or_decided_is_no_pass(brokers, tmp_path):
 
 def test_a_directory_that_apache_kafka_has_written_has_no_damage():
     written = Path(__file__).parents[3] / "model" / "log" / "written_by_apache_kafka"
-    assert audit_disks([written], AuditOptions()).verdict == "holds"
+    assert audit_disks([written / "orders-0"], AuditOptions()).verdict == "holds"
+    gone = [one.partition.directory for one in audit_disks([written], AuditOptions()).partitions if not one.whole]
+    assert gone == ["__transaction_state-0"], "the checkpoints have it, but it was not copied"
 
 
 def test_the_command_says_where_and_changes_nothing(brokers, tmp_path, capsys):
@@ -249,7 +268,7 @@ def test_the_command_says_where_and_changes_nothing(brokers, tmp_path, capsys):
     files = {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in tmp_path.rglob("*") if path.is_file()}
     capsys.readouterr()
     assert main(["audit", *map(str, brokers.paths), "--html", str(tmp_path / "page.html")]) == 1
-    assert capsys.readouterr().out.replace(f"{tmp_path}/", "").splitlines()[::3] == [
+    assert capsys.readouterr().out.replace(f"{tmp_path}/", "").splitlines()[:3:2] == [
         "violated: damage in 1 of 2 partitions",
         "orders-0: whole: broker-1/orders-0, broker-3/orders-0",
     ]
@@ -257,7 +276,8 @@ def test_the_command_says_where_and_changes_nothing(brokers, tmp_path, capsys):
     assert main(["audit", str(brokers.folder()), "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["partitions"][0]["copies"][0]["counts"] == {"damaged batch": 1}
     assert files == {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in files}
-    assert main(["audit", str(tmp_path)]) == main(["audit", str(tmp_path / "none")]) == 2
+    (tmp_path / "empty").mkdir()
+    assert main(["audit", str(tmp_path / "empty")]) == main(["audit", str(tmp_path / "none")]) == 2
     assert "has no partition: name a broker's log directory" in capsys.readouterr().err
 
 

@@ -1,0 +1,78 @@
+"""What a broker notes in its log directory beside the partitions: its checkpoints and its cluster.
+
+Source: Apache Kafka's LogManager, ReplicaManager.checkpointHighWatermarks and MetaProperties.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final, TypeVar
+
+from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.settings.properties import parse_properties
+from logproof.model.log.disk.checkpoints import (
+    CLEANER,
+    LOG_START,
+    RECOVERY_POINT,
+    CorruptCheckpoint,
+    parse_offsets,
+)
+from logproof.model.log.disk.file_names import TopicPartition
+
+HIGH_WATERMARK: Final = "replication-offset-checkpoint"
+CHECKPOINTS: Final = (HIGH_WATERMARK, RECOVERY_POINT, LOG_START, CLEANER)
+CLEAN_SHUTDOWN, META, BOOTSTRAP = ".kafka_cleanshutdown", "meta.properties", "bootstrap.checkpoint"
+OWN_FILES: Final = frozenset((*CHECKPOINTS, CLEAN_SHUTDOWN, META, BOOTSTRAP))
+REMOTE_CACHE: Final = "remote-log-index-cache"
+Parsed = TypeVar("Parsed")
+
+
+class LogDirectory:
+    """The checkpoints of a broker's directory. They are read first, so the logs are at least as new."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, self.findings = path, Findings()
+        self.is_clean = (path / CLEAN_SHUTDOWN).exists()
+        """Whether the broker was shut down cleanly. If not, it may still have been writing."""
+        self.is_of_broker = any(os.path.lexists(path / name) for name in OWN_FILES)
+        """False for a folder into which somebody has copied partitions."""
+        self.offsets = {name: read_checkpoint(path / name, self.findings, parse_offsets) for name in CHECKPOINTS}
+        self.cluster_id = self._read_cluster_id()
+        if not self.is_of_broker:
+            self.findings.excused.clear()
+
+    def _read_cluster_id(self) -> str | None:
+        data = self.findings.read(self.path / META)
+        if data is None:
+            return None
+        found = {name: it.value for name, it in parse_properties(data.decode("latin-1"), META).items()}
+        node = found.get("broker.id" if found.get("version", "0") == "0" else "node.id", "")
+        lacks_cluster = found.get("version") == "1" and not found.get("cluster.id")
+        if found.get("version", "0") not in ("0", "1") or not node.lstrip("-").isdecimal() or lacks_cluster:
+            text = "it should have version=0 and a broker.id, or version=1, a node.id and a cluster.id"
+            self.findings.add(Finding("damaged file", self.path / META, text))
+            return None
+        return found.get("cluster.id") or None
+
+    def noted(self, partition: TopicPartition) -> int | None:
+        """The offset up to which the checkpoints say that the log of a partition has records."""
+        offsets = ((self.offsets[name] or {}).get(partition) for name in (HIGH_WATERMARK, RECOVERY_POINT))
+        return max((offset for offset in offsets if offset is not None), default=None)
+
+
+def read_checkpoint(path: Path, findings: Findings, parse: Callable[[bytes, str], Parsed]) -> Parsed | None:
+    """What a checkpoint has, or None if that is not known. What is wrong with it goes to the findings."""
+    data = findings.read(path)
+    try:
+        found = None if data is None else parse(data, "")
+    except CorruptCheckpoint as error:
+        findings.add(Finding("damaged file", path, str(error).partition(": ")[2]))
+        return None
+    if data == b"" and path.name != CLEANER:  # a broker creates that one empty
+        findings.excuse(path, "missing")
+    if data and not data.endswith(b"\n"):
+        findings.add(Finding("damaged file", path, "its last line is cut off"))
+        return None
+    return found

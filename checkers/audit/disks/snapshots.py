@@ -1,0 +1,65 @@
+"""Checks what KRaft keeps beside its log: the snapshots of the metadata, and the state of the election.
+
+A snapshot is a file of batches from offset 0 on, between a header and a footer. A node starts from its latest one, and
+so does each node that is behind the start of the leader's log.
+
+Source: KIP-630; Apache Kafka's KafkaMetadataLog.recoverSnapshots, RecordsSnapshotWriter and FileQuorumStateStore.
+Left out: what the records say.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from logproof.checkers.audit.disks.copies import QUORUM_STATE, Copy
+from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, Break, SegmentReader
+from logproof.checkers.files.regular_file import open_regular
+
+HEADER, FOOTER = 3, 4
+"""The types of the control records."""
+OFFSET_DIGITS: Final = 20
+
+
+def check_snapshot(path: Path, findings: Findings) -> bool:
+    """Whether a snapshot is whole, or has been removed meanwhile. What is wrong goes to the findings."""
+    reader, markers, end = SegmentReader(lambda _: None), list[int](), 0
+    try:
+        with open_regular(path) as file:
+            for part in reader.read(file, path.stat().st_size, 0):
+                if isinstance(part, Break):
+                    reader.report(part, path, findings, may_be_unfinished=False)
+                    return False
+                if len(wrong := np.flatnonzero(part[:, BASE] != np.append(end, part[:-1, LAST] + 1))):
+                    text = "its offsets do not follow each other"
+                    findings.add(Finding("damaged file", path, text, int(part[wrong[0], POSITION])))
+                    return False
+                markers, end = [*(markers or part[:1, MARKER].tolist())[:1], int(part[-1, MARKER])], part[-1, LAST] + 1
+    except OSError as error:
+        if not isinstance(error, FileNotFoundError):
+            findings.add(Finding("not read", path, str(error.strerror)))
+        return True
+    if markers != [HEADER, FOOTER]:
+        findings.add(Finding("damaged file", path, f"it lacks its {'footer' if HEADER in markers else 'header'}"))
+    findings.snapshots += 1
+    return markers == [HEADER, FOOTER]
+
+
+def check_metadata(copy: Copy) -> None:
+    """Check the snapshots of the metadata log. Unless the log begins at 0, one must have what is before it."""
+    whole = [name for name in copy.kraft_snapshots if check_snapshot(copy.path / name, copy.findings)]
+    start = copy.segments[0] if copy.segments else 0
+    if start > max((int(name[:OFFSET_DIGITS]) for name in whole), default=0):
+        text = f"the log begins at offset {start}, and no whole snapshot has what is before it"
+        copy.findings.add(Finding("records are missing", copy.file(start), text, None, 0))
+    data = copy.findings.read(copy.path / QUORUM_STATE)
+    try:
+        is_sound = data is None or isinstance(json.loads(data)["leaderEpoch"], int)
+    except (ValueError, KeyError, TypeError, RecursionError):
+        is_sound = False
+    if not is_sound:
+        copy.findings.add(Finding("damaged file", copy.path / QUORUM_STATE, "it should be JSON with a leaderEpoch"))
