@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from logproof.checkers.audit.settings.audit import Answer, Section, SettingsAudit
-from logproof.checkers.audit.settings.clients import IN_FLIGHT, IN_FLIGHT_MAX, LIBRARIES, Client
-from logproof.checkers.audit.settings.cluster import ELR_FEATURE
+from logproof.checkers.audit.settings.audit import BY_SETTINGS, Answer, Section, SettingsAudit
+from logproof.checkers.audit.settings.clients import IDEMPOTENCE, IN_FLIGHT, IN_FLIGHT_MAX, LIBRARIES, RETRIES, Client
+from logproof.checkers.audit.settings.cluster import MIN_ISR
 from logproof.checkers.audit.settings.risks import FAILURES, HARMS, Harm, Producer, Setup, remedies_for
 from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
@@ -18,6 +18,7 @@ from logproof.specs.findings import FINDINGS
 VERBS: Final = dict(zip(HARMS, ("lose", "repeat", "reorder"), strict=True))
 HEADINGS: Final = ("topics", "replicas", "min ISR", *HARMS, "writes survive the failure of")
 NAMES_IN_TABLE: Final = 3
+OWNERS: Final = ("producer", "topic", "cluster")
 BY_NAME: Final = {finding.name: finding for finding in FINDINGS}
 
 
@@ -54,19 +55,42 @@ def advice_for(answer: Answer, client: Client | None) -> dict[str, list[str]]:
     """What to set, by where it is set."""
     advice = dict[str, list[str]]()
     for remedy in remedies_for(answer.setup):
+        if remedy.name == MIN_ISR and not answer.is_topic_known:
+            continue
         name = client.own_name(remedy.name) if client and remedy.owner == "producer" else remedy.name
         advice.setdefault(remedy.owner, []).append(f"{name}={remedy.value}")
+    if client is not None and client.has_no_retries and answer.setup.producer.does_retry:
+        advice.setdefault("producer", []).append(f"{client.own_name(RETRIES)}=2147483647")
+    if client is not None and IDEMPOTENCE not in LIBRARIES[client.library].names.values():
+        advice["producer"] = ["a library that can be idempotent", *advice.get("producer", [])]
     if client is not None and client.in_flight > IN_FLIGHT_MAX:
         advice.setdefault("producer", []).append(f"{client.own_name(IN_FLIGHT)}={IN_FLIGHT_MAX}")
     return advice
 
 
+def fixes_of(result: SettingsAudit) -> list[str]:
+    """What to set, once for each producer and for the topics that need the same. What needs an upgrade comes last."""
+    whose: dict[tuple[str, str], dict[str, None]] = {}
+    for section in result.sections:
+        for answer, topics in section.topics.items():
+            for owner, settings in advice_for(answer, section.client).items():
+                names = [section.client.name] if section.client and owner == "producer" else topics
+                whose.setdefault((owner, ", ".join(settings)), {}).update(dict.fromkeys(names))
+    return [
+        f"No setting replaces eligible leader replicas (KIP-966, Kafka 4): kafka-features.sh upgrade --feature {text}"
+        if owner == "cluster"
+        else f"Set for {'the topic ' * (owner == 'topic')}{', '.join(names)}: {text}"
+        for (owner, text), names in sorted(whose.items(), key=lambda it: OWNERS.index(it[0][0]))
+    ]
+
+
 def notes_on(answer: Answer, client: Client | None) -> Iterator[str]:
-    """What to set, and what else the table does not say."""
+    """What the table does not say."""
     setup = answer.setup
-    for owner, settings in advice_for(answer, client).items():
-        how = " (kafka-features.sh upgrade, since Kafka 4.0)" * settings[0].startswith(ELR_FEATURE)
-        yield f"set for the {owner}: {', '.join(settings)}{how}"
+    if client is not None and client.has_no_retries and setup.producer.does_retry:
+        yield "even with retries=0, librdkafka sends a batch again after NOT_LEADER_OR_FOLLOWER"
+    if not answer.is_topic_known:
+        return
     if answer.racks == 0 < answer.brokers:
         yield "writes stop when one rack fails: spread the replicas over more racks"
     if setup.min_insync_replicas > setup.replicas:
@@ -77,6 +101,8 @@ def notes_on(answer: Answer, client: Client | None) -> Iterator[str]:
 
 def survival_of(answer: Answer) -> str:
     """How many brokers and racks may fail."""
+    if not answer.is_topic_known:
+        return "unknown"
     now = f" ({answer.brokers_now} now)" * (answer.brokers_now < answer.brokers)
     now = " (refused now)" if answer.brokers_now < 0 else now
     racks = "" if answer.racks is None else f", {quantity(answer.racks, 'rack')}"
@@ -86,8 +112,9 @@ def survival_of(answer: Answer) -> str:
 def row_of(answer: Answer, topics: Sequence[str]) -> tuple[str, ...]:
     """A line of the table."""
     more = f" and {len(topics) - NAMES_IN_TABLE:,} more" * (len(topics) > NAMES_IN_TABLE)
-    sizes = map(str, (answer.setup.replicas, answer.setup.min_insync_replicas))
-    return printable(", ".join(topics[:NAMES_IN_TABLE]) + more), *sizes, *map(answer.says, HARMS), survival_of(answer)
+    sizes = str(answer.setup.replicas), str(answer.setup.min_insync_replicas) if answer.is_topic_known else "unknown"
+    harms = ("without ELR" if harm == "lost" and answer.needs_elr else answer.says(harm) for harm in HARMS)
+    return printable(", ".join(topics[:NAMES_IN_TABLE]) + more), *sizes, *harms, survival_of(answer)
 
 
 def describe_producer(producer: Producer) -> str:
@@ -102,28 +129,29 @@ def title_of(section: Section) -> str:
     if client is None or client.producer is None:
         return "What the brokers write themselves, such as committed offsets"
     library = f" ({client.library}{', assumed' * client.is_library_assumed})" * bool(client.properties)
+    library = f" ({client.framework}, {client.library})" if client.framework else library
     return f"With {client.name}{library}: {describe_producer(client.producer)}"
 
 
 def summary(result: SettingsAudit) -> tuple[str, str]:
     """The verdict in a sentence, and what the cluster is like."""
     cluster, total = result.cluster, quantity(len(result.cluster.topics), "topic")
-    counts = [f"{len(names):,} can {VERBS[it]}" for it in HARMS if (names := result.topics_where(it))]
-    harms = " or ".join(filter(None, ", ".join(VERBS[it] for it in HARMS if it in result.fail_on).rsplit(", ", 1)))
+    harmed = {it: result.topics_where(BY_SETTINGS if it == "lost" else it) for it in HARMS}
+    counts = ", ".join(f"{len(names):,} can {VERBS[it]}" for it, names in harmed.items() if names)
+    rest = len(result.topics_where("lost") - harmed["lost"])
+    asked = [VERBS[it] for it in HARMS if it in result.fail_on or (it == "lost" and BY_SETTINGS in result.fail_on)]
+    harms = " or ".join(", ".join(asked).rsplit(", ", 1))
+    but = f"; {rest:,}{' more' * bool(counts)} can lose some only for lack of eligible leader replicas" * bool(rest)
     said = {
-        "violated": f"of {total}, {', '.join(counts)} acknowledged messages",
-        "holds": f"none of {total} can {harms} acknowledged messages",
+        "violated": (f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right")
+        + but,
+        "holds": f"{'no setting' if rest else 'none'} of {total} can {harms} acknowledged messages{but}",
         "unknown": "no risk was found, but not everything could be read" if cluster.topics else "no topic was found",
     }
     racks = set(filter(None, cluster.racks.values()))
     elr = {True: "with", False: "without", None: "perhaps without"}[cluster.has_elr]
     where = f" in {quantity(len(racks), 'rack')}" * bool(racks)
     return said[result.verdict], f"{quantity(len(cluster.racks), 'broker')}{where}, {elr} eligible leader replicas"
-
-
-def unknowns_of(result: SettingsAudit) -> list[str]:
-    """What could not be read."""
-    return [*(f"{', '.join(names)}: {why}" for why, names in result.unknown.items()), *result.cluster.unread]
 
 
 def assumption_of(result: SettingsAudit) -> str:
@@ -135,27 +163,26 @@ def assumption_of(result: SettingsAudit) -> str:
 
 
 def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
-    """The verdict, a table for each producer with the details of its lines, what is unknown, and the findings."""
+    """The verdict, the fixes, a table for each producer with the details of its lines, findings, and the account."""
     verdict, cluster = summary(result)
     yield from (f"{result.verdict}: {verdict}", cluster)
-    yield from indented(assumption_of(result), 0, width)
+    for text in (*fixes_of(result), assumption_of(result)):
+        yield from indented(printable(text), 0, width)
     for section in result.sections:
         rows = [text_table.Row(cells) for cells in (HEADINGS, *(row_of(*line) for line in section.topics.items()))]
         yield from ("", printable(title_of(section)))
         yield from text_table.lines_of(rows, text_table.widths_of(rows, width), [str] * len(HEADINGS))
         for answer, topics in section.topics.items():
             yield from details_of(answer, topics, section.client, width)
-    if unknowns := unknowns_of(result):
-        yield from ("", "Unknown")
-        yield from (line for text in unknowns for line in indented(printable(text), 2, width))
     if result.findings:
         yield from ("", "Known bugs that can break these answers or affect consumers: logproof findings NAME")
         for feature, names in result.findings.items():
             yield from indented(f"{feature}: {', '.join(names)}", 2, width)
+    yield from ("", *(line for text in result.scope.lines() for line in indented(text, 0, width)))
 
 
 def details_of(answer: Answer, topics: Sequence[str], client: Client | None, width: int) -> Iterator[str]:
-    """The risks of a line and what to set, if there is anything to say."""
+    """The risks of a line and the notes on it, if there is anything to say."""
     risks, notes = risks_of(answer), list(notes_on(answer, client))
     if risks or notes:
         yield from ("", *indented(printable(", ".join(topics)), 2, width))
@@ -169,6 +196,7 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
     cluster = result.cluster
     return {
         "verdict": result.verdict,
+        **result.scope.as_json(),
         "brokers": [{"id": broker, "rack": rack} for broker, rack in sorted(cluster.racks.items())],
         "eligible_leader_replicas": cluster.has_elr,
         "answers": [
@@ -179,6 +207,7 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
         "unknown": [
             *({"topics": list(names), "reason": why} for why, names in result.unknown.items()),
             *({"topics": [], "reason": why} for why in cluster.unread),
+            *({"topics": [], "reason": why} for why in [cluster.features_problem] if cluster.features is None and why),
         ],
         "findings": [
             {"name": name, "title": BY_NAME[name].title, "feature": feature, "seen_in": list(BY_NAME[name].versions)}
@@ -191,16 +220,18 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
 def answer_as_json(answer: Answer, topics: Sequence[str], client: Client | None) -> dict[str, Any]:
     """A line of a table, with its details."""
     setup = answer.setup
+    survival = {"brokers": answer.brokers, "brokers_now": answer.brokers_now, "racks": answer.racks}
     return {
         "topics": list(topics),
         "client": client and {"name": client.name, "library": client.library, "assumed": client.is_library_assumed},
         "acks": setup.producer.acks,
         "idempotent": setup.producer.is_idempotent,
         "replicas": setup.replicas,
-        "min_insync_replicas": setup.min_insync_replicas,
-        "unclean_elections": setup.is_unclean,
+        "min_insync_replicas": setup.min_insync_replicas if answer.is_topic_known else None,
+        "unclean_elections": setup.is_unclean if answer.is_topic_known else None,
+        "lost_only_without_elr": answer.needs_elr,
         **{harm: answer.says(harm) for harm in HARMS},
-        "writes_survive": {"brokers": answer.brokers, "brokers_now": answer.brokers_now, "racks": answer.racks},
+        "writes_survive": survival if answer.is_topic_known else None,
         "risks": [risk._asdict() for risk in risks_of(answer)],
         "set": advice_for(answer, client),
     }
@@ -225,5 +256,5 @@ def as_page(result: SettingsAudit) -> str:
     ]
     title, cluster = summary(result)
     texts = {"verdict": result.verdict, "cluster": cluster, "assumption": assumption_of(result)}
-    parts = {"headings": HEADINGS, "sections": sections, "unknowns": unknowns_of(result), "findings": findings}
-    return render_page("settings_audit.html", title, audit=texts | parts)
+    parts = {"headings": HEADINGS, "sections": sections, "fixes": fixes_of(result), "findings": findings}
+    return render_page("settings_audit.html", title, audit=texts | parts, scope=result.scope)

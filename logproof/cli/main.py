@@ -101,6 +101,7 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
     "groups": ("groups --seeds 300", "groups /var/kafka/__consumer_offsets-13"),
     "audit": (
         "audit --bootstrap localhost:9092 --client producer.properties",
+        "audit topics.txt --client application.yml --fail-on lost-by-settings",
         "audit /copies/broker-1 /copies/broker-2 /copies/broker-3",
         "audit /var/kafka/orders-0 --html page.html",
     ),

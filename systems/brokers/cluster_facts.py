@@ -10,13 +10,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from logproof.checkers.audit.settings.cluster import ClusterFacts, Placement, TopicFacts
+from logproof.checkers.audit.settings.cluster import MIN_ISR, UNCLEAN, ClusterFacts, Placement, TopicFacts
 from logproof.systems.kafka_client.features import read_features
 from logproof.systems.kafka_client.library import Endpoint, Foreign, admin_library, connect_admin, error_of, library
 
 SECONDS: Final = 20.0
 TOPICS_AT_ONCE: Final = 500
-WANTED: Final = frozenset({"min.insync.replicas", "unclean.leader.election.enable", "remote.storage.enable"})
+WANTED: Final = frozenset({MIN_ISR, UNCLEAN, "remote.storage.enable", "redpanda.remote.read"})
 UNUSED_NAME: Final = "logproof-audit-of-settings"
 """The name of a topic that no cluster has, and for which no ACL was made."""
 DENIED: Final = "TOPIC_AUTHORIZATION_FAILED"
@@ -40,9 +40,9 @@ def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECON
             break
         except (OSError, ValueError) as error:
             problem = str(at.error(error))
-    if features is None:
-        unread.append(f"whether it has eligible leader replicas: {problem}")
-    return ClusterFacts(racks, topics, features, has_modern_groups(admin, seconds), unread)
+    return ClusterFacts(
+        racks, topics, features, has_modern_groups(admin, seconds), unread, metadata.cluster_id or "", problem
+    )
 
 
 def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds: float) -> Iterator[TopicFacts]:

@@ -23,6 +23,10 @@ Foreign = Any
 """An object of confluent-kafka, which has no types."""
 SECRET = re.compile(r"password|passphrase|secret|key\.pem|\.config$")
 """The names of settings whose values are never shown."""
+NO_GSSAPI = (
+    "GSSAPI, which is the default of sasl.mechanism, needs another build of librdkafka than that in the wheels of "
+    "confluent-kafka: install librdkafka with libsasl2, then pip install --no-binary confluent-kafka confluent-kafka"
+)
 _LOGGER = logging.getLogger("logproof.librdkafka")
 _LOGGER.addHandler(logging.NullHandler())
 _LOGGER.propagate = False
@@ -69,7 +73,8 @@ def admin_client(at: Endpoint, **more: object) -> Foreign:
     try:
         return admin_library().AdminClient(at.config() | more)
     except library().KafkaException as error:
-        raise at.error(error.args[0].str()) from None
+        text = error.args[0].str()
+        raise at.error(NO_GSSAPI if "No provider for SASL mechanism GSSAPI" in text else text) from None
 
 
 def connect_admin(at: Endpoint, seconds: float) -> tuple[Foreign, Foreign]:

@@ -45,6 +45,14 @@ LOGIN_MODULES: Final[Mapping[str, Mapping[str, str]]] = {
 }  # fmt: skip
 """For each module of JAAS, librdkafka's names of its options."""
 OPTION: Final = re.compile(r"""(\w+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))""")
+ENTRY: Final = re.compile(
+    rf"\s*([\w.$]+)\s+(?i:required|requisite|sufficient|optional)((?:\s*+{OPTION.pattern})*+)\s*;?\s*"
+)
+WITHOUT_EFFECT: Final = re.compile(
+    r"\w+ debug=.*|PlainLoginModule user_.*|OAuthBearerLoginModule extension_.*|ScramLoginModule tokenauth=false"
+    r"|Krb5LoginModule (useKeyTab|storeKey|useTicketCache|renewTicket|renewTGT|doNotPrompt|refreshKrb5Config)=.*"
+)
+"""The other options that are understood: they don't change who logs in, or are passed on in another way."""
 HOST_CHECK: Final = "ssl.endpoint.identification.algorithm"
 
 
@@ -72,11 +80,16 @@ def security_settings(properties: Properties) -> dict[str, str]:
 
 def login_of(jaas: Property) -> dict[str, str]:
     """The credentials in sasl.jaas.config."""
-    module = jaas.value.partition(" ")[0].rpartition(".")[2]
-    if module not in LOGIN_MODULES or re.search(r"\$\{\w+:[^}]*\}", jaas.value):
-        right = f"must have one of {', '.join(LOGIN_MODULES)}, with its options and without placeholders"
+    entry = ENTRY.fullmatch(jaas.value)
+    module = entry[1].rpartition(".")[2] if entry else ""
+    if entry is None or module not in LOGIN_MODULES or re.search(r"\$\{\w+:[^}]*\}", jaas.value):
+        right = f"must have one of {', '.join(LOGIN_MODULES)}, a flag like required, and options without placeholders"
         raise UserError(f"{jaas.place}: sasl.jaas.config {right}")
-    options = {name: re.sub(r"\\(.)", r"\1", "".join(forms)) for name, *forms in OPTION.findall(jaas.value)}
+    options = {name: re.sub(r"\\(.)", r"\1", "".join(forms)) for name, *forms in OPTION.findall(entry[2])}
+    for name, value in options.items():
+        if name not in LOGIN_MODULES[module] and not WITHOUT_EFFECT.fullmatch(f"{module} {name}={value}"):
+            known = ", ".join(LOGIN_MODULES[module])
+            raise UserError(f"{jaas.place}: sasl.jaas.config: librdkafka has no option {name[:40]}; it takes {known}")
     settings = {own: options[name] for name, own in LOGIN_MODULES[module].items() if name in options}
     extensions = [f"{name.partition('_')[2]}={it}" for name, it in options.items() if name.startswith("extension_")]
     return settings | ({"sasl.oauthbearer.extensions": ",".join(extensions)} if extensions else {})

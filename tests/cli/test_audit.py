@@ -64,9 +64,16 @@ def test_with_the_right_settings_a_failure_does_no_harm(tmp_path):
         ("audit --bootstrap 127.0.0.1:1 --fail-on loss", "--fail-on loss: choose from lost, repeated, reordered"),
         ("audit --bootstrap 127.0.0.1:1 --client none.properties", "none.properties: can't be read"),
         ("audit --bootstrap 127.0.0.1:1 --client sasl.password=hunter2", "sasl.password=...: put the setting into"),
+        ("audit README.md", "neither a log directory nor the output of kafka-topics"),
         ("model failure last-replica --replicas 0", "--replicas 0: must be from 1 to 100"),
     ],
 )
 def test_bad_input(arguments, message, capsys):
     assert logproof(*arguments.split())[0] == 2
     assert message in capsys.readouterr().err
+
+
+def test_gssapi_says_what_it_needs(audit, tmp_path, capsys):
+    (tmp_path / "f").write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI")
+    assert logproof(*audit, "--command-config", tmp_path / "f")[0] == 2
+    assert "needs another build of librdkafka" in capsys.readouterr().err

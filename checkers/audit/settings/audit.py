@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Final, Literal, NamedTuple
+from dataclasses import dataclass, replace
+from typing import Final, Literal, NamedTuple, cast
 
 from logproof.checkers.audit.settings.clients import Client
-from logproof.checkers.audit.settings.cluster import ClusterFacts, Placement, TopicFacts
+from logproof.checkers.audit.settings.cluster import MIN_ISR, UNCLEAN, ClusterFacts, Placement, TopicFacts
 from logproof.checkers.audit.settings.exposure import findings_for
 from logproof.checkers.audit.settings.risks import (
     FAILURES,
@@ -19,10 +19,13 @@ from logproof.checkers.audit.settings.risks import (
     failures_of,
     failures_survived,
 )
+from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.verdict import VerdictName
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
-MIN_ISR, UNCLEAN = "min.insync.replicas", "unclean.leader.election.enable"
+BY_SETTINGS: Final = "lost-by-settings"
+"""The losses that a setting can prevent, and not only eligible leader replicas."""
+FAIL_ON: Final = (*HARMS, BY_SETTINGS)
 WRITTEN_BY_BROKERS: Final = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__share_group_state"})
 """Coordinators wait for all replicas in sync, and neither repeat nor reorder what they write."""
 
@@ -38,6 +41,15 @@ class Answer(NamedTuple):
     """The same with the replicas that are in sync now. It is -1 if writes are refused."""
     racks: int | None
     """The same for racks. None unless the rack of every replica is known."""
+    is_topic_known: bool = True
+    """If not, `setup` has the best values for what the broker does not tell, and the numbers mean nothing."""
+
+    @property
+    def needs_elr(self) -> bool:
+        """Whether messages can be lost, and no setting prevents that, but only KIP-966."""
+        return bool(self.failures("lost")) and not self._replace(setup=replace(self.setup, has_elr=True)).failures(
+            "lost"
+        )
 
     def failures(self, harm: Harm) -> list[str]:
         """The failures that do a harm."""
@@ -47,7 +59,7 @@ class Answer(NamedTuple):
         """Whether a harm can happen."""
         if self.failures(harm):
             return "yes"
-        return "unknown" if harm == "lost" and not self.is_elr_known else "no"
+        return "unknown" if harm == "lost" and not (self.is_elr_known and self.is_topic_known) else "no"
 
 
 class Section(NamedTuple):
@@ -65,53 +77,84 @@ class SettingsAudit:
     clients: Sequence[Client]
     sections: Sequence[Section]
     unknown: Mapping[str, Sequence[str]]
-    """The topics without an answer, by the reason."""
+    """The topics without a whole answer, by the reason."""
     findings: Mapping[str, Sequence[str]]
     """The names of the findings that apply, by the reason."""
-    fail_on: Collection[Harm]
+    fail_on: Collection[str]
+    scope: Scope
 
-    def topics_where(self, harm: Harm, answer: str = "yes") -> set[str]:
-        """The topics that have this answer with some producer."""
+    def topics_where(self, harm: str) -> set[str]:
+        """The topics to which one of `FAIL_ON` can happen with some producer."""
         lines = (line for section in self.sections for line in section.topics.items())
-        return {name for found, names in lines if found.says(harm) == answer for name in names}
+        if harm == BY_SETTINGS:
+            return {name for found, names in lines if found.failures("lost") and not found.needs_elr for name in names}
+        return {name for found, names in lines if found.failures(cast("Harm", harm)) for name in names}
 
     @property
     def verdict(self) -> VerdictName:
         """Violated if a harm of `fail_on` can happen. It holds only if everything could be read."""
-        if any(self.topics_where(harm) for harm in self.fail_on):
-            return "violated"
-        is_complete = self.sections and not (
-            self.unknown or self.cluster.unread or self.topics_where("lost", "unknown")
-        )
-        return "holds" if is_complete else "unknown"
+        return Conclusion(self.scope, is_violated=any(map(self.topics_where, self.fail_on))).verdict
 
 
 def audit_settings(
-    cluster: ClusterFacts, clients: Sequence[Client], fail_on: Collection[Harm] = HARMS
+    cluster: ClusterFacts, clients: Sequence[Client], fail_on: Collection[str] = HARMS, files: Scope | None = None
 ) -> SettingsAudit:
-    """Judge each topic as if each of the producers wrote it."""
+    """Judge each topic as if each of the producers wrote it. `files` says what was read of the clients."""
     unknown, own, internal = defaultdict[str, list[str]](list), list[TopicFacts](), list[TopicFacts]()
     for topic in sorted(cluster.topics, key=lambda it: it.name):
-        if problem := problem_of(topic):
+        if problem := problem_of(topic, cluster):
             unknown[problem].append(topic.name)
-        else:
+        if has_replicas(topic):
             (internal if topic.name in WRITTEN_BY_BROKERS else own).append(topic)
     sections = [Section(it, answers_for(own, it.producer, cluster)) for it in clients if it.producer is not None]
     sections.append(Section(None, answers_for(internal, Producer(), cluster)))
     filled = [section for section in sections if section.topics]
-    return SettingsAudit(cluster, clients, filled, unknown, findings_for(cluster, clients), fail_on)
+    producers = sum(section.client is not None for section in filled)
+    examined = (Examined(len(own) + len(internal), "topic"), Examined(producers, "producer"))
+    scope = Scope(examined, tuple(not_examined(cluster, unknown, fail_on))) + (files or Scope())
+    return SettingsAudit(cluster, clients, filled, unknown, findings_for(cluster, clients), fail_on, scope)
 
 
-def problem_of(topic: TopicFacts) -> str:
-    """Why a topic can't be judged; or nothing."""
+def not_examined(
+    cluster: ClusterFacts, unknown: Mapping[str, Sequence[str]], fail_on: Collection[str]
+) -> Iterator[NotExamined]:
+    """What is not known of the cluster. Its settings decide only whether messages are lost."""
+    rule = "" if {"lost", BY_SETTINGS} & set(fail_on) else "--fail-on leaves losses out"
+    judged = {topic.name for topic in cluster.topics if has_replicas(topic)}
+    yield from (NotExamined(name, why, rule * (name in judged)) for why, names in unknown.items() for name in names)
+    yield from (
+        NotExamined(*text.split(": ", 1)) if ": " in text else NotExamined(text, "unread") for text in cluster.unread
+    )
+    if not judged:
+        yield NotExamined("any topic", "none was found")
+    if cluster.has_elr is None and (cluster.is_kafka or not unknown):
+        rule = "" if "lost" in fail_on else "--fail-on leaves out what only they prevent"
+        why = cluster.features_problem or "add the output of kafka-features describe"
+        yield NotExamined("whether the cluster has eligible leader replicas", why, rule)
+
+
+def has_replicas(topic: TopicFacts) -> bool:
+    """Whether they are known for all its partitions."""
+    return bool(topic.partitions) and all(it.replicas for it in topic.partitions)
+
+
+def problem_of(topic: TopicFacts, cluster: ClusterFacts) -> str:
+    """Why not all is known of a topic; or nothing."""
     if topic.problem:
         return topic.problem
-    if not topic.partitions or not all(it.replicas for it in topic.partitions):
+    if not has_replicas(topic):
         return "the broker does not tell the replicas"
-    min_isr = topic.config.get(MIN_ISR, "")
-    if not min_isr.isdecimal() or int(min_isr) < 1:
+    if min_isr_of(topic) is None:
         return f"the broker does not tell {MIN_ISR}"
-    return "" if topic.config.get(UNCLEAN, "").lower() in ("true", "false") else f"the broker does not tell {UNCLEAN}"
+    if topic.config.get(UNCLEAN, "").lower() not in ("true", "false"):
+        return f"the broker does not tell {UNCLEAN}"
+    return "" if cluster.is_kafka else "the broker is not Apache Kafka, and replicates by other rules"
+
+
+def min_isr_of(topic: TopicFacts) -> int | None:
+    """Its min.insync.replicas, if the broker tells that."""
+    text = topic.config.get(MIN_ISR, "")
+    return int(text) if text.isdecimal() and len(text) < 11 and int(text) > 0 else None
 
 
 def answers_for(topics: Sequence[TopicFacts], producer: Producer, cluster: ClusterFacts) -> dict[Answer, list[str]]:
@@ -128,9 +171,10 @@ def answers_of(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -> 
     by_size = defaultdict[int, list[Placement]](list)
     for partition in topic.partitions:
         by_size[len(partition.replicas)].append(partition)
-    is_unclean = topic.config[UNCLEAN].lower() == "true"
+    is_unclean = cluster.is_kafka and topic.config.get(UNCLEAN, "").lower() == "true"
+    min_isr = (cluster.is_kafka and min_isr_of(topic)) or 2
     for replicas, partitions in sorted(by_size.items()):
-        setup = Setup(replicas, int(topic.config[MIN_ISR]), is_unclean, cluster.has_elr is not False, producer)
+        setup = Setup(replicas, min_isr, is_unclean, cluster.has_elr is not False, producer)
         needed = setup.needed_for_write
         racks = {tuple(map(cluster.racks.get, partition.replicas)) for partition in partitions}
         yield Answer(
@@ -139,4 +183,5 @@ def answers_of(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -> 
             replicas - needed,
             max(min(len(partition.isr) for partition in partitions) - needed, -1),
             min(failures_survived(it, needed) for it in racks) if all(map(all, racks)) else None,
+            is_topic_known=not problem_of(topic, cluster),
         )

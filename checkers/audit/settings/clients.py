@@ -1,15 +1,14 @@
 """What a client does with the settings of its file, and with the defaults of its library.
 
-Source: ProducerConfig of Apache Kafka 4.4.0 and 2.8.2; the table of properties of librdkafka 2.16; KafkaProducer of
-kafka-python 3.0 and 2.3; AIOKafkaProducer and Sender of aiokafka 0.15.
-Left out: frameworks with names and defaults of their own, such as Spring, Kafka Connect and Kafka Streams.
+Source: ProducerConfig of Apache Kafka 4.4.0, 3.9.0, 3.1.0, 3.0.0 and 2.8.2; the table of properties of librdkafka 2.16;
+KafkaProducer of kafka-python 3.0, 2.3 and 2.1; AIOKafkaProducer and Sender of aiokafka 0.15.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final, Literal
 
@@ -27,7 +26,7 @@ IN_FLIGHT_MAX: Final = 5
 
 @dataclass(frozen=True, slots=True)
 class Library:
-    """The defaults of a client library. All of them retry by default, and allow five or more requests in flight."""
+    """The defaults of a client library. All of them allow five or more requests in flight."""
 
     acks: Acks
     is_idempotent: bool
@@ -35,21 +34,32 @@ class Library:
     """Java's name for each of its settings that is judged."""
     pipelines: Literal["always", "never", "unless limited"] = "unless limited"
     """librdkafka prepares the next request before it has the answer, so this overtakes a retry even with a limit."""
+    retries: Literal["always", "by default", "if asked"] = "by default"
+    """librdkafka does not count a retry after NOT_LEADER_OR_FOLLOWER, though the batch may have been written."""
+    gives_up_idempotence: bool = True
+    """Whether it starts without the idempotence that it has by default if too many requests may be in flight."""
 
 
 JAVA_NAMES: Final = {name: name for name in JUDGED}
 PYTHON_NAMES: Final = {name.replace(".", "_"): name for name in JUDGED}
 ALIASES: Final = {"request.required.acks": ACKS, "message.send.max.retries": RETRIES, "max.in.flight": IN_FLIGHT}
 AIOKAFKA_NAMES: Final = {name: java for name, java in PYTHON_NAMES.items() if java not in (RETRIES, IN_FLIGHT)}
+OLD_PYTHON_NAMES: Final = {name: java for name, java in PYTHON_NAMES.items() if java in (ACKS, RETRIES, IN_FLIGHT)}
 LIBRARIES: Final[Mapping[str, Library]] = {
-    "java": Library("all", is_idempotent=True, names=JAVA_NAMES),
+    "java": Library("all", is_idempotent=True, names=JAVA_NAMES, gives_up_idempotence=False),
+    "java-3": Library("all", is_idempotent=True, names=JAVA_NAMES),
+    "java-3.0.0": Library("all", is_idempotent=False, names=JAVA_NAMES),
     "java-2": Library("1", is_idempotent=False, names=JAVA_NAMES),
-    "librdkafka": Library("all", is_idempotent=False, names=JAVA_NAMES | ALIASES, pipelines="always"),
+    "librdkafka": Library("all", is_idempotent=False, names=JAVA_NAMES | ALIASES, pipelines="always", retries="always"),
     "kafka-python": Library("all", is_idempotent=True, names=PYTHON_NAMES),
     "kafka-python-2": Library("1", is_idempotent=False, names=PYTHON_NAMES),
+    "kafka-python-2.1": Library("1", is_idempotent=False, names=OLD_PYTHON_NAMES, retries="if asked"),
     "aiokafka": Library("1", is_idempotent=False, names=AIOKAFKA_NAMES, pipelines="never"),
 }
-OTHER_NAMES: Final = {"confluent-kafka": "librdkafka", "kcat": "librdkafka"}
+OTHER_NAMES: Final = {
+    "confluent-kafka": "librdkafka", "kcat": "librdkafka", "java-4": "java", "java-3.1.0": "java-3.0.0",
+    "kafka-python-2.0": "kafka-python-2.1", "kafka-python-1": "kafka-python-2.1",
+}  # fmt: skip
 
 OF_JAVA: Final = re.compile(
     r"(key|value)\.(de)?serializer|sasl\.jaas\.config|ssl\.truststore\..*|ssl\.keystore\.(type|key|certificate\.chain)"
@@ -62,6 +72,7 @@ OF_LIBRDKAFKA: Final = re.compile(
 )
 OF_PYTHON: Final = re.compile(r"(bootstrap|enable|security|sasl|ssl|max|transactional|linger|client|group)_[a-z_]+")
 OF_CONSUMERS: Final = re.compile(r"group\.(id|protocol|instance\.id)|(key|value)\.deserializer|auto\.offset\.reset")
+OF_PRODUCERS: Final = re.compile(r".*[._]serializer|linger[._]ms|batch[._]size|compression[._]type|buffer[._]memory")
 OF_ANY_CLIENT: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
 LOOKS_JUDGED: Final = re.compile(
     r"(^|\.)(acks|idempoten(ce|t)|max\.in\.flight|transaction(al)?\.id)(\.|$)|(^|producer\.|kafka\.|send\.max\.)retries$"
@@ -84,6 +95,11 @@ class Client:
     is_transactional: bool = False
     in_flight: int = IN_FLIGHT_MAX
     properties: Properties = field(default_factory=dict, repr=False)
+    framework: str = ""
+    prefix: str = ""
+    """What stands before the names of its library in the file of its framework."""
+    has_no_retries: bool = False
+    """Whether it has retries=0, with which it can't be idempotent."""
 
     def value(self, name: str) -> str:
         """A setting by Java's name, in lower case. Empty if the file lacks it."""
@@ -91,26 +107,8 @@ class Client:
         return "" if found is None else found.value.lower()
 
     def own_name(self, name: str) -> str:
-        """What its library calls a setting of producers."""
-        return next((own for own, java in LIBRARIES[self.library].names.items() if java == name), name)
-
-
-def read_client(argument: str) -> Client:
-    """The client of an argument FILE, LIBRARY:FILE or LIBRARY. Raises UserError."""
-    if "=" in argument and not Path(argument.rpartition(":")[2]).is_file():
-        raise UserError(f"--client {argument.partition('=')[0]}=...: put the setting into a file, and name the file")
-    prefix, colon, rest = argument.partition(":")
-    library = OTHER_NAMES.get(prefix, prefix)
-    if library in LIBRARIES and not colon:
-        return client_of(f"the defaults of {argument}", library, {})
-    if library not in LIBRARIES and not Path(argument).exists() and re.fullmatch(r"[\w-]{2,}", prefix):
-        raise UserError(f"--client {prefix}: is neither a file nor one of the libraries {', '.join(LIBRARIES)}")
-    path = Path(rest if library in LIBRARIES else argument)
-    named = library if library in LIBRARIES else None
-    properties, told = read_properties(path, named)
-    if named is None and told == "kafka-python":
-        raise UserError(f"{path}: has Python's names; say whose: kafka-python:{path} or aiokafka:{path}")
-    return client_of(str(path), told, properties)
+        """What its library or its framework calls a setting of producers."""
+        return self.prefix + next((own for own, java in LIBRARIES[self.library].names.items() if java == name), name)
 
 
 def read_properties(path: Path, library: str | None = None) -> tuple[Properties, str | None]:
@@ -128,24 +126,36 @@ def read_properties(path: Path, library: str | None = None) -> tuple[Properties,
     return properties if is_java else parse_properties(text, str(path), has_escapes=False), library
 
 
-def client_of(name: str, library: str | None, properties: Properties) -> Client:
+def client_of(name: str, library: str | None, properties: Properties, *, is_producer: bool | None = None) -> Client:
     """A client with these settings. Java's is assumed if the library is not known. Raises UserError."""
     is_assumed, library = library is None, library or "java"
     given = judged_settings(properties, library)
     is_consumer = any(OF_CONSUMERS.fullmatch(key.replace("_", ".")) for key in properties)
-    if is_consumer and not given and not any(key.endswith((".serializer", "_serializer")) for key in properties):
+    if is_producer is None:
+        is_producer = not is_consumer or bool(given) or any(map(OF_PRODUCERS.fullmatch, properties))
+    if not is_producer:
         return Client(name, library, is_assumed, None, properties=properties)
     in_flight = count_of(given.get(IN_FLIGHT), least=1, default=IN_FLIGHT_MAX)
     producer = producer_of(given, LIBRARIES[library], in_flight)
-    return Client(name, library, is_assumed, producer, TRANSACTIONAL_ID in given, in_flight, properties)
+    client = Client(name, library, is_assumed, producer, TRANSACTIONAL_ID in given, in_flight, properties)
+    return replace(client, has_no_retries=not retries_of(given, LIBRARIES[library]))
+
+
+def looks_judged(name: str) -> bool:
+    """Whether a name has the words of a setting that decides the answers, however they are joined."""
+    return bool(LOOKS_JUDGED.search(".".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)).lower()))
+
+
+def retries_of(given: Properties, library: Library) -> int:
+    """How often it sends a batch again; 1 stands for any default above 0."""
+    return count_of(given.get(RETRIES), least=0, default=int(library.retries != "if asked"))
 
 
 def judged_settings(properties: Properties, library: str) -> Properties:
     """The settings that decide the answers, by Java's names. One that only looks like them is refused, not ignored."""
     names = LIBRARIES[library].names
     for key, found in properties.items():
-        words = re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", key)
-        if key not in names and LOOKS_JUDGED.search(".".join(words).lower()):
+        if key not in names and looks_judged(key):
             shown = key if re.fullmatch(r"[\w.\"'{-]{1,100}", key) else "this"
             raise UserError(f"{found.place}: {shown} is no setting of {library}; its names are {', '.join(names)}")
     return {names[key]: it for key, it in properties.items() if key in names and (it.value or "transaction" not in key)}
@@ -154,16 +164,25 @@ def judged_settings(properties: Properties, library: str) -> Properties:
 def producer_of(given: Properties, library: Library, in_flight: int) -> Producer:
     """What a library makes of settings. A conflict switches idempotence off, unless that was asked for."""
     acks, asked = choice_of(given.get(ACKS), ACKS), choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
-    does_retry = count_of(given.get(RETRIES), least=0, default=1) > 0
+    does_retry = retries_of(given, library) > 0
     conflicts = {ACKS: acks in ("0", "1"), RETRIES: not does_retry, IN_FLIGHT: in_flight > IN_FLIGHT_MAX}
     is_needed = asked is True or TRANSACTIONAL_ID in given
     for name, is_conflict in (conflicts | {IDEMPOTENCE: asked is False}).items():
         if is_needed and is_conflict:
             given[name].refuse("a producer with idempotence or transactions does not start with this")
+    if conflicts[IN_FLIGHT] and asked is None and not library.gives_up_idempotence:
+        given[IN_FLIGHT].refuse(
+            "the producer of Kafka 4 does not start with this; for Kafka 3, use --client java-3:FILE"
+        )
     is_idempotent = is_needed or (library.is_idempotent and asked is None and not any(conflicts.values()))
     is_pipelined = library.pipelines == "always" or (library.pipelines != "never" and in_flight > 1)
     default: Acks = "all" if is_idempotent else library.acks
-    return Producer(acks if isinstance(acks, str) else default, is_idempotent, does_retry, is_pipelined)
+    return Producer(
+        acks if isinstance(acks, str) else default,
+        is_idempotent,
+        does_retry or library.retries == "always",
+        is_pipelined,
+    )
 
 
 def choice_of(found: Property | None, name: str) -> Acks | bool | None:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Final, NamedTuple
 
 ELR_FEATURE: Final = "eligible.leader.replicas.version"
+MIN_ISR, UNCLEAN = "min.insync.replicas", "unclean.leader.election.enable"
 
 
 class Placement(NamedTuple):
@@ -26,7 +28,7 @@ class TopicFacts:
     problem: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ClusterFacts:
     """The topics of a cluster, and what else decides their answers."""
 
@@ -38,9 +40,20 @@ class ClusterFacts:
     has_modern_groups: bool = False
     """Whether a group was seen that has the protocol of KIP-848."""
     unread: Sequence[str] = ()
-    """What could not be read beside the settings of these topics, and why."""
+    """What could not be read beside the settings of these topics, each as "WHAT: WHY"."""
+    cluster_id: str = ""
+    features_problem: str = ""
+    """Why the features could not be read."""
+
+    @cached_property
+    def is_kafka(self) -> bool:
+        """Whether the brokers are known to be Apache Kafka's, by what they tell. Others replicate in other ways."""
+        configs = [topic.config for topic in self.topics]
+        if self.cluster_id.startswith("redpanda") or any(name.startswith("redpanda.") for it in configs for name in it):
+            return False
+        return bool(self.features) or any(it.get(MIN_ISR) for it in configs)
 
     @property
     def has_elr(self) -> bool | None:
         """Whether it has eligible leader replicas (KIP-966)."""
-        return None if self.features is None else self.features.get(ELR_FEATURE, 0) > 0
+        return None if self.features is None or not self.is_kafka else self.features.get(ELR_FEATURE, 0) > 0

@@ -101,9 +101,15 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "tiered storage": (lambda it: it.has_setting("remote.storage.enable"), ("orphaned-remote-data",)),
 }  # fmt: skip
 """For each feature, whether it is in use, and the findings that need it."""
+OF_CLIENTS: Final = ("transactions of aiokafka", "transactions of kafka-python", "consumers of kafka-python")
+"""The features whose findings are in a client alone, so that they apply with any broker."""
 
 
 def findings_for(cluster: ClusterFacts, clients: Sequence[Client]) -> dict[str, tuple[str, ...]]:
     """The names of the findings that apply, by the feature that they need."""
     usage = Usage(cluster, clients)
-    return {feature: names for feature, (is_used, names) in CONDITIONS.items() if is_used(usage)}
+    return {
+        feature: names
+        for feature, (is_used, names) in CONDITIONS.items()
+        if is_used(usage) and (cluster.is_kafka or feature in OF_CLIENTS)
+    }

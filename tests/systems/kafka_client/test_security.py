@@ -27,6 +27,10 @@ PEM = "-----BEGIN CERTIFICATE-----\nAAAABBBB\n-----END CERTIFICATE-----\n"
             | {"sasl.oauthbearer.token.endpoint.url": "u", "sasl.oauthbearer.method": "oidc"},
         ),
         (
+            JAAS + 'plain.PlainLoginModule\trequired\\n username = "a"\tpassword="b" ;',
+            SASL | {"sasl.username": "a", "sasl.password": "b"},
+        ),
+        (
             "security_protocol=SASL_PLAINTEXT\nsasl.mechanisms=plain\nsasl_plain_password=p",
             SASL | {"sasl.mechanism": "PLAIN", "sasl.password": "p"},
         ),
@@ -48,6 +52,8 @@ def test_translations(text, expected):
     [
         (JAAS + 'IAMLoginModule required password="hunter2";', "line 2: sasl.jaas.config must have one of"),
         (JAAS + 'PlainLoginModule required password="${file:hunter2}";', "without placeholders"),
+        (JAAS + 'ScramLoginModule required password="hunter2" tokenauth=true;', "has no option tokenauth"),
+        (JAAS + 'PlainLoginModule required password="a" hunter2";', "must have one of"),
         ("sasl.mechanism=AWS_MSK_IAM sasl.password=hunter2", r"sasl.mechanism=AWS_MSK_IAM\.\.\.: logproof can connect"),
         ("security.protocol=SSL\nssl.truststore.location=none\nssl.truststore.password=hunter2", "line 2: .* be read"),
         ("security.protocol=SSL\nssl.keystore.location={file}\nssl.keystore.password=hunter2", "neither JKS"),

@@ -92,7 +92,7 @@ def test_what_was_not_read_is_unknown(facts):
     [
         (cluster(topic("t", unclean="true")), "acks=all", "overlooked-truncation"),
         (cluster(), "max.in.flight.requests.per.connection=2", "suspended-producer"),
-        (cluster(features={}), "transactional.id=t", "delayed-marker"),
+        (cluster(topic("t"), features={}), "transactional.id=t", "delayed-marker"),
         (cluster(), "group.id=g\ngroup.protocol=CONSUMER", "expired-offsets"),
         (cluster(topic("__share_group_state")), "acks=all", "share-group-start"),
     ],
@@ -121,3 +121,43 @@ def test_names_from_a_cluster_stay_text():
     result = audit_settings(cluster(topic("<b>\x1b[2J", (0,)), TopicFacts("<b>\x1b", problem="<b>")), [JAVA])
     assert "\x1b" not in "".join(lines_of(result, 120))
     assert "<b>" not in as_page(result)
+
+
+def test_what_a_setting_can_fix_is_told_from_what_only_eligible_leader_replicas_prevent():
+    def first_line(facts, client=JAVA, fail_on=("lost",)):
+        return next(lines_of(audit_settings(cluster(facts, features={}), [client], fail_on), 120))
+
+    careless = client_of("f", "java", parse_properties("acks=0", "f"))
+    assert first_line(topic("t")) == (
+        "violated: the settings of 1 topic are right; 1 can lose some only for lack of eligible leader replicas"
+    )
+    assert first_line(topic("t", (0,)), careless) == "violated: of 1 topic, 1 can lose acknowledged messages"
+    assert first_line(topic("t"), fail_on=["lost-by-settings"]).startswith("holds")
+    assert first_line(topic("t", min_isr="1"), fail_on=["lost-by-settings"]).startswith("violated")
+
+
+def test_the_fix_comes_before_the_risks():
+    result = audit_settings(cluster(topic("t", min_isr="1")), [JAVA])
+    for text in ("\n".join(lines_of(result, 120)), as_page(result)):
+        assert text.index("Set for the topic t: min.insync.replicas=2") < text.index("last-replica")
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        cluster(topic("t", min_isr="", unclean=""), features={}),
+        cluster(topic("t"), features={}, cluster_id="redpanda.1"),
+        cluster(replace(topic("t"), config={}, problem="no rights"), features={}),
+    ],
+)
+def test_without_a_min_isr_the_producer_is_still_judged_and_no_bug_of_kafka_is_named(facts):
+    found = as_json(audit_settings(facts, [client_of("f", "java-2", {})]))
+    assert (found["verdict"], found["findings"]) == ("violated", [])
+    assert found["answers"][0]["set"] == {"producer": ["acks=all", "enable.idempotence=true"]}
+    assert (audit_settings(facts, [JAVA]).verdict, answers(facts)[0]["lost"]) == ("unknown", "unknown")
+    assert audit_settings(facts, [JAVA], ["repeated"]).verdict == "holds"
+
+
+def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
+    (found,) = answers(cluster(topic("t")), client_of("f", "librdkafka", parse_properties("retries=0", "f")))
+    assert (found["repeated"], found["set"]) == ("yes", {"producer": ["enable.idempotence=true", "retries=2147483647"]})

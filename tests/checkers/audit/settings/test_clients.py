@@ -10,11 +10,12 @@ import aiokafka
 import confluent_kafka
 import pytest
 
-from logproof.checkers.audit.settings.clients import client_of, read_client
+from logproof.checkers.audit.settings.client_files import read_clients
+from logproof.checkers.audit.settings.clients import client_of
 from logproof.checkers.audit.settings.properties import parse_properties
 from logproof.checkers.audit.settings.risks import Producer
 from logproof.checkers.verdict import UserError
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.brokers.kafka_install import VERSION, installed_jars, java
 
 CHOICES = {
     "acks": (1, "all"),
@@ -69,7 +70,7 @@ def in_python(settings):
 
 def read(tmp_path, text, library=""):
     (tmp_path / "f").write_text(text)
-    return read_client(f"{library}{tmp_path / 'f'}")
+    return read_clients(f"{library}{tmp_path / 'f'}")[0][0]
 
 
 @pytest.mark.parametrize(
@@ -82,6 +83,10 @@ def read(tmp_path, text, library=""):
         ("acks=1\nrequest.required.acks=-1\nacks=0", "", ("librdkafka", Producer("0", is_idempotent=False))),
         ("max.in.flight=1", "confluent-kafka:", ("librdkafka", Producer(is_idempotent=False))),
         ("enable_idempotence=True", "kafka-python-2:", ("kafka-python-2", Producer())),
+        ("retries=0", "librdkafka:", ("librdkafka", Producer(is_idempotent=False))),
+        ("linger.ms=1", "java-3.1.0:", ("java-3.0.0", Producer(is_idempotent=False))),
+        ("max.in.flight.requests.per.connection=6", "java-3:", ("java-3", Producer(is_idempotent=False))),
+        ("linger_ms=1", "kafka-python-2.0:", ("kafka-python-2.1", Producer("1", False, False))),  # noqa: FBT003
         ("linger_ms=1", "aiokafka:", ("aiokafka", Producer("1", is_idempotent=False, is_pipelined=False))),
         ("group.id=g\nmax.retries=3\ncallbacks=1", "", ("java", None)),
     ],
@@ -98,11 +103,12 @@ def test_files(tmp_path, text, library, expected):
         ("acks=${ACKS}", "", r"acks=\${ACKS}: must be"),
         ("a.b=1\nretries=-1", "", "line 2: retries=-1: must be a whole number"),
         ("acks=1\nenable.idempotence=true", "", "line 1: acks=1: a producer with idempotence"),
-        ("spring.kafka.producer.acks=1", "", "spring.kafka.producer.acks is no setting of java"),
+        ("linger.ms=1\nproducer.acks=1", "", "producer.acks is no setting of java"),
+        ("max.in.flight.requests.per.connection=6", "", "the producer of Kafka 4 does not start"),
         ("linger.ms=1\nKAFKA_PRODUCER_ACKS=1", "", "KAFKA_PRODUCER_ACKS is no setting"),
         ("linger.ms=1\nEnableIdempotence=false", "", "EnableIdempotence is no setting"),
         ("request.required.acks=1", "java:", "is no setting of java"),
-        ('{"acks": 1}', "", "has no setting of a Kafka client"),
+        ('{"acks": 1}', "", "is JSON"),
         ("", "", "has no setting of a Kafka client"),
         ("linger_ms=1", "", "say whose"),
         ("sasl.username=a\nbuffer.memory=1", "", "has names of java and of librdkafka"),
@@ -162,12 +168,11 @@ def test_librdkafka_repeats_by_default_and_reorders_even_with_one_request_in_fli
 
 
 @pytest.mark.real
-def test_java_agrees(tmp_path):
+@pytest.mark.parametrize(("library", "version"), [("java", VERSION), ("java-3", "3.9.0")])
+def test_java_agrees(tmp_path, library, version):
     (tmp_path / "Configure.java").write_text(CONFIGURE)
-    command = [java(), "-cp", f"{installed_jars()}/*", "Configure.java", *map(text_of, COMBINATIONS)]
+    command = [java(), "-cp", f"{installed_jars(version)}/*", "Configure.java", *map(text_of, COMBINATIONS)]
     lines = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout.splitlines()  # noqa: S603
     for settings, line in zip(COMBINATIONS, lines, strict=True):
-        found = acks_and_idempotence("java", settings)
-        is_too_many = settings.get("max.in.flight.requests.per.connection") == 6  # Kafka 3 starts without idempotence
-        if not (is_too_many and line == "refused" and found and not found[1]):
-            assert line == ("refused" if found is None else f"{found[0]} {found[1]}".lower()), settings
+        found = acks_and_idempotence(library, settings)
+        assert line == ("refused" if found is None else f"{found[0]} {found[1]}".lower()), settings

@@ -1,0 +1,128 @@
+"""Reads the output of `kafka-topics --describe`, and that of `kafka-features describe`, in place of a cluster.
+
+    Topic: orders <TAB> TopicId: ... <TAB> PartitionCount: 1 <TAB> ReplicationFactor: 3 <TAB> Configs: segment.ms=9
+    <TAB> Topic: orders <TAB> Partition: 0 <TAB> Leader: 1 <TAB> Replicas: 1,2,0 <TAB> Isr: 1,2 <TAB> Elr: N/A
+    Feature: metadata.version <TAB> ... <TAB> FinalizedVersionLevel: 4.0-IV3 <TAB> Epoch: 7
+
+The tool prints every setting that a topic or its broker has set, so one that is missing has Kafka's default. With
+--zookeeper it knew only those of the topic; the versions that mostly ran so put no space behind "PartitionCount:".
+
+Source: Apache Kafka's TopicCommand and FeatureCommand.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+from logproof.checkers.audit.settings.cluster import ELR_FEATURE, MIN_ISR, UNCLEAN, ClusterFacts, Placement, TopicFacts
+from logproof.checkers.files.decompress import numbered_lines, read_chunks
+from logproof.checkers.verdict import UserError
+
+BYTES_MAX: Final = 1 << 30
+IDS: Final = r"(?:[0-9]{1,10}(?:,[0-9]{1,10})*)?"
+TOPIC: Final = re.compile(
+    r"Topic: ?([\w.-]+)\s+(?:TopicId: ?\S+\s+)?PartitionCount:( ?)([0-9]{1,9})\s+ReplicationFactor: ?([0-9]{1,5})\s+"
+    r"Configs: ?(\S*=.*?)?(?:\s*MarkedForDeletion: ?true)?"
+)
+PARTITION: Final = re.compile(
+    rf"Topic: ?([\w.-]+)\s+(?:TopicId: ?\S+\s+)?Partition: ?([0-9]{{1,9}})\s+Leader: ?(-?[0-9]+|none)\s+"
+    rf"Replicas: ?({IDS})\s+Isr: ?({IDS})((?:\s*[A-Z][A-Za-z ]*: ?(?:N/A|true|{IDS}))*)"
+)
+FEATURE: Final = re.compile(r"Feature: ([\w.]+)\s.*FinalizedVersionLevel: (\S+)\s+Epoch: \S+")
+SETTING: Final = re.compile(r"(?:^|,)([a-z][\w.]*)=([^,]*)")
+CHATTER: Final = re.compile(r"```\w*|.*kafka-(topics|features).*|\[.*\] (INFO|WARN) .*|SLF4J.*|log4j:.*|.*[$#>%]")
+"""Commands, prompts, fences and loggers, which are copied with the output."""
+DEFAULTS: Final = {MIN_ISR: "1", UNCLEAN: "false"}
+
+
+@dataclass
+class Described:
+    """What the lines say of a topic."""
+
+    count: int | None = None
+    replicas: int = 0
+    config: dict[str, str] = field(default_factory=dict)
+    partitions: dict[int, Placement] = field(default_factory=dict)
+
+
+class Reader:
+    """Collects the lines of all files."""
+
+    def __init__(self) -> None:
+        self.topics: dict[str, Described] = {}
+        self.features: dict[str, int] = {}
+        self.has_elr: set[bool] = set()
+        self.unread: list[str] = []
+        self._last: Described | None = None
+
+    def add(self, place: str, text: str) -> bool:
+        """Read a line. Returns whether it is one of the tools'."""
+        last, self._last = self._last, None
+        if found := TOPIC.fullmatch(text):
+            self._add_topic(place, found)
+        elif found := PARTITION.fullmatch(text):
+            self._add_partition(found)
+        elif found := FEATURE.fullmatch(text):
+            self.features[found[1]] = int(found[2]) if found[2].isdecimal() else 1
+        elif not CHATTER.fullmatch(text):
+            self.unread.append(f"{place}: it is no line of kafka-topics --describe")
+            if last is not None:  # the terminal may have broken the line of its settings
+                last.config.clear()
+        return found is not None
+
+    def _add_topic(self, place: str, found: re.Match[str]) -> None:
+        config = dict(SETTING.findall(found[5] or ""))
+        config = config if not found[2] or any(name.startswith("redpanda.") for name in config) else DEFAULTS | config
+        topic = self._last = self.topics.setdefault(found[1], Described())
+        if topic.count is not None and (topic.count, topic.replicas, topic.config) != (
+            int(found[3]),
+            int(found[4]),
+            config,
+        ):
+            raise UserError(f"{place}: describes {found[1]} again, in another way; give one state of one cluster")
+        topic.count, topic.replicas, topic.config = int(found[3]), int(found[4]), config
+
+    def _add_partition(self, found: re.Match[str]) -> None:
+        others = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", found[6]))
+        absent = ids_in(others.get("Adding Replicas", "")) + ids_in(others.get("Observers", ""))
+        replicas = tuple(broker for broker in ids_in(found[4]) if broker not in absent)
+        isr = () if found[3] in ("none", "-1") else ids_in(found[5])
+        self.topics.setdefault(found[1], Described()).partitions[int(found[2])] = Placement(replicas, isr)
+        if others.get("Elr"):
+            self.has_elr.add(others["Elr"] != "N/A")
+
+
+def ids_in(text: str) -> tuple[int, ...]:
+    """The brokers in a list."""
+    return tuple(map(int, re.findall(r"[0-9]+", text)))
+
+
+def read_described(paths: Sequence[Path], names: Sequence[str] = ()) -> ClusterFacts:
+    """All topics of some files, or the named ones. Raises UserError if a file is no such output."""
+    reader = Reader()
+    for path in paths:
+        lines = numbered_lines(read_chunks(path, BYTES_MAX), str(path))
+        texts = ((number, data.decode("utf-8", "replace").replace("\xa0", " ").strip()) for number, data in lines)
+        if not sum(reader.add(f"{path}, line {number}", text) for number, text in texts if text):
+            raise UserError(
+                f"{path}: is neither a log directory nor the output of kafka-topics --describe; for the settings of a "
+                "client, use --client"
+            )
+    topics, unread = [], reader.unread
+    for name in dict.fromkeys(names or reader.topics):
+        topic = reader.topics.get(name, Described())
+        problem = "no line has its settings" * (topic.count is None)
+        topics.append(TopicFacts(name, list(topic.partitions.values()), topic.config, problem))
+        if topic.count is not None and len(topic.partitions) != topic.count:
+            unread.append(f"the partitions of {name}: it has {topic.count}, and {len(topic.partitions)} are described")
+        if any(len(it.replicas) < topic.replicas for it in topic.partitions.values()):
+            unread.append(f"the replicas of {name}: a line has fewer than {topic.replicas}")
+    brokers = sorted({broker for topic in topics for it in topic.partitions for broker in it.replicas})
+    features = reader.features if {ELR_FEATURE, "metadata.version"} & reader.features.keys() else None
+    if features is None and len(reader.has_elr) == 1:
+        features = {ELR_FEATURE: int(True in reader.has_elr)}
+    return ClusterFacts(dict.fromkeys(brokers), topics, features, unread=unread)

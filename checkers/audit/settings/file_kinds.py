@@ -1,0 +1,87 @@
+"""Tells what a file of settings is for. Only a file that is known to be a client's or a framework's is judged."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from logproof.checkers.audit.settings.properties import Properties, parse_properties, read_text
+from logproof.checkers.verdict import UserError
+
+SPRING, QUARKUS, CONNECT, STREAMS, PLAIN = "Spring Boot", "Quarkus", "Kafka Connect", "Kafka Streams", "a client"
+KINDS: Final[Mapping[str, str]] = {
+    "a Compose file": r"services\.[^.]+\.(image|build|environment|ports)\b.*",
+    "a manifest of Kubernetes": r"apiVersion",
+    "the file of Spring Cloud Stream, whose binders have defaults of their own": r"spring\.cloud\.stream\..*",
+    SPRING: r"(?i:spring\.kafka\..*)",
+    QUARKUS: r"(%[^.]+\.)?(mp\.messaging|(quarkus\.)?kafka-streams)\..*",
+    "the file of a broker": r"(broker|node)\.id|process\.roles|log\.dirs?|zookeeper\.connect|advertised\.listeners"
+    r"|controller\.quorum\..*|num\.(network|io)\.threads|default\.replication\.factor|log\.retention\..*",
+    "the file of a connector, not of its worker": r"connector\.class",
+    "the file of MirrorMaker": r"clusters|.*->.*",
+    "the file of one of Confluent's servers": r"kafkastore\..*|ksql\..*",
+    "an INI file, whose sections may be for several clients": r"\[[\w. -]+\]",
+    CONNECT: r"offset\.storage\..*|(config|status)\.storage\.topic|(key|value)\.converter|plugin\.path",
+    STREAMS: r"application\.id|processing\.guarantee|default\.(key|value)\.serde|num\.stream\.threads",
+    "a file of Spring Boot without a setting of spring.kafka": r"spring\..*",
+    "a file of Quarkus without a channel of mp.messaging": r"(%[^.]+\.)?quarkus\..*",
+}
+"""The names that give each kind away. The first kind that fits counts."""
+JUDGED_KINDS: Final = (SPRING, QUARKUS, CONNECT, STREAMS)
+OF_CLIENTS: Final = re.compile(
+    r"acks|retries|debug|partitioner(\..*)?|(bootstrap|sasl|ssl|security|client|group|fetch|metadata|reconnect|socket"
+    r"|compression|batch|linger|buffer|queue|queued|transactional|transaction|delivery|request|retry|heartbeat|session"
+    r"|metrics?|interceptor|isolation|partition\.assignment|connections|receive\.buffer|send\.buffer|api\.version"
+    r"|auto\.(offset|commit)|enable|max\.(block|poll|request|in|partition)|message\.(send|timeout|max))\.[a-z.]+"
+    r"|(key|value)\.(de)?serializer|(check\.crcs|allow\.auto\.create\.topics|schema\.registry\..*|basic\.auth\..*)"
+)
+"""The names of settings of the libraries, with dots in place of Python's underscores."""
+NESTED: Final = re.compile(
+    r"""^( *)["'%\w.-]+:[ \t]*(?:#.*)?\n(?:\s*#.*\n|[ \t]*\n)*\1(?: +["'\w.-]+:|\ *- )""", re.MULTILINE
+)
+NEXT_DOCUMENT: Final = re.compile(r"^[#!]---[ \t]*$", re.MULTILINE)
+
+
+def read_documents(path: Path) -> list[Properties]:
+    """The settings of each document in a file of YAML or of properties. Raises UserError."""
+    text = read_text(path).replace("\r\n", "\n")
+    if text.lstrip()[:1] in ("{", "<"):
+        raise UserError(f"{path}: is {'XML' if text.lstrip()[0] == '<' else 'JSON'}; {what_is_right()}")
+    if path.suffix.lower() in (".yml", ".yaml") or (path.suffix != ".properties" and NESTED.search(text)):
+        from logproof.checkers.audit.settings.yaml_files import parse_yaml  # noqa: PLC0415 - it loads slowly
+
+        return parse_yaml(text, str(path))
+    if NESTED.search(text):
+        raise UserError(f"{path}: has the layout of YAML, which programs would read line by line; name it .yml")
+    starts = [0, *(found.start() for found in NEXT_DOCUMENT.finditer(text))]
+    return [
+        parse_properties("\n" * text.count("\n", 0, start) + text[start:end], str(path))
+        for start, end in zip(starts, [*starts[1:], len(text)], strict=True)
+    ]
+
+
+def kind_of(path: Path, documents: Sequence[Properties]) -> str:
+    """One of the `JUDGED_KINDS`, or `PLAIN`. Raises UserError for any other."""
+    names = {name: it for document in documents for name, it in document.items()}
+    for kind, pattern in KINDS.items():
+        if found := next(filter(re.compile(pattern).fullmatch, names), None):
+            if kind in JUDGED_KINDS:
+                return kind
+            raise UserError(f"{names[found].place}: this is {kind}; {what_is_right()}")
+    known = sum(map(is_of_clients, names))
+    if not known or 3 * known < len(names):
+        share = f"only {known} of its {len(names)} settings are" if known else "has no setting"
+        raise UserError(f"{path}: {share} of a Kafka client; {what_is_right()}")
+    return PLAIN
+
+
+def is_of_clients(name: str) -> bool:
+    """Whether some library has a setting of this name, or of one like it."""
+    return bool(OF_CLIENTS.fullmatch(name.replace("_", ".")))
+
+
+def what_is_right() -> str:
+    """The end of a refusal."""
+    return f"--client takes a client's properties, such as acks=all, or the file of {', '.join(JUDGED_KINDS)}"

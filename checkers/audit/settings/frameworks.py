@@ -1,0 +1,172 @@
+"""Turns the files of frameworks into the settings that they hand to Java's client, with their own defaults.
+
+Source: Spring Boot's KafkaProperties; KafkaConnector and ReactiveKafkaProducer of SmallRye Reactive Messaging, and
+Quarkus's KafkaRuntimeConfigProducer; Worker.baseProducerConfigs and StreamsConfig of Apache Kafka.
+Left out: what the code of an application or the settings of a connector override.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from logproof.checkers.audit.settings.clients import (
+    ACKS,
+    IDEMPOTENCE,
+    IN_FLIGHT,
+    JUDGED,
+    RETRIES,
+    TRANSACTIONAL_ID,
+    looks_judged,
+)
+from logproof.checkers.audit.settings.file_kinds import CONNECT, QUARKUS, SPRING, STREAMS, read_documents
+from logproof.checkers.audit.settings.profiles import quarkus_profiles, spring_profiles
+from logproof.checkers.audit.settings.properties import Properties, Property
+from logproof.checkers.conclusion import NotExamined
+
+CHANNEL: Final = re.compile(r"mp\.messaging\.(outgoing|incoming)\.(.+)")
+CONNECTOR: Final = "smallrye-kafka"
+SPRING_NAMES: Final = {"acks": ACKS, "retries": RETRIES, "transactionidprefix": TRANSACTIONAL_ID}
+OF_CONSUMERS: Final = ("group.id", "group.protocol", "group.instance.id", "partition.assignment.strategy")
+ELSEWHERE: Final = re.compile(
+    r"spring\.config\.import|spring\.cloud\.config\.uri|(quarkus|smallrye)\.config\.locations"
+    r"|mp\.messaging\..*\.kafka-configuration"
+)
+
+
+class Settings(NamedTuple):
+    """What one client gets, by Java's names. `prefix` is what stands before such a name in the file."""
+
+    role: str
+    properties: Properties
+    prefix: str = ""
+    is_producer: bool = True
+    profile: str = ""
+
+
+def below(settings: Properties, prefix: str) -> dict[str, Property]:
+    """The settings whose names have a prefix, without it."""
+    return {name.removeprefix(prefix): it for name, it in settings.items() if name.startswith(prefix)}
+
+
+def defaults(framework: str, values: Mapping[str, str]) -> dict[str, Property]:
+    """Settings that a framework makes itself."""
+    return {name: Property(name, value, f"the default of {framework}") for name, value in values.items()}
+
+
+def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
+    """With exactly-once, Streams uses transactions, and ignores what contradicts that."""
+    own = {name: it for name, it in settings.items() if name in JUDGED} | below(settings, "producer.")
+    if "processing.guarantee" in settings:
+        guarantee = settings["processing.guarantee"]
+        if not re.fullmatch(r"at_least_once|exactly_once(_v2|_beta)?", guarantee.value):
+            guarantee.refuse("must be at_least_once or exactly_once_v2")
+        if guarantee.value != "at_least_once":
+            own |= defaults(STREAMS, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
+    yield Settings("its streams" * bool(prefix), own | defaults(STREAMS, {"group.id": "its own"}), f"{prefix}producer.")
+
+
+def of_connect(settings: Properties) -> Iterator[Settings]:
+    """The producers of source tasks. Settings without the prefix `producer.` don't reach them."""
+    own = defaults(CONNECT, {IDEMPOTENCE: "false", ACKS: "all", IN_FLIGHT: "1"}) | below(settings, "producer.")
+    support = settings.get("exactly.once.source.support")
+    if support is not None and support.value.lower() == "enabled":
+        own |= defaults(CONNECT, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
+    yield Settings("", own, "producer.")
+
+
+def of_spring(settings: Properties) -> Iterator[Settings]:
+    """The producer, which Spring always makes; the consumer; and the streams, if the file has any."""
+    kafka = {name: it for name, it in below(settings, "spring.kafka.").items() if it.value}
+    common = below(kafka, "properties.")
+    named = {java: kafka[f"producer.{name}"] for name, java in SPRING_NAMES.items() if f"producer.{name}" in kafka}
+    yield Settings("", common | named | below(kafka, "producer.properties."), "spring.kafka.producer.properties.")
+    if consumer := below(kafka, "consumer."):
+        group = {"group.id": consumer["groupid"]} if "groupid" in consumer else {}
+        yield Settings("its consumer", common | group | below(consumer, "properties."), is_producer=False)
+    if below(kafka, "streams."):
+        yield from of_streams(common | below(kafka, "streams.properties."), "spring.kafka.streams.properties.")
+
+
+def of_quarkus(settings: Properties) -> Iterator[Settings]:
+    """Each channel of Kafka's connector, which sends with acks=1 unless it has transactions, and the streams."""
+    shared = {name.lower().replace("-", "."): it for name, it in below(settings, "kafka.").items()}
+    shared |= below(settings, f"mp.messaging.connector.{CONNECTOR}.")
+    for direction, channel in channels_in(settings):
+        prefix = f"mp.messaging.{direction}.{channel}."
+        own = {name: it for name, it in (shared | below(settings, prefix)).items() if it.value}
+        is_off = "enabled" in own and own["enabled"].value.lower() == "false"
+        if not is_off and ("connector" not in own or CONNECTOR in own["connector"].value):
+            acks = defaults(QUARKUS, {ACKS: "all" if TRANSACTIONAL_ID in own else "1", "group.id": "its own"})
+            yield Settings(f"channel {channel}", acks | own, prefix, is_producer=direction == "outgoing")
+    if streams := below(settings, "quarkus.kafka-streams.") | below(settings, "kafka-streams."):
+        yield from of_streams(below(settings, "kafka.") | streams, "kafka-streams.")
+
+
+def channels_in(settings: Properties) -> list[tuple[str, str]]:
+    """The direction and the name of each channel. A name may have dots if it was quoted, or has a connector."""
+    rests = [(found[1], found[2]) for name in settings if (found := CHANNEL.fullmatch(name))]
+    named = [(direction, rest.removesuffix(".connector")) for direction, rest in rests if rest.endswith(".connector")]
+    others = [
+        (direction, rest.partition(".")[0])
+        for direction, rest in rests
+        if not any(direction == way and rest.startswith(f"{channel}.") for way, channel in named)
+    ]
+    return list(dict.fromkeys(named + others))
+
+
+def read_framework(path: Path, kind: str) -> tuple[list[Settings], list[NotExamined]]:
+    """The clients of a framework's file under each profile, and what was not examined. Raises UserError."""
+    rule = "the audit is of what the files say"
+    skipped = [NotExamined(f"what overrides {path}", "code, the environment and arguments are not read", rule)]
+    profiles: dict[str, Properties] = {"": {name: it for each in read_documents(path) for name, it in each.items()}}
+    if kind == SPRING:
+        profiles = dict(spring_profiles(path))
+    elif kind == QUARKUS:
+        profiles = quarkus_profiles(path)
+        unused = [name for name in ("dev", "test") if profiles.pop(name, None) is not None]
+        why = "Quarkus has it for development", "an application is deployed without it"
+        skipped += [NotExamined(f"the profile {name} of {path}", *why) for name in unused]
+    clients = []
+    for profile, settings in profiles.items():
+        own = [it._replace(profile=profile * (len(profiles) > 1)) for it in READERS[kind](settings)]
+        clients += [it._replace(properties=what_counts(it)) for it in own]
+        skipped += not_understood(kind, settings)
+    return clients, skipped
+
+
+def what_counts(client: Settings) -> Properties:
+    """The settings that decide answers or select findings."""
+    names = (*JUDGED, *OF_CONSUMERS) if client.is_producer else OF_CONSUMERS
+    return {name: it for name, it in client.properties.items() if name in names}
+
+
+def not_understood(kind: str, settings: Properties) -> Iterator[NotExamined]:
+    """The settings that may decide the answers, but not in a way that is known."""
+    for name, it in settings.items():
+        if ELSEWHERE.fullmatch(name):
+            yield NotExamined(it.place, "it takes further settings from elsewhere")
+        elif name.lower().endswith(".waitforwritecompletion") and it.value.lower() == "false":
+            yield NotExamined(it.place, "the channel acknowledges messages before Kafka has answered")
+        elif looks_judged(it.name) and not UNDERSTOOD[kind].fullmatch(name):
+            yield NotExamined(it.place, f"it looks like a setting of producers, but {kind} does not pass it on")
+
+
+READERS: Final[Mapping[str, Callable[[Properties], Iterator[Settings]]]] = {
+    SPRING: of_spring,
+    QUARKUS: of_quarkus,
+    CONNECT: of_connect,
+    STREAMS: of_streams,
+}
+ANY: Final = "|".join(map(re.escape, JUDGED))
+UNDERSTOOD: Final = {
+    SPRING: re.compile(
+        rf"spring\.kafka\.(producer\.({'|'.join(SPRING_NAMES)})|(\w+\.)?properties\.(producer\.)?({ANY})|(consumer|admin|template)\..*)"
+    ),
+    QUARKUS: re.compile(rf"(mp\.messaging\..*|kafka|kafka-streams(\.producer)?)\.({ANY})|mp\.messaging\.incoming\..*"),
+    CONNECT: re.compile(rf"(producer\.)?({ANY})|(consumer|admin)\..*"),
+    STREAMS: re.compile(rf"(producer\.)?({ANY})|(\w+\.)?(consumer|admin)\..*"),
+}
+"""The names of each framework that look as if they were judged, and whose effect is known."""

@@ -1,0 +1,139 @@
+"""The settings that an application of Spring Boot or Quarkus has under each of its profiles.
+
+Source: Spring Boot's ConfigDataEnvironment, Profiles and ConfigurationPropertyName; SmallRye Config's
+ProfileConfigSourceInterceptor.
+Left out: environment variables, arguments, imported files and config servers.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from logproof.checkers.audit.settings.file_kinds import read_documents
+from logproof.checkers.audit.settings.properties import Properties, Property
+
+APPLICATION: Final = re.compile(r"application(?:-([\w.-]+?))?\.(ya?ml|properties)")
+CONDITIONS: Final = ("spring.config.activate.onprofile", "spring.profiles", "spring.config.activate.oncloudplatform")
+PROFILE: Final = re.compile(r"[^\s,|&!()]+")
+PLACEHOLDER: Final = re.compile(r"\$\{([^${}:]*)(?::([^${}]*))?\}")
+OWN_NAME: Final = re.compile(r"(?i:(spring\..*?)(\.properties(?:\.|(?=\[))(.*))?)")
+DEFAULT, QUARKUS_DEFAULT = "default", "prod"
+
+
+class Document(NamedTuple):
+    """Settings that count if all their conditions on profiles are met."""
+
+    conditions: tuple[str, ...]
+    settings: Properties
+
+
+def files_of(path: Path) -> list[Path]:
+    """A file, and for `application.yml` and the like those beside it that the framework reads, the weakest first."""
+    own = APPLICATION.fullmatch(path.name)
+    others = [it for it in path.parent.glob("application*") if own and it.is_file() and APPLICATION.fullmatch(it.name)]
+    wanted = [it for it in others if own and (own[1] is None or profile_of(it) in (None, own[1]))]
+    return sorted({path, *wanted}, key=lambda it: (profile_of(it) or "", it.suffix == ".properties", it.suffix))
+
+
+def profile_of(path: Path) -> str | None:
+    """The profile in the name of a file."""
+    return found[1] if (found := APPLICATION.fullmatch(path.name)) else None
+
+
+def spring_name(name: str) -> str:
+    """Spring ignores case, dashes and underscores in its own names, but not in the keys of a map of properties."""
+    found = OWN_NAME.fullmatch(name)
+    if found is None:
+        return name
+    own = re.sub(r"[-_]", "", found[1].lower())
+    return f"{own}.properties.{re.sub(r'[][]', '', found[3])}" if found[2] else own
+
+
+def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
+    """The settings without any option, and with each profile that a document names. Raises UserError."""
+    documents = []
+    for file in files_of(path):
+        for found in read_documents(file):
+            settings = {spring_name(name): it for name, it in found.items()}
+            conditions = (profile_of(file), *(settings[name].value for name in CONDITIONS if name in settings))
+            documents.append(Document(tuple(filter(None, conditions)), settings))
+    common = settings_with(documents, None)
+
+    def listed(name: str) -> list[str]:
+        return PROFILE.findall(common[name].value) if name in common else []
+
+    usual = listed("spring.profiles.active") or listed("spring.profiles.default") or [DEFAULT]
+    choices = [usual] if profile_of(path) is None else []
+    for conditions in (document.conditions for document in documents if document.conditions):
+        names = PROFILE.findall(" ".join(conditions))
+        choices += [[name] for name in names] + [names] * ("&" in "".join(conditions) or len(conditions) > 1)
+    groups = [name.removeprefix("spring.profiles.group.") for name in common if ".profiles.group." in name]
+    for chosen in dict.fromkeys(map(tuple, choices + [[name] for name in groups])):
+        active = [*listed("spring.profiles.include"), *chosen]
+        active += [member for name in active for member in listed(spring_name(f"spring.profiles.group.{name}"))]
+        yield "+".join(chosen), settings_with(documents, active)
+
+
+def settings_with(documents: Sequence[Document], active: Sequence[str] | None) -> Properties:
+    """The settings of the documents that count with some profiles, or of those without conditions."""
+
+    def rank(document: Document) -> int:
+        """The files of profiles come last, in the order of the profiles."""
+        place = next(iter(document.settings.values())).place.rpartition(", line")[0]
+        profile = profile_of(Path(place)) or ""
+        return list(active or ()).index(profile) if profile in (active or ()) else -1
+
+    met = [
+        it
+        for it in documents
+        if it.settings and all(active is not None and is_met(condition, active) for condition in it.conditions)
+    ]
+    return resolve({name: it for document in sorted(met, key=rank) for name, it in document.settings.items()})
+
+
+def is_met(condition: str, active: Collection[str]) -> bool:
+    """Whether an expression such as `prod & !(eu | us)` is true. Commas separate alternatives."""
+    text = "".join(PROFILE.sub(lambda name: "01"[name[0] in active], condition).split())
+    while True:
+        inner = re.search(r"\(([^()]*)\)", text)
+        parts = re.split(r"[,|]", inner[1] if inner else text)
+        is_true = any(all(("1" in it) != it.count("!") % 2 for it in part.split("&")) for part in parts)
+        if inner is None:
+            return is_true
+        text = text[: inner.start()] + "01"[is_true] + text[inner.end() :]
+
+
+def quarkus_profiles(path: Path) -> dict[str, Properties]:
+    """The settings with each profile, `prod` first. A name that begins with `%PROFILE.` counts only with that."""
+    layers: dict[str, dict[str, Property]] = {"": {}, QUARKUS_DEFAULT: {}}
+    for file in files_of(path):
+        for name, it in (pair for document in read_documents(file) for pair in document.items()):
+            profiles, _, rest = name[1:].partition(".") if name.startswith("%") else (profile_of(file) or "", "", name)
+            for profile in profiles.split(","):
+                layers.setdefault(profile, {})[rest.replace('"', "")] = it
+    common = layers.pop("")
+
+    def layer(profile: str) -> dict[str, Property]:
+        parent = (common | layers[profile]).get("quarkus.config.profile.parent")
+        return common | (layers.get(parent.value, {}) if parent else {}) | layers[profile]
+
+    return {profile: resolve(layer(profile)) for profile in layers}
+
+
+def resolve(settings: Properties) -> Properties:
+    """The settings with each `${NAME:DEFAULT}` replaced by the setting of that name, or else by its default."""
+
+    def fill(found: re.Match[str]) -> str:
+        other = settings.get(found[1]) or settings.get(spring_name(found[1]))
+        return other.value[:200] if other is not None else found[0] if found[2] is None else found[2]
+
+    def value_of(text: str) -> str:
+        for _ in range(5):  # a value may refer to one that refers to another
+            text = PLACEHOLDER.sub(fill, text[:1000])
+        return text
+
+    return {name: replace(it, value=value_of(it.value)) if "${" in it.value else it for name, it in settings.items()}
