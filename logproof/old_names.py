@@ -412,6 +412,18 @@ def current_property(name: str, known: Collection[str]) -> str:
     return PROPERTIES[name] if name not in known and PROPERTIES.get(name) in known else name
 
 
+def current_header(header: Mapping[str, Any], known: Collection[str]) -> dict[str, Any]:
+    """The header of a checkpoint of version 1 with today's names. `known` has the properties of the spec."""
+    properties = [current_property(name, known) for name in header["properties"]]
+    return {"ablations": header.get("switched_off"), **header, "properties": properties}
+
+
+def has_earlier_state(header: Mapping[str, Any], spec: str, known: Collection[str]) -> bool:
+    """Whether a checkpoint of version 1 is of a built-in spec whose state has got more fields since its release."""
+    has_changed = spec == "transactions" or (spec == "replication_messages" and "switched_off" in header)
+    return has_changed and set() < set(header["properties"]) <= set(known)
+
+
 def find_old_method(client: object, name: str) -> Any:
     """The method that a user's client has under the old name of `name`, unless it has one under the new name too."""
     for old, new in pairs(MEMBERS["systems.system:Client"]).items():

@@ -8,7 +8,8 @@ A checkpoint names its question, and serves no other. The question has nothing o
 libraries. How states are packed, renamed and hashed belongs to the version of the format.
 
 Version 1 does not name its question, so nothing in it can be taken on trust. Its states are validated by finding them
-again, which takes as long as it took the first time. Until then, the file stays as it is.
+again, which takes as long as it took the first time. Until then, the file stays as it is. If the state of a built-in
+spec has other fields by now, the search just begins again.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from logproof.checkers.explore.spec_question import INITIAL, LIVENESS, question_
 from logproof.checkers.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
 from logproof.checkers.question import Question, digest_of
 from logproof.checkers.verdict import UserError
+from logproof.old_names import current_header, has_earlier_state
 
 FORMAT = "logproof-checkpoint"
 VERSION = 2
@@ -195,7 +197,10 @@ class Checkpoint:
         search, instance = self.search, self.search.instance
         names, ablations = list(search.properties.names), sorted(instance.active_ablations)
         own = (instance.variant.name, ablations, names, search.options.deadlock, search.options.hash_bits)
-        header = {"ablations": header.get("switched_off")} | header  # as the first release calls them
+        header = current_header(header, names)
+        if has_earlier_state(header, instance.spec.name, names):
+            self.notes = (f"{self.path} has states of an earlier form of this spec, so they are searched again",)
+            return
         for key, value in zip(OPTIONS, own, strict=True):
             if header[key] != value:
                 raise self.refusal(f"its {key} is {header[key]!r}, this search's is {value!r}; use the same arguments")
