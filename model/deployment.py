@@ -60,6 +60,8 @@ class System:
     """The transactional ids of applications that consume, transform and produce."""
     share_members: tuple[str, ...] = ()
     """The groups of the members of share groups."""
+    processor_versions: tuple[int, ...] = ()
+    """The version of transactions that each processor knows. Without them, all use that of the cluster."""
 
 
 class Deployment:
@@ -118,8 +120,14 @@ class Deployment:
             settings, self.applications, observer.observe_transactions(), observer.observe_group(group_id)
         )
         names, first = self.system.processors, self.operator + 1
+        versions = self.system.processor_versions or (settings.version,) * len(names)
+        if len(versions) != len(names) or not set(versions) <= {1, 2}:
+            raise ValueError(
+                f"processor_versions is {versions}; it must have 1 or 2 for each of {len(names)} processors"
+            )
         self.processors = [
-            Processor(first + n, name, supervisor, range(n, MEMBER_IDS, len(names))) for n, name in enumerate(names)
+            Processor(first + n, name, supervisor, range(n, MEMBER_IDS, len(names)), versions[n])
+            for n, name in enumerate(names)
         ]
         self.clients |= {it.number: it for it in (*self.processors, Reader(first + len(names), supervisor))}
 

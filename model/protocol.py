@@ -8,7 +8,7 @@ Names are Kafka's, and batches are bytes. What Kafka names by a UUID or a string
 
 Source: the newest of Apache Kafka's requests, which name topics by id; org.apache.kafka.common.protocol.Errors;
 KIP-320, KIP-345, KIP-392, KIP-394, KIP-429, KIP-516, KIP-848, KIP-932, KIP-951.
-Left out: API versions, throttling, fetch sessions, metadata of offsets, protocols to vote for.
+Left out: API versions, throttling, fetch sessions, protocols to vote for.
 """
 
 from __future__ import annotations
@@ -78,9 +78,12 @@ class Error(IntEnum):
     DUPLICATE_SEQUENCE_NUMBER = 46
     INVALID_PRODUCER_EPOCH = 47
     INVALID_TXN_STATE = 48
+    INVALID_PRODUCER_ID_MAPPING = 49
     CONCURRENT_TRANSACTIONS = 51
     TRANSACTION_COORDINATOR_FENCED = 52
     KAFKA_STORAGE_ERROR = 56
+    NON_EMPTY_GROUP = 68
+    GROUP_ID_NOT_FOUND = 69
     FENCED_LEADER_EPOCH = 74
     UNKNOWN_LEADER_EPOCH = 75
     OFFSET_NOT_AVAILABLE = 78
@@ -155,6 +158,8 @@ class Topic:
     """The brokers of each partition, if the controller does not place them."""
     delete_retention_ms: int | None = None
     """So long compaction keeps tombstones, and markers without records. None: for ever."""
+    configs: tuple[tuple[str, str], ...] = ()
+    """What clients have set, by Kafka's names. Of these, brokers read only max.message.bytes."""
 
     @property
     def removes_records(self) -> bool:
@@ -208,11 +213,17 @@ class DeleteTopicsRequest(Request, frozen=True):
     topics: tuple[str, ...]
 
 
-TopicsRequest = CreateTopicsRequest | CreatePartitionsRequest | DeleteTopicsRequest
+class AlterConfigsRequest(Request, frozen=True):
+    """IncrementalAlterConfigs. The name of each topic has the settings that change; None deletes one."""
+
+    topics: tuple[tuple[str, tuple[tuple[str, str | None], ...]], ...]
+
+
+TopicsRequest = CreateTopicsRequest | CreatePartitionsRequest | DeleteTopicsRequest | AlterConfigsRequest
 
 
 class TopicsResponse(Response, frozen=True):
-    """The controller's answer for each topic that was to be created, grown or deleted."""
+    """The controller's answer for each topic that was to be created, grown, configured or deleted."""
 
     errors: tuple[Error, ...] = ()
 
@@ -368,8 +379,8 @@ class JoinGroupRequest(GroupRequest, frozen=True):
     """A consumer joins or rejoins. `owned` has the partitions that it got in `generation` and still owns (KIP-792).
 
     `spare` is the member id that it gets if it has none. The ids of a static member increase. Apache Kafka's
-    coordinator draws the id when the request arrives. `timeouts_ms` are those of sessions and of rebalances, if they
-    are not those of the group's settings. They apply to all members from then on.
+    coordinator draws the id when the request arrives. `timeouts_ms` are the member's for its session and for
+    rebalances, if they are not those of the group's settings.
     """
 
     member_id: int
@@ -442,7 +453,7 @@ class ConsumerGroupHeartbeatRequest(GroupRequest, frozen=True):
     """A consumer joins, lives on, or leaves (KIP-848). Its epoch says which.
 
     `owned` has the partitions that it reads, and those that it was told to take. `topics` is its subscription, if that
-    is not the one of the group's settings.
+    is not the one of the group's settings. Without a `rebalance_timeout_ms`, it keeps the one that it has.
     """
 
     member_id: int
@@ -450,6 +461,7 @@ class ConsumerGroupHeartbeatRequest(GroupRequest, frozen=True):
     member_epoch: int
     owned: PartitionSet
     topics: tuple[str, ...] | None = None
+    rebalance_timeout_ms: int | None = None
 
 
 class ConsumerGroupHeartbeatResponse(Response, frozen=True):
@@ -467,7 +479,13 @@ class PartitionOffset(NamedTuple):
     leader_epoch: int = NO_EPOCH
 
 
-class OffsetCommitRequest(GroupRequest, frozen=True):
+class AnnotatedRequest(GroupRequest, frozen=True, kw_only=True):
+    """A request whose offsets may have metadata: a text for each of them, or none at all."""
+
+    metadata: tuple[str, ...] = ()
+
+
+class OffsetCommitRequest(AnnotatedRequest, frozen=True):
     """A consumer commits offsets, as a member of a generation or at a member epoch."""
 
     member_id: int
@@ -490,9 +508,10 @@ class OffsetFetchRequest(GroupRequest, frozen=True):
 
 
 class OffsetFetchResponse(Response, frozen=True):
-    """The committed offsets, or `NO_OFFSET` where there is none."""
+    """The committed offsets, or `NO_OFFSET` where there is none. If any has metadata, there is a text for each."""
 
     offsets: tuple[PartitionOffset, ...] = ()
+    metadata: tuple[str, ...] = ()
 
 
 class OffsetDeleteRequest(GroupRequest, frozen=True):
@@ -503,6 +522,14 @@ class OffsetDeleteRequest(GroupRequest, frozen=True):
 
 class OffsetDeleteResponse(Response, frozen=True):
     """All offsets are deleted, or none."""
+
+
+class DeleteGroupRequest(GroupRequest, frozen=True):
+    """Deletes a group without members, and its offsets."""
+
+
+class DeleteGroupResponse(Response, frozen=True):
+    """The group is gone."""
 
 
 # --------------------------------------------------------------------------------------------------------- transactions
@@ -516,7 +543,13 @@ class FindTransactionCoordinatorRequest(Request, frozen=True):
     key: str
 
 
-class TransactionRequest(Request, frozen=True):
+class VersionedRequest(Request, frozen=True, kw_only=True):
+    """A request whose API version tells the version of its transaction. A cluster of version 1 takes all for that."""
+
+    version: int = 2
+
+
+class TransactionRequest(VersionedRequest, frozen=True):
     """A request for the coordinator of a transactional id."""
 
     transactional_id: str
@@ -525,6 +558,9 @@ class TransactionRequest(Request, frozen=True):
 
 class InitTransactionsRequest(TransactionRequest, frozen=True):
     """InitProducerId with a transactional id. A new process has `NO_PRODUCER_ID`."""
+
+    transaction_timeout_ms: int | None = None
+    """None: that of the cluster's settings."""
 
 
 class AddPartitionsToTxnRequest(TransactionRequest, frozen=True):
@@ -553,7 +589,7 @@ class TransactionResponse(Response, frozen=True):
     producer_epoch: int = NO_EPOCH
 
 
-class TransactionalProduceRequest(Request, frozen=True):
+class TransactionalProduceRequest(VersionedRequest, frozen=True):
     """Produce with a transactional id: one batch, with acks=all."""
 
     transactional_id: str
@@ -563,13 +599,14 @@ class TransactionalProduceRequest(Request, frozen=True):
 
 
 class TxnOffsetCommitRequest(OffsetCommitRequest, frozen=True):
-    """Stages offsets, which are committed with a transaction."""
+    """Stages offsets, which are committed with a transaction. See `VersionedRequest`."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
+    version: int = 2
 
 
-class WriteTxnMarkerRequest(Request, frozen=True):
+class WriteTxnMarkerRequest(VersionedRequest, frozen=True):
     """A coordinator ends a transaction in a partition. The response is that to Produce."""
 
     partition: PartitionId
@@ -644,5 +681,6 @@ GROUP_RESPONSES: Final[dict[type[Request], type[Response]]] = {
     TxnOffsetCommitRequest: OffsetCommitResponse,
     OffsetFetchRequest: OffsetFetchResponse,
     OffsetDeleteRequest: OffsetDeleteResponse,
+    DeleteGroupRequest: DeleteGroupResponse,
 }
 """The type of the response to each request for a group coordinator."""

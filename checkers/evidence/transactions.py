@@ -15,7 +15,8 @@ SUBJECT: Final = "processors"
 PROPERTY: Final = "each_input_is_processed_once"
 SEEDS: Final = range(10)
 CATCHES: Final[Mapping[str, tuple[str, ...]]] = {
-    "TXN-2": ("timeout_keeps_epoch", "old_epoch_ends_transaction", "any_epoch_fences", "timeout_keeps_exhausted_id"),
+    "TXN-2": ("timeout_keeps_epoch", "old_epoch_ends_transaction", "any_epoch_fences", "timeout_keeps_exhausted_id",
+              "expired_producer_recovers"),
     "TXN-3": ("aborted_list_missing", "stable_before_replication", "marker_of_same_epoch", "late_marker", "late_end"),
     "TXN-4": ("unstable_offset_fetched", "generation_not_checked", "position_kept_after_abort",
               "unknown_commit_counts"),

@@ -13,7 +13,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from logproof.model.group.partitions import partitions_of, set_of
+from logproof.checkers.refinement.groups.single_step import Ids
+from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import NO_PRODUCER_ID, AddPartitionsToTxnRequest, EndTxnRequest, Error
 from logproof.model.transactions.metadata import Decision, State, TransactionMetadata
 from logproof.model.transactions.observer import Change
@@ -22,8 +23,8 @@ from logproof.specs.language.instance import FIXED, Instance, variants
 from logproof.specs.transactions import coordinator
 from logproof.specs.transactions import coordinator_rules as rules
 
-FIELDS: Final = TransactionMetadata.__struct_fields__
-"""The spec's `Metadata` has the same."""
+FIELDS: Final = "state", "producer_id", "epoch", "last_epoch", "previous_id", "next_id", "partitions"
+"""Those of `TransactionMetadata` that the spec's `Metadata` has."""
 PARTITIONS_MAX, PRODUCER_ID_MAX = 60, 1 << 30
 ERRORS: Final = {
     rules.OK: Error.NONE,
@@ -31,15 +32,16 @@ ERRORS: Final = {
     rules.CONCURRENT: Error.CONCURRENT_TRANSACTIONS,
     rules.FENCED: Error.PRODUCER_FENCED,
     rules.INVALID: Error.INVALID_TXN_STATE,
+    rules.UNMAPPED: Error.INVALID_PRODUCER_ID_MAPPING,
 }
 
 
 @cache
-def instance_for(max_epoch: int) -> Instance:
+def instance_for(max_epoch: int, variant: str) -> Instance:
     """The spec, with room for the ids and partitions of a run."""
     spec = coordinator.SPEC
     bounds = {"partitions": PARTITIONS_MAX, "max_epoch": max_epoch, "max_producer_id": PRODUCER_ID_MAX}
-    return Instance(spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[FIXED])
+    return Instance(spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant])
 
 
 def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Error:
@@ -69,28 +71,33 @@ def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Erro
 def renumber_partitions(change: Change) -> Change:
     """The same change with partitions from 0 on. Their ids grow without end where topics are deleted and created."""
     request, (error, record) = change.request, change.decision
-    named = [request.partition] if isinstance(request, AddPartitionsToTxnRequest) else []
-    ids = sorted({*partitions_of(change.old.partitions | (record.partitions if record else 0)), *named})
+    added = request.partition if isinstance(request, AddPartitionsToTxnRequest) else None
+    ids = Ids((*partitions_of(change.old.partitions | (record.partitions if record else 0)), added))
 
     def renumber(metadata: TransactionMetadata) -> TransactionMetadata:
-        return replace(metadata, partitions=set_of(map(ids.index, partitions_of(metadata.partitions))))
+        return replace(metadata, partitions=ids.set_of(partitions_of(metadata.partitions)))
 
     if isinstance(request, AddPartitionsToTxnRequest):
-        request = replace(request, partition=ids.index(request.partition))
-    return change._replace(
-        old=renumber(change.old), request=request, decision=Decision(error, record and renumber(record))
-    )
+        request = replace(request, partition=ids[added])
+    decision = Decision(error, None if record is None else renumber(record))
+    return change._replace(old=renumber(change.old), request=request, decision=decision)
 
 
 def objection_to(change: Change, version: int, max_epoch: int) -> str:
-    """How a decision differs from the spec's; empty if it does not. Any producer id may be the next one."""
-    change = renumber_partitions(change)
-    instance, (error, record) = instance_for(max_epoch), change.decision
+    """How a decision differs from the spec's; empty if it does not. Any producer id may be the next one.
+
+    `version` is that of the cluster. Raises TooLarge for a transaction with more partitions than the spec can have.
+    """
+    change, variant = renumber_partitions(change), FIXED if change.checks_id_mapping else "expired_producer_recovers"
+    instance, (error, record) = instance_for(max_epoch, variant), change.decision
     state = next(instance.initial_states())
     assert isinstance(state, coordinator.State)
     c, asked = state.coordinator, "by itself" if change.request is None else f"for {type(change.request).__name__}"
     try:
-        c.version = version
+        c.version = min(
+            version,
+            change.request.version if isinstance(change.request, EndTxnRequest) else change.old.version or version,
+        )
         if record is not None:
             c.unused_id = max(0, record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id)
         for name in FIELDS:
@@ -99,6 +106,8 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
         right = apply_rule(instance, c, change)
     except OutOfRange:
         return f"the transaction coordinator has used up the epochs of a producer id {asked}"
+    if right is Error.INVALID_PRODUCER_ID_MAPPING and not change.checks_id_mapping:
+        right = Error.PRODUCER_FENCED
     if error is not right:
         return f"the transaction coordinator answers {error.name} {asked} where the spec answers {right.name}"
     written = [getattr(c.pending, name) for name in FIELDS] if c.is_pending else None

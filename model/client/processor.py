@@ -12,7 +12,7 @@ Left out: state.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from logproof.model.client import events
@@ -110,12 +110,15 @@ class Reader(Consumer):
 class Processor(Consumer):
     """An application with a consumer and a transactional producer."""
 
-    def __init__(self, number: int, transactional_id: str, supervisor: Supervisor, member_ids: range) -> None:
-        """The first one with a transactional id is meant to have it."""
+    def __init__(
+        self, number: int, transactional_id: str, supervisor: Supervisor, member_ids: range, version: int = 2
+    ) -> None:
+        """The first one with a transactional id is meant to have it. It uses a version if the cluster has that."""
         group = Membership(supervisor.settings.group, supervisor.group_observer, member_ids)
         super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
         self.transactional_id, self.supervisor = transactional_id, supervisor
-        self.producer = TransactionalProducer(transactional_id, supervisor.settings, self)
+        self.transactions = replace(supervisor.settings, version=min(version, supervisor.settings.version))
+        self.producer = TransactionalProducer(transactional_id, self.transactions, self)
         self.attempt: Attempt | None = None
         self.stall_end = -NEVER
         if supervisor.meant.setdefault(transactional_id, number) != number:
@@ -162,7 +165,7 @@ class Processor(Consumer):
             if self.supervisor.meant[self.transactional_id] != self.number:
                 self.vanish(now)
                 return super().work(now)
-            self.producer = TransactionalProducer(self.transactional_id, self.supervisor.settings, self)
+            self.producer = TransactionalProducer(self.transactional_id, self.transactions, self)
         return min(self.stall_end if now < self.stall_end else self.producer.work(now), super().work(now))
 
     def end(self, attempt: Attempt, now: int) -> None:
@@ -204,7 +207,7 @@ class Processor(Consumer):
         """Be a new process."""
         self.leave_attempt(now)
         self.supervisor.tell(now, self.number, why)
-        self.producer = TransactionalProducer(self.transactional_id, self.supervisor.settings, self)
+        self.producer = TransactionalProducer(self.transactional_id, self.transactions, self)
         self.stall_end = -NEVER
         return super().restart_client(now)
 

@@ -3,7 +3,8 @@
 With version 1, it adds the partitions and the group to the transaction first. Then it sends the records, stages the
 offsets, and asks to commit. It repeats each request until it has a clear answer. If a record or an offset is refused,
 it aborts; with version 1 it then gets a new epoch, since sequence numbers may be missing (KIP-360). A producer that
-is fenced tries once to recover, which succeeds if only a timeout has fenced it (KIP-588).
+is fenced tries once to recover, which succeeds if only a timeout has fenced it (KIP-588). One whose transactional
+id has expired or has another producer id does not try (KAFKA-18019).
 
 Source: org.apache.kafka.clients.producer.internals.TransactionManager; KIP-98, KIP-447, KIP-890.
 Left out: more than one request in flight to a broker, so that no batch overtakes one that is being verified.
@@ -89,7 +90,7 @@ class TransactionalProducer:
     """One producer. It sends through the client of its process, which calls `work` after every event."""
 
     def __init__(self, transactional_id: str, settings: TransactionSettings, client: NetworkClient) -> None:
-        """It has no producer id yet."""
+        """It has no producer id yet. Its requests have the version of the settings."""
         self.transactional_id, self.settings, self.client = transactional_id, settings, client
         self.phase, self.producer = Phase.STARTING, (NO_PRODUCER_ID, NO_EPOCH)
         self.records = self.new_records()
@@ -133,9 +134,11 @@ class TransactionalProducer:
         self.additions = []
         if self.settings.version == 1:
             partitions = sorted({partition for partition, _ in transaction.records})
-            self.additions += (AddPartitionsToTxnRequest(name, self.producer, p) for p in partitions)
+            self.additions += (AddPartitionsToTxnRequest(name, self.producer, p, version=1) for p in partitions)
             if transaction.offsets is not None:
-                self.additions.append(AddOffsetsToTxnRequest(name, self.producer, transaction.offsets.group_id))
+                self.additions.append(
+                    AddOffsetsToTxnRequest(name, self.producer, transaction.offsets.group_id, version=1)
+                )
         self.enter(Phase.ADDING if self.additions else Phase.WRITING)
 
     def abort(self) -> bool:
@@ -175,15 +178,19 @@ class TransactionalProducer:
 
     def next_request(self) -> Request | None:
         """What the phase asks of a coordinator."""
-        name, offsets = self.transactional_id, self.transaction.offsets
+        name, offsets, version = self.transactional_id, self.transaction.offsets, self.settings.version
         if self.phase is Phase.STARTING:
-            return InitTransactionsRequest(name, self.producer)
+            return InitTransactionsRequest(name, self.producer, version=version)
         if self.phase is Phase.ADDING:
             return self.additions[0]
         if self.phase is Phase.STAGING and offsets is not None:
             member = offsets.member_id, offsets.instance_id, offsets.generation
-            return TxnOffsetCommitRequest(*member, offsets.offsets, name, self.producer, group_id=offsets.group_id)
-        return EndTxnRequest(name, self.producer, self.transaction.commits) if self.phase is Phase.ENDING else None
+            return TxnOffsetCommitRequest(
+                *member, offsets.offsets, name, self.producer, version, group_id=offsets.group_id
+            )
+        if self.phase is Phase.ENDING:
+            return EndTxnRequest(name, self.producer, self.transaction.commits, version=version)
+        return None
 
     def send_records(self, now: int) -> int:
         """Send the batches that are ready, and go on once all are acknowledged."""
@@ -199,7 +206,9 @@ class TransactionalProducer:
         self.unacknowledged -= sum(len(delivery.tickets) for delivery in records.deliveries)
         records.deliveries.clear()
         for number, broker, _, partition, batch in ready:
-            request = TransactionalProduceRequest(self.transactional_id, client.timeout_ms, partition, batch.data)
+            request = TransactionalProduceRequest(
+                self.transactional_id, client.timeout_ms, partition, batch.data, version=self.settings.version
+            )
             client.ask(Exchange(broker, request, partial(self.take_result, records, number)), now)
         if self.unacknowledged:
             return records.next_poll_ms(now)
@@ -214,6 +223,8 @@ class TransactionalProducer:
         if records is self.records and number in records.requests and self.phase is Phase.WRITING:
             if result.error in RETRIED:
                 records.handle_response(number, result, now, 0)
+            elif result.error is Error.INVALID_PRODUCER_ID_MAPPING:
+                self.take_refusal(result.error)
             else:
                 self.abort()
 
@@ -227,17 +238,19 @@ class TransactionalProducer:
             self.coordinators[is_of_group] = response.node_id
         elif response.error is Error.CONCURRENT_TRANSACTIONS:
             self.retry_ms = now + self.settings.retry_backoff_ms
+        elif response.error is Error.INVALID_PRODUCER_ID_MAPPING:
+            self.take_refusal(response.error)
         elif not isinstance(response, TransactionResponse):
             if response.error:
                 self.abort()
             else:
                 self.enter(Phase.ENDING)
         elif response.error:
-            self.take_refusal()
+            self.take_refusal(response.error)
         else:
             self.take_success(response)
 
-    def take_refusal(self) -> None:
+    def take_refusal(self, error: Error) -> None:
         """Be fenced. A commit may have succeeded before that."""
         transaction = self.transaction
         if transaction.outcome is None:
@@ -245,7 +258,8 @@ class TransactionalProducer:
             if self.phase is Phase.ENDING and transaction.commits and self.is_in_doubt:
                 counts = self.settings.switches.unknown_commit_counts
                 transaction.outcome = Outcome.ACKNOWLEDGED if counts else Outcome.UNKNOWN
-        self.enter(Phase.FENCED if self.phase is Phase.STARTING else Phase.STARTING)
+        is_fatal = error is Error.INVALID_PRODUCER_ID_MAPPING and not self.settings.switches.expired_producer_recovers
+        self.enter(Phase.FENCED if is_fatal or self.phase is Phase.STARTING else Phase.STARTING)
 
     def take_success(self, response: TransactionResponse) -> None:
         """Go on after an answer of the transaction's coordinator. Sequence numbers begin anew with each epoch."""

@@ -16,6 +16,7 @@ from logproof.model.protocol import (
     Request,
     TransactionRequest,
     TxnOffsetCommitRequest,
+    VersionedRequest,
     WriteTxnMarkerRequest,
 )
 from logproof.model.transactions.settings import TransactionSettings
@@ -23,7 +24,7 @@ from logproof.model.transactions.settings import TransactionSettings
 
 def may_arrive_late(settings: TransactionSettings, request: Request) -> bool:
     """Whether a request may arrive that its sender has given up."""
-    if settings.version == 2:
+    if not isinstance(request, VersionedRequest | TxnOffsetCommitRequest) or settings.version_of(request) == 2:
         return True
     if isinstance(request, EndTxnRequest):
         return settings.switches.late_end
@@ -39,4 +40,4 @@ def may_answer(cluster: Cluster, broker: int, request: Request) -> bool:
         return True
     coordinator = service.coordinators.get(service.index_of(request.transactional_id))
     is_replaced = coordinator and coordinator.epoch < cluster.partitions[coordinator.log.partition_id].committed_epoch
-    return not is_replaced or service.settings.version == 2
+    return not is_replaced or service.settings.version_of(request) == 2

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, get_args
 
 from logproof.model.cluster import events
 from logproof.model.cluster.broker_client import BrokerClient
@@ -31,9 +31,6 @@ from logproof.model.protocol import (
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
     Answer,
-    CreatePartitionsRequest,
-    CreateTopicsRequest,
-    DeleteTopicsRequest,
     Error,
     FetchRequest,
     FindCoordinatorRequest,
@@ -244,7 +241,7 @@ class Broker:
             OffsetForLeaderEpochRequest: self.records.offset_for_leader_epoch,
             FindCoordinatorRequest: self.groups.find_coordinator,
             **dict.fromkeys(GROUP_RESPONSES, self.groups.handle),
-            **dict.fromkeys((CreateTopicsRequest, CreatePartitionsRequest, DeleteTopicsRequest), self.forward),
+            **dict.fromkeys(get_args(TopicsRequest), self.forward),
         }
         if self.client is not None:
             self.renew_services(self.client)

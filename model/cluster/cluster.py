@@ -28,11 +28,12 @@ from logproof.model.cluster.partition import PARTITION_HANDLERS, ClusterContext,
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
-from logproof.model.controller.metadata import Metadata, PartitionRecord, Records
+from logproof.model.controller.metadata import ConfigChange, Metadata, PartitionRecord, Records
 from logproof.model.events import CONTROLLER, Effect, Event, Handlers, Message, Timer
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.protocol import (
     INTERNAL_TOPICS,
+    AlterConfigsRequest,
     Answer,
     CreatePartitionsRequest,
     CreateTopicsRequest,
@@ -76,6 +77,8 @@ class Cluster:
             for record in records:
                 if isinstance(record, PartitionRecord):
                     self.create_partition(record)
+                elif isinstance(record, ConfigChange):
+                    self.metadata.change_config(record)
         self.controllers: Controllers
         if settings.quorum is None:
             self.use_one_controller()
@@ -433,6 +436,8 @@ def decisions_on(request: TopicsRequest, controller: Controller) -> Iterator[Rec
         return map(controller.create_topic, request.topics)
     if isinstance(request, CreatePartitionsRequest):
         return (controller.create_partitions(name, partitions) for name, partitions in request.topics)
+    if isinstance(request, AlterConfigsRequest):
+        return (controller.alter_configs(name, changes) for name, changes in request.topics)
     return map(controller.delete_topic, request.topics)
 
 

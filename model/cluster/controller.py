@@ -11,6 +11,7 @@ Left out: the last known leader, and the recovery state of a leader. The caller 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from itertools import count
 from typing import Final
@@ -20,6 +21,7 @@ from logproof.model.cluster.messages import AlterPartitionRequest
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.controller.metadata import (
     BrokerChange,
+    ConfigChange,
     Metadata,
     PartitionChange,
     PartitionRecord,
@@ -57,7 +59,15 @@ class Controller:
             return Error.INVALID_TOPIC_EXCEPTION
         if topic.name in self.metadata.topics:
             return Error.TOPIC_ALREADY_EXISTS
-        return self.add_partitions(topic, range(topic.partitions))
+        records = self.add_partitions(topic, range(topic.partitions))
+        configs = (ConfigChange(topic.name, name, value) for name, value in topic.configs)
+        return records if isinstance(records, Error) else (*records, *configs)
+
+    def alter_configs(self, name: str, changes: Iterable[tuple[str, str | None]]) -> Records | Error:
+        """Set or delete settings of a topic."""
+        if name not in self.metadata.topics:
+            return Error.UNKNOWN_TOPIC_OR_PARTITION
+        return tuple(ConfigChange(name, setting, value) for setting, value in changes)
 
     def create_partitions(self, name: str, partitions: int) -> Records | Error:
         """Let a topic grow to so many partitions."""

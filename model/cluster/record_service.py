@@ -163,7 +163,8 @@ class RecordService:
         if error := self.check(partition, NO_EPOCH):
             return Produced(error, current_leader=self.leader_of(partition))
         replica = self.broker.replicas[partition]
-        batch = read_batch(data, acks, replica)
+        limit = self.broker.metadata.configs.get(replica.state.topic.name, {}).get("max.message.bytes")
+        batch = Error.MESSAGE_TOO_LARGE if limit and len(data) > int(limit) else read_batch(data, acks, replica)
         if isinstance(batch, Error):
             return Produced(batch)
         if batch.header.is_transactional and not is_verified:

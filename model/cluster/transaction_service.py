@@ -55,7 +55,7 @@ from logproof.model.transactions.coordinator import TransactionCoordinator
 from logproof.model.transactions.metadata import Rules
 from logproof.model.transactions.settings import TransactionSettings
 
-FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.TRANSACTION_ABORTABLE})
+FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.TRANSACTION_ABORTABLE})
 """What a coordinator may answer to a leader that is no reason to ask again."""
 Proceed = Callable[[Error, int], None]
 """Takes the result of a verification, and the time."""
@@ -138,8 +138,9 @@ class TransactionService:
         if partition is None:
             self.broker.answer(request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE))
         else:
+            name, producer = request.transactional_id, request.producer
             self.coordinate(
-                request_id, AddPartitionsToTxnRequest(request.transactional_id, request.producer, partition), now
+                request_id, AddPartitionsToTxnRequest(name, producer, partition, version=request.version), now
             )
 
     def send_answers(self, coordinator: TransactionCoordinator) -> None:
@@ -214,7 +215,7 @@ class TransactionService:
             proceed(found, now)
         else:
             producer = found.header.producer_id, found.header.producer_epoch
-            self.verify(self.question(request.transactional_id, producer, partition), proceed, now)
+            self.verify(self.question(request, producer, partition), proceed, now)
 
     def commit_offsets(self, request_id: RequestId, request: TxnOffsetCommitRequest, now: int) -> None:
         """Let the coordinator of a group stage offsets."""
@@ -230,11 +231,17 @@ class TransactionService:
         if partition is None:
             proceed(Error.NOT_COORDINATOR, now)
         else:
-            self.verify(self.question(request.transactional_id, request.producer, partition), proceed, now)
+            self.verify(self.question(request, request.producer, partition), proceed, now)
 
-    def question(self, name: str, producer: tuple[int, int], partition: PartitionId) -> AddPartitionsToTxnRequest:
+    def question(
+        self,
+        request: TransactionalProduceRequest | TxnOffsetCommitRequest,
+        producer: tuple[int, int],
+        partition: PartitionId,
+    ) -> AddPartitionsToTxnRequest:
         """What a leader asks the coordinator."""
-        return AddPartitionsToTxnRequest(name, producer, partition, verify_only=self.settings.version == 1)
+        name, version = request.transactional_id, self.settings.version_of(request)
+        return AddPartitionsToTxnRequest(name, producer, partition, verify_only=version == 1, version=version)
 
     def write_marker(self, request_id: RequestId, request: WriteTxnMarkerRequest, now: int) -> None:
         """Append a marker, and answer like a producer's batch: once it is replicated."""
@@ -246,7 +253,7 @@ class TransactionService:
 
     def append_marker(self, replica: Replica, request: WriteTxnMarkerRequest, now: int) -> Produced:
         """Append a marker, unless it is of a former coordinator or transaction. A group's coordinator hears of it."""
-        switches, offset = self.settings.switches, replica.log.end_offset
+        switches, version, offset = self.settings.switches, self.settings.version_of(request), replica.log.end_offset
         is_of_groups = replica.state.topic.name == OFFSETS_TOPIC
         context = self.broker.groups.contexts.get(replica.state.index) if is_of_groups else None
         if is_of_groups and not (context and context.coordinator.is_active):
@@ -259,10 +266,9 @@ class TransactionService:
             batch.encode(batch.Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
         )
         entry = replica.producers.states.entries.get(producer.id)
-        if switches.repeated_marker_refused and self.settings.version == 2 and entry and entry.epoch == producer.epoch:
+        if switches.repeated_marker_refused and version == 2 and entry and entry.epoch == producer.epoch:
             return Produced(Error.INVALID_PRODUCER_EPOCH)
-        version = 1 if switches.marker_of_same_epoch else self.settings.version
-        if error := replica.producers.check_marker(marker.header, end, version):
+        if error := replica.producers.check_marker(marker.header, end, 1 if switches.marker_of_same_epoch else version):
             return Produced(error)
         self.broker.context.partitions[replica.partition].append(replica, marker, ACKS_ALL)
         if context is not None:

@@ -1,13 +1,13 @@
 """The records of the metadata log, and the state that they lead to. Every controller and every broker has its own.
 
 Source: TopicRecord, PartitionRecord, PartitionChangeRecord, RemoveTopicRecord, RegisterBrokerRecord,
-BrokerRegistrationChangeRecord, PartitionRegistration (merge) and MetadataImage of Apache Kafka.
-Left out: changes of configurations; features; access control.
+BrokerRegistrationChangeRecord, ConfigRecord, PartitionRegistration (merge) and MetadataImage of Apache Kafka.
+Left out: changes of the settings that are fields of `Topic`; features; access control.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -61,6 +61,14 @@ class RemoveTopic(NamedTuple):
     partitions: tuple[PartitionId, ...]
 
 
+class ConfigChange(NamedTuple):
+    """A setting of a topic has another value, or (None) its default again."""
+
+    topic: str
+    name: str
+    value: str | None
+
+
 class BrokerChange(NamedTuple):
     """A broker was fenced or unfenced, or begins a new session."""
 
@@ -70,7 +78,7 @@ class BrokerChange(NamedTuple):
     is_new_session: bool = False
 
 
-Record = PartitionRecord | PartitionChange | RemoveTopic | BrokerChange
+Record = PartitionRecord | PartitionChange | RemoveTopic | ConfigChange | BrokerChange
 Records = tuple[Record, ...]
 """A batch. Either all of its records are committed or none."""
 
@@ -87,6 +95,8 @@ class Metadata:
     fenced: frozenset[int] = frozenset()
     shutting_down: frozenset[int] = frozenset()
     """The fenced brokers that have asked for a controlled shutdown. Heartbeats don't unfence them."""
+    configs: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """What was set for each topic. Copies share it, so it is replaced and never changed."""
 
     def copy(self) -> Metadata:
         """The same state, which can be changed on its own."""
@@ -110,7 +120,10 @@ class Metadata:
         for record in records:
             if isinstance(record, BrokerChange):
                 self.change_broker(record)
+            elif isinstance(record, ConfigChange):
+                self.change_config(record)
             elif isinstance(record, RemoveTopic):
+                self.configs = {name: config for name, config in self.configs.items() if name != record.name}
                 touched += (p for p in self.topics.pop(record.name, ()) if self.partitions.pop(p) is not None)
             elif isinstance(record, PartitionRecord):
                 if record.partition == self.next_partition:
@@ -126,6 +139,11 @@ class Metadata:
         partition, state = record
         self.partitions[partition], self.next_partition = state, partition + 1
         self.topics[state.topic.name] = (*self.topics.get(state.topic.name, ()), partition)
+
+    def change_config(self, record: ConfigChange) -> None:
+        """Change a setting of a topic."""
+        config = {**self.configs.get(record.topic, {}), record.name: record.value}
+        self.configs = {**self.configs, record.topic: {name: it for name, it in config.items() if it is not None}}
 
     def change_broker(self, record: BrokerChange) -> None:
         """Change what is known of a broker."""

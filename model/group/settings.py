@@ -51,3 +51,13 @@ class Settings:
     offsets_retention_ms: int = 7 * 24 * 3600 * 1000
     offsets_retention_check_interval_ms: int = 600_000
     switches: Switches = NO_BUGS
+    is_removed_when_empty: bool = False
+    """Whether the group goes when it has neither members nor offsets, as all do that are not configured.
+
+    Its generations or epochs then begin anew, which the specs of groups do not follow.
+    """
+
+    @property
+    def timeouts_ms(self) -> tuple[int, int]:
+        """Those of the session and of rebalances, for a member that names none."""
+        return self.session_timeout_ms, self.max_poll_interval_ms

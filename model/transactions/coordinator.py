@@ -28,6 +28,7 @@ from logproof.model.protocol import (
     AddPartitionsToTxnRequest,
     EndTxnRequest,
     Error,
+    InitTransactionsRequest,
     RequestId,
     TransactionRequest,
     TransactionResponse,
@@ -106,7 +107,8 @@ class TransactionCoordinator:
         decision = BUSY
         if entry.pending is None or (isinstance(request, AddPartitionsToTxnRequest) and request.verify_only):
             decision = self.decide(entry.current, request)
-            self.observer.decide(Change(request.transactional_id, entry.current, request, decision))
+            change = Change(request.transactional_id, entry.current, request, decision, self.settings.checks_id_mapping)
+            self.observer.decide(change)
         if decision.record is None:
             self.answers.append((request_id, TransactionResponse(decision.error, *entry.current.producer)))
         elif not self.write(request.transactional_id, decision, now, request_id):
@@ -117,8 +119,9 @@ class TransactionCoordinator:
         if isinstance(request, AddPartitionsToTxnRequest):
             return self.rules.add_partition(old, request)
         if isinstance(request, EndTxnRequest):
-            return self.rules.end_transaction(old, request.producer, commits=request.committed)
-        return self.rules.init_producer_id(old, request.producer)
+            return self.rules.end_transaction(old, request)
+        assert isinstance(request, InitTransactionsRequest)
+        return self.rules.init_producer_id(old, request)
 
     def write(self, name: str, decision: Decision, now: int, request_id: RequestId | None = None) -> bool:
         """Append the record of a decision. Returns False if too few replicas are in sync."""
@@ -164,7 +167,8 @@ class TransactionCoordinator:
             is_waiting = entry.asked and not current.partitions & ~entry.confirmed & ~entry.asked
             return NEVER if is_waiting else entry.retry_ms
         is_open = current.state is State.ONGOING
-        limit_ms = settings.transaction_timeout_ms if is_open else settings.transactional_id_expiration_ms
+        timeout_ms = current.timeout_ms or settings.transaction_timeout_ms
+        limit_ms = timeout_ms if is_open else settings.transactional_id_expiration_ms
         return max(entry.since_ms + limit_ms, entry.retry_ms)
 
     def work(self, now: int) -> list[tuple[str, WriteTxnMarkerRequest]]:
@@ -177,8 +181,10 @@ class TransactionCoordinator:
             if old.is_ending and (missing := old.partitions & ~entry.confirmed & ~entry.asked):
                 entry.asked |= missing
                 commits, producer = old.state is State.PREPARE_COMMIT, (old.producer_id, old.epoch)
+                version = self.rules.version_of(old)
                 markers += (
-                    (name, WriteTxnMarkerRequest(p, producer, commits, self.epoch)) for p in partitions_of(missing)
+                    (name, WriteTxnMarkerRequest(p, producer, commits, self.epoch, version=version))
+                    for p in partitions_of(missing)
                 )
                 continue
             record = complete(old) if old.is_ending else DEAD

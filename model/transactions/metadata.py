@@ -4,8 +4,8 @@ Each rule is a function from the metadata to a `Decision`: the answer, and the r
 
 Source: kafka.coordinator.transaction.TransactionCoordinator and TransactionMetadata of Apache Kafka; KIP-98, KIP-360,
 KIP-588, KIP-890.
-Left out: a timeout of its own for each producer. Unlike in Apache Kafka 4.0, InitProducerId with a fenced epoch aborts
-nothing.
+Unlike in Apache Kafka 4.0, InitProducerId with a fenced epoch aborts nothing, and only a new process gets an id that
+has expired. A transaction that the coordinator aborts ends in its own version, not in that of the cluster.
 """
 
 from __future__ import annotations
@@ -15,11 +15,18 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final, NamedTuple
 
-from msgspec import Struct
+from msgspec import UNSET, Struct, UnsetType
 from msgspec.structs import replace
 
 from logproof.model.group.partitions import PartitionSet
-from logproof.model.protocol import NO_EPOCH, NO_PRODUCER_ID, AddPartitionsToTxnRequest, Error
+from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_PRODUCER_ID,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    Error,
+    InitTransactionsRequest,
+)
 from logproof.model.transactions.settings import TransactionSettings
 
 
@@ -47,6 +54,9 @@ class TransactionMetadata(Struct, frozen=True):
     next_id: int = NO_PRODUCER_ID
     """The id that takes over once the transaction is complete, since the epochs have run out."""
     partitions: PartitionSet = 0
+    version: int | UnsetType = UNSET
+    """That of the last transaction. Like the timeout, it is only written if it is not that of the cluster."""
+    timeout_ms: int | UnsetType = UNSET
 
     @property
     def is_ending(self) -> bool:
@@ -80,6 +90,7 @@ class Decision(NamedTuple):
 
 BUSY: Final = Decision(Error.CONCURRENT_TRANSACTIONS)
 FENCED: Final = Decision(Error.PRODUCER_FENCED)
+UNMAPPED: Final = Decision(Error.INVALID_PRODUCER_ID_MAPPING)
 DONE: Final = Decision(Error.NONE)
 
 
@@ -94,10 +105,23 @@ class Rules:
         """Whether a producer needs a new id after this epoch."""
         return epoch >= self.settings.max_epoch - 1
 
+    def version_of(self, metadata: TransactionMetadata) -> int:
+        """The version of the transaction that is open or ending."""
+        return metadata.version or self.settings.version
+
+    def with_version(self, old: TransactionMetadata, version: int) -> TransactionMetadata:
+        """The same metadata, for a transaction of some version."""
+        return replace(old, version=version if version < self.settings.version else UNSET)
+
+    def refuse(self, old: TransactionMetadata, producer_id: int) -> Decision:
+        """The answer to a producer that is not the present one."""
+        is_mapped = old.state is not State.DEAD and producer_id == old.producer_id
+        return FENCED if is_mapped or not self.settings.checks_id_mapping else UNMAPPED
+
     def decide(self, old: TransactionMetadata, state: State, *, fences: bool) -> TransactionMetadata:
         """The record with an outcome."""
         switches = self.settings.switches
-        if self.settings.version == 1:
+        if self.version_of(old) == 1:
             if fences and not switches.timeout_keeps_epoch:
                 return replace(old, state=state, epoch=old.epoch + 1, last_epoch=NO_EPOCH)
             return replace(old, state=state)
@@ -105,42 +129,51 @@ class Rules:
         next_id = self.new_producer_id() if needs_id else NO_PRODUCER_ID
         return replace(old, state=state, epoch=old.epoch + 1, last_epoch=old.epoch, next_id=next_id)
 
-    def init_producer_id(self, old: TransactionMetadata, producer: tuple[int, int]) -> Decision:
+    def init_producer_id(self, old: TransactionMetadata, request: InitTransactionsRequest) -> Decision:
         """Give a new epoch to a new process, or to a producer that recovers. An open transaction is aborted first."""
+        producer, switches = request.producer, self.settings.switches
         is_new = producer[0] == NO_PRODUCER_ID
         may_fence = is_new or old.is_of(producer)
         if old.is_ending:
             return BUSY
         if old.state is State.ONGOING:
-            if may_fence or (self.settings.switches.any_epoch_fences and producer[0] == old.producer_id):
-                return Decision(Error.CONCURRENT_TRANSACTIONS, self.decide(old, State.PREPARE_ABORT, fences=True))
-            return FENCED
+            if not may_fence and not (switches.any_epoch_fences and producer[0] == old.producer_id):
+                return FENCED
+            return Decision(Error.CONCURRENT_TRANSACTIONS, self.decide(old, State.PREPARE_ABORT, fences=True))
         if old.state is State.DEAD:
-            return Decision(Error.NONE, TransactionMetadata(State.EMPTY, self.new_producer_id()))
+            return self.begin(request)
         if not may_fence:
             return DONE if old.was_of(producer) else FENCED
         new = replace(old, state=State.EMPTY, epoch=old.epoch + 1, last_epoch=NO_EPOCH if is_new else old.epoch)
         if self.is_exhausted(old.epoch):
             new = replace(new, producer_id=self.new_producer_id(), epoch=0, previous_id=old.producer_id)
-        return Decision(Error.NONE, new)
+        return Decision(Error.NONE, replace(new, timeout_ms=request.transaction_timeout_ms or UNSET))
+
+    def begin(self, request: InitTransactionsRequest) -> Decision:
+        """Give an unknown transactional id to a new process. Any other producer may have been fenced (KAFKA-18019)."""
+        is_checked = self.settings.checks_id_mapping and not self.settings.switches.expired_producer_recovers
+        if is_checked and request.producer[0] != NO_PRODUCER_ID:
+            return UNMAPPED
+        timeout_ms = request.transaction_timeout_ms or UNSET
+        return Decision(Error.NONE, TransactionMetadata(State.EMPTY, self.new_producer_id(), timeout_ms=timeout_ms))
 
     def add_partition(self, old: TransactionMetadata, request: AddPartitionsToTxnRequest) -> Decision:
         """Add a partition to the transaction, which begins if none is open; or only say whether it is a part of it."""
         if old.is_ending:
             return BUSY
         if not old.is_of(request.producer):
-            return FENCED
+            return self.refuse(old, request.producer[0])
         if old.partitions >> request.partition & 1:
             return DONE
         if request.verify_only:
             return Decision(Error.TRANSACTION_ABORTABLE)
-        return Decision(
-            Error.NONE, replace(old, state=State.ONGOING, partitions=old.partitions | 1 << request.partition)
-        )
+        new = replace(old, state=State.ONGOING, partitions=old.partitions | 1 << request.partition)
+        return Decision(Error.NONE, self.with_version(new, request.version))
 
-    def end_transaction(self, old: TransactionMetadata, producer: tuple[int, int], *, commits: bool) -> Decision:
+    def end_transaction(self, old: TransactionMetadata, request: EndTxnRequest) -> Decision:
         """Commit or abort, or recognise a retry. With version 2, a transaction without partitions can be aborted."""
-        switches, is_version_2 = self.settings.switches, self.settings.version == 2
+        switches, is_version_2 = self.settings.switches, self.settings.version_of(request) == 2
+        producer, commits = request.producer, request.committed
         if old.is_ending:
             is_refused = switches.epoch_checked_while_ending and is_version_2 and producer[1] != old.last_epoch
             return FENCED if is_refused else BUSY
@@ -149,10 +182,10 @@ class Rules:
             is_retry = is_version_2 and old.state >= State.COMPLETE_COMMIT and old.was_of(producer)
             if is_retry and (is_done or switches.late_commit_is_invalid):
                 return DONE if is_done else Decision(Error.INVALID_TXN_STATE)
-            return FENCED
+            return FENCED if is_retry else self.refuse(old, producer[0])
         if old.state is State.ONGOING or (is_version_2 and not commits):
             state = State.PREPARE_COMMIT if commits else State.PREPARE_ABORT
-            return Decision(Error.NONE, self.decide(old, state, fences=False))
+            return Decision(Error.NONE, self.decide(self.with_version(old, request.version), state, fences=False))
         return DONE if is_done and not is_version_2 else Decision(Error.INVALID_TXN_STATE)
 
 

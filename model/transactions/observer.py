@@ -15,6 +15,8 @@ class Change(NamedTuple):
     old: TransactionMetadata
     request: TransactionRequest | None
     decision: Decision
+    checks_id_mapping: bool = True
+    """See `TransactionSettings`."""
 
 
 class TransactionCoordinatorObserver:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from logproof.model.group.settings import Settings as GroupSettings
-from logproof.model.protocol import OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic
+from logproof.model.protocol import OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic, TxnOffsetCommitRequest, VersionedRequest
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +27,7 @@ class TransactionSwitches:
     timeout_keeps_exhausted_id: bool = False
     previous_id_not_stored: bool = False
     failed_write_stays_pending: bool = False
+    expired_producer_recovers: bool = False
     # of the group's coordinator, and of applications
     unstable_offset_fetched: bool = False
     generation_not_checked: bool = False
@@ -45,18 +46,28 @@ class TransactionSettings:
     """What brokers and clients agree on."""
 
     version: int = 2
-    """1: KIP-98. 2: KIP-890, where each transaction has its own epoch, and partition leaders add their partitions."""
+    """The highest version that requests may have, as the feature transaction.version says.
+
+    1: KIP-98. 2: KIP-890, where each transaction has its own epoch, and partition leaders add their partitions.
+    """
     topic: Topic = Topic(TRANSACTIONS_TOPIC)  # noqa: RUF009 - it is frozen
     output_topic: Topic = Topic(OUTPUT_TOPIC)  # noqa: RUF009
     group: GroupSettings = GroupSettings(group_id="processors", enable_auto_commit=False)  # noqa: RUF009
     """The group of the applications that use transactions. They read its topics, and write to `output_topic`."""
     transaction_timeout_ms: int = 60_000
+    """For producers that name none."""
     transactional_id_expiration_ms: int = 7 * 24 * 3600 * 1000
     request_timeout_ms: int = 30_000
     retry_backoff_ms: int = 20
     max_epoch: int = 32_767
     """The last producer epoch, which only markers have."""
     switches: TransactionSwitches = NO_BUGS
+    checks_id_mapping: bool = True
+    """False only in runs that release 3793b38 has saved: there, neither coordinators nor the spec know the error."""
+
+    def version_of(self, request: VersionedRequest | TxnOffsetCommitRequest) -> int:
+        """The version by which a broker handles a request."""
+        return min(request.version, self.version)
 
     def topics_beside(self, inputs: Topic, offsets: Topic) -> tuple[Topic, ...]:
         """All topics that a cluster with transactions begins with."""

@@ -2,7 +2,8 @@
 
 What is modelled: the rules of `specs.transactions.coordinator_rules` for one transactional id. A client starts, adds
 partitions, commits or aborts, repeats what was not answered, and recovers when it is fenced. Strangers ask with any
-other id or epoch. Epochs run out, the transactional id expires, and a topic is deleted while its marker is due.
+other id or epoch. Epochs run out, the transactional id expires, and a topic is deleted while its marker is due. The
+next producer may have the other version.
 
 Source: as `specs.transactions.coordinator_rules`; TransactionMarkerChannelManager of Apache Kafka.
 Left out: records and late markers, which `specs.transactions.protocol` has.
@@ -41,6 +42,7 @@ from logproof.specs.transactions.coordinator_rules import (
     PREPARE_ABORT,
     PREPARE_COMMIT,
     PRODUCER_ID,
+    UNMAPPED,
     WRITTEN,
 )
 
@@ -97,7 +99,7 @@ class Client(Record):
     producer_id = Maybe(PRODUCER_ID)
     epoch = EPOCH
     waits = Bool()
-    answer = Int(OK, INVALID, names=rules.ANSWERS)
+    answer = Int(OK, UNMAPPED, names=rules.ANSWERS)
     has_cause = Bool()
     """Whether a timeout or an expiry has happened since it last started anew. Only the properties read it."""
 
@@ -129,7 +131,10 @@ def initial(s: State, version: int) -> None:
 
 
 def hear(s: State, answer: int) -> None:
-    """The client gets an answer, or waits for one. It keeps its id and epoch when it is refused."""
+    """The client gets an answer, or waits for one. It keeps its id and epoch when it is refused.
+
+    A client whose transactional id has gone on to another producer id counts as fenced.
+    """
     client = s.client
     m = s.coordinator.current
     client.waits = answer == WRITTEN
@@ -137,7 +142,7 @@ def hear(s: State, answer: int) -> None:
         return
     client.partition = NONE
     if answer != OK:
-        client.answer = answer
+        client.answer = FENCED if answer == UNMAPPED and m.state != rules.DEAD else answer
         client.phase = STOPPED
     elif client.phase == ADDING:
         client.phase = WRITING
@@ -155,6 +160,8 @@ def start(s: State, recovers: bool) -> bool:  # noqa: FBT001 - of an action
         return False
     if recovers and (client.producer_id == NONE or client.phase not in (STOPPED, READY)):
         return False
+    if recovers and client.answer == UNMAPPED and not rules.EXPIRED_PRODUCER_RECOVERS:
+        return False
     s.calls = s.calls + 1
     client.phase = STARTING
     client.answer = OK
@@ -163,6 +170,16 @@ def start(s: State, recovers: bool) -> bool:  # noqa: FBT001 - of an action
         client.epoch = 0
         client.has_cause = False
         client.partition = NONE
+    return True
+
+
+@action()
+def change_version(s: State) -> bool:
+    """The client that has just got its epoch has the other version."""
+    c = s.coordinator
+    if s.client.phase != READY or c.is_pending or c.current.state != rules.EMPTY:
+        return False
+    c.version = 3 - c.version
     return True
 
 
@@ -216,9 +233,14 @@ def is_busy(c: rules.Coordinator) -> bool:
 
 @action(request=Int(0, 2, names=("INIT", "ADD", "COMMIT")), producer_id=PRODUCER_ID, epoch=EPOCH)
 def stranger_asks(s: State, request: int, producer_id: int, epoch: int) -> bool:
-    """A request arrives with an id that was handed out, but not with the present id and epoch."""
+    """A request arrives with an id that was handed out, but not with the present id and epoch.
+
+    After an expiry, it is of a producer that the client had fenced.
+    """
     c = s.coordinator
-    if is_busy(c) or c.current.state == rules.DEAD or producer_id >= c.unused_id:
+    client = s.client
+    was_fenced = producer_id < client.producer_id or (producer_id == client.producer_id and epoch < client.epoch)
+    if is_busy(c) or producer_id >= c.unused_id or (c.current.state == rules.DEAD and not was_fenced):
         return False
     if producer_id == c.current.producer_id and epoch == c.current.epoch:
         return False
@@ -382,7 +404,7 @@ def producer_can_be_fenced(s: State) -> bool:
 
 def client_is_not_fenced_by_itself(s: State) -> bool:
     """TXN-6: the only client is fenced only after a timeout or an expiry, whichever answers are lost."""
-    return s.client.answer != FENCED or s.client.has_cause
+    return s.client.answer not in (FENCED, UNMAPPED) or s.client.has_cause
 
 
 def no_error_is_fatal(s: State) -> bool:
@@ -432,6 +454,7 @@ SPEC = Spec(
     initial=initial,
     actions=(
         start,
+        change_version,
         add_partition,
         end_transaction,
         ask,

@@ -4,10 +4,13 @@ A change is pending while its record is replicated. Then it takes effect, and th
 other requests must be repeated. The rules take the fields of requests and know nothing of who sent them, so they also
 judge an implementation.
 
+Once an id has expired, nobody knows which of its producers were fenced. So only a new process gets it. Apache Kafka's
+coordinator gives it to any producer; since 4.0, Java's client no longer asks after INVALID_PRODUCER_ID_MAPPING.
+
 Source: KIP-98, KIP-360, KIP-588, KIP-890; TransactionCoordinator (prepareInitProducerIdTransit,
 handleAddPartitionsToTransaction, endTransaction, abortTimedOutTransactions), TransactionMetadata and
 TransactionStateManager (shouldExpire) of Apache Kafka; the JIRA issues that are named below.
-Left out: two-phase commit with another system (KIP-939); clients that change their version.
+Left out: two-phase commit with another system (KIP-939).
 """
 
 from __future__ import annotations
@@ -51,10 +54,12 @@ WRITTEN = 1
 CONCURRENT = 2
 """CONCURRENT_TRANSACTIONS: the client asks again."""
 FENCED = 3
-"""PRODUCER_FENCED or INVALID_PRODUCER_ID_MAPPING."""
+"""PRODUCER_FENCED."""
 INVALID = 4
 """INVALID_TXN_STATE, which a client takes for a bug and does not survive."""
-ANSWERS = ("OK", "WRITTEN", "CONCURRENT", "FENCED", "INVALID")
+UNMAPPED = 5
+"""INVALID_PRODUCER_ID_MAPPING: the transactional id has expired, or has another producer id. It is fatal."""
+ANSWERS = ("OK", "WRITTEN", "CONCURRENT", "FENCED", "INVALID", "UNMAPPED")
 
 HIGHER_EPOCH_ENDS = ablation(
     "higher_epoch_ends",
@@ -86,6 +91,11 @@ OPEN_TRANSACTION_EXPIRES = ablation(
     "A transactional id expires although its transaction has not ended.",
     Expect("transactions_end_by_markers", 8, {}),
 )
+EXPIRED_PRODUCER_RECOVERS = ablation(
+    "expired_producer_recovers",
+    "T26, KAFKA-18019: a producer whose transactional id has expired gets a new producer id, also if it was fenced.",
+    Expect("other_epochs_change_nothing", 8, {}),
+)
 
 
 class Metadata(Record):
@@ -105,7 +115,10 @@ class Metadata(Record):
 
 
 class Coordinator(Record):
-    """`pending` equals `current` unless a record is being replicated. `unused_id` is the next producer id."""
+    """`pending` equals `current` unless a record is being replicated. `unused_id` is the next producer id.
+
+    `version` is that of the request, or else that of the transaction which the coordinator aborts by itself.
+    """
 
     version = Int(1, 2)
     current = Nested(Metadata)
@@ -136,6 +149,11 @@ def is_previous(m: Metadata, producer_id: int, epoch: int) -> bool:
     return producer_id == (m.previous_id if m.epoch == 0 else m.producer_id)
 
 
+def refusal(m: Metadata, producer_id: int) -> int:
+    """The answer to a producer that is not the present one."""
+    return FENCED if m.state != DEAD and producer_id == m.producer_id else UNMAPPED
+
+
 def take_id(c: Coordinator) -> int:
     """A producer id that nobody has had."""
     c.unused_id = c.unused_id + 1
@@ -164,6 +182,8 @@ def init_producer_id(c: Coordinator, producer_id: int, epoch: int) -> int:
             return FENCED
         decide(c, PREPARE_ABORT, True)  # noqa: FBT003 - specs have no keyword arguments
         return CONCURRENT
+    if m.state == DEAD and not (may_fence or EXPIRED_PRODUCER_RECOVERS):
+        return UNMAPPED
     if m.state != DEAD and not may_fence:
         return OK if is_previous(m, producer_id, epoch) else FENCED
     c.is_pending = True
@@ -184,7 +204,7 @@ def add_partition(c: Coordinator, producer_id: int, epoch: int, partition: int) 
     if c.is_pending or is_ending(m):
         return CONCURRENT
     if not is_current(m, producer_id, epoch):
-        return FENCED
+        return refusal(m, producer_id)
     if contains(m.partitions, partition):
         return OK
     c.is_pending = True
@@ -205,7 +225,9 @@ def end_transaction(c: Coordinator, producer_id: int, epoch: int, state: int) ->
         is_current(m, producer_id, epoch) or (HIGHER_EPOCH_ENDS and producer_id == m.producer_id and epoch > m.epoch)
     ):
         is_retry = c.version == 2 and m.state >= COMPLETE_COMMIT and is_previous(m, producer_id, epoch)
-        return OK if is_retry and is_done else INVALID if is_retry and LATE_COMMIT_IS_INVALID else FENCED
+        if is_retry:
+            return OK if is_done else INVALID if LATE_COMMIT_IS_INVALID else FENCED
+        return refusal(m, producer_id)
     if m.state == ONGOING or (c.version == 2 and state == PREPARE_ABORT):
         decide(c, state, False)  # noqa: FBT003 - specs have no keyword arguments
         return WRITTEN

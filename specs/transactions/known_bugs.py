@@ -304,4 +304,12 @@ TRANSACTION_BUGS = (
         ("KAFKA-19163",),
         (("transactional_offsets", "staged_offset_ignored_by_deletion"),),
     ),
+    KnownBug(
+        "T26",
+        "A fenced producer comes back after its transactional id has expired",
+        "Producer B fences A and works on. Both are idle until the id expires. A takes INVALID_PRODUCER_ID_MAPPING for "
+        "an error that it can recover from, and gets a new producer id. It repeats what B has done, and fences B.",
+        ("KAFKA-18019", "KIP-890"),
+        (("transaction_coordinator", "expired_producer_recovers"),),
+    ),
 )

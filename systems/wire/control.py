@@ -73,8 +73,8 @@ class Control:
 
     async def start(self) -> None:
         """Create the topics of the coordinators, so that no client has to wait for them."""
-        await create(self._call(), SETTINGS.offsets_topic, {"cleanup.policy": "compact"})
-        await create(self._call(), self.cluster.transactions.topic, {})
+        await create(self._call(), SETTINGS.offsets_topic)
+        await create(self._call(), self.cluster.transactions.topic)
         await until(lambda: self.cluster.model.active_coordinator("") is not None, "the coordinator to load")
 
     def _call(self) -> Call:
@@ -89,7 +89,7 @@ class Control:
         config = config or {}
         if complaint := complaint_about(config):
             raise UserError(f"topic {name!r}: {complaint}")
-        if error := await create(self._call(), topic_of(name, partitions, replicas, config), config):
+        if error := await create(self._call(), topic_of(name, partitions, replicas, config)):
             reason = RIGHT.get(error, ErrorCode(error).name)
             raise UserError(f"topic {name!r} with {partitions} partitions and {replicas} replicas: {reason}")
 
@@ -177,9 +177,11 @@ class Control:
             return False
         group, visitor = hosted.group, self.registry.new_member("visitor")
         if isinstance(group, ClassicGroup):
-            offer = next(iter(group.members.values())).owned
+            like = next(iter(group.members.values()))
             for member in (NO_MEMBER, visitor):
-                join = JoinGroupRequest(member, visitor, None, NO_GENERATION, offer, group_id=group_id)
+                join = JoinGroupRequest(
+                    member, visitor, None, NO_GENERATION, like.owned, timeouts_ms=like.timeouts_ms, group_id=group_id
+                )
                 self._ask_coordinator(join).cancel()
             self.expel(group_id, visitor)
         else:

@@ -5,19 +5,15 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final
 
-from msgspec import structs
-
 from logproof.checkers.refinement.cluster_states import PartitionStates
 from logproof.checkers.refinement.groups.coordinator_judge import CoordinatorJudge
-from logproof.checkers.refinement.groups.single_step import SIZES, Ids, TooLarge
+from logproof.checkers.refinement.groups.single_step import SIZES, TooLarge
 from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer, TransactionObserver
 from logproof.model.cluster.partition import Partition
-from logproof.model.group.partitions import partitions_of
-from logproof.model.protocol import AddPartitionsToTxnRequest, GroupRequest
-from logproof.model.transactions.metadata import TransactionMetadata
+from logproof.model.protocol import GroupRequest
 from logproof.model.transactions.observer import Change
 from logproof.model.transactions.settings import TransactionSettings
 
@@ -34,27 +30,12 @@ class Decisions(TransactionObserver):
     def decide(self, change: Change) -> None:
         """The spec must decide the same."""
         try:
-            problem = objection_to(with_first_partitions(change), self.settings.version, self.settings.max_epoch)
+            problem = objection_to(change, self.settings.version, self.settings.max_epoch)
         except TooLarge:
             self.was_too_large = True
             return
         self.count += not problem
         self.wrong += [f"transactional id {change.transactional_id!r}: {problem}"] if problem else []
-
-
-def with_first_partitions(change: Change) -> Change:
-    """The same decision about partitions from 0 on, as the spec has them. Raises TooLarge."""
-    request, record = change.request, change.decision.record
-    added = request.partition if isinstance(request, AddPartitionsToTxnRequest) else None
-    ids = Ids((*partitions_of(change.old.partitions | (record.partitions if record else 0)), added))
-
-    def renumbered(metadata: TransactionMetadata) -> TransactionMetadata:
-        return structs.replace(metadata, partitions=ids.set_of(partitions_of(metadata.partitions)))
-
-    if isinstance(request, AddPartitionsToTxnRequest):
-        request = structs.replace(request, partition=ids[added])
-    decision = change.decision._replace(record=None if record is None else renumbered(record))
-    return Change(change.transactional_id, renumbered(change.old), request, decision)
 
 
 class Judges(Observer):

@@ -23,15 +23,25 @@ from logproof.model.deployment import OUTSIDE, Deployment, System
 from logproof.model.events import NEVER, Event, Message
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
-from logproof.model.protocol import GroupRequest, PartitionId, Request, RequestId
+from logproof.model.protocol import (
+    OFFSETS_TOPIC,
+    TRANSACTIONS_TOPIC,
+    GroupRequest,
+    PartitionId,
+    Request,
+    RequestId,
+    Topic,
+)
 from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.wire.judges import Judges
 
 GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=(), group_initial_rebalance_delay_ms=0)
 """To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
+COMPACTED: Final = (("cleanup.policy", "compact"),)
 SETTINGS: Final = replace(
     KAFKA,
     topics=(),
+    offsets_topic=Topic(OFFSETS_TOPIC, is_compacted=True, configs=COMPACTED),
     group_defaults=GROUPS,
     replica_fetch_backoff_ms=10,
     replica_fetch_wait_max_ms=1_000,
@@ -50,7 +60,8 @@ class LiveCluster:
 
     def __init__(self, transaction_version: int = 1) -> None:
         self.loop, self.transaction_version = asyncio.get_running_loop(), transaction_version
-        self.transactions = TransactionSettings(transaction_version, group=GROUPS)
+        log = Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=COMPACTED)
+        self.transactions = TransactionSettings(transaction_version, log, group=GROUPS)
         self.judges = Judges(self.transactions)
         self._nodes = Deployment(System(replace(SETTINGS, transactions=self.transactions)), self.judges)
         self.model = self.judges.cluster = self._nodes.cluster

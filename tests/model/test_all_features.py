@@ -67,7 +67,9 @@ def system_of(inputs, outputs, version=2, disk=None):
         request_timeout_ms=200, delivery_timeout_ms=800, max_block_ms=200, metadata_max_age_ms=300
     )
     member = ConsumerSettings("earliest", None, 200, 20, 300, 200, group_id="g")
-    return System(cluster, (producer,), (member,), processors=("a", "b"), share_members=("s", "s"))
+    return System(
+        cluster, (producer,), (member,), processors=("a", "b"), share_members=("s", "s"), processor_versions=(1, 2)
+    )
 
 
 class Run(Observer):

@@ -58,7 +58,7 @@ def test_nothing_hangs_where_one_guard_is_off_but_the_other_on(variant: str, bou
     ("name", "states"),
     [
         ("transactions_version_1", 131_436),
-        ("transaction_coordinator", 45_390),
+        ("transaction_coordinator", 45_457),
         ("read_committed", 7_104),
         ("exactly_once", 31_342),
     ],

@@ -1,6 +1,7 @@
 """The settings in a saved run. All of them are written, so a file keeps its meaning when a default changes.
 
-Files of version 1 left out the settings that had their defaults. Those defaults are therefore recorded here.
+Files of version 1 left out the settings that had their defaults. Those defaults are therefore recorded here, and so
+is the meaning of a file that is older than a setting.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from logproof.model.cluster.settings import DiskSettings, Settings
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import NEVER
 from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.transactions.settings import TransactionSettings
 
 REPLICAS_MAX: Final = 7
 FETCH_SIZE_MAX: Final = 64
@@ -40,12 +42,13 @@ DEFAULTS_OF_VERSION_1: Final[Mapping[type, Mapping[str, object]]] = {
         "max_block_ms": 60000, "max_in_flight_requests": 5, "request_timeout_ms": 30000, "delivery_timeout_ms": 120000,
         "retry_backoff_ms": 100, "retry_backoff_max_ms": 1000, "metadata_max_age_ms": 300000,
     },
+    TransactionSettings: {"checks_id_mapping": False},
     ConsumerSettings: {
         "auto_offset_reset": "latest", "client_rack": None, "request_timeout_ms": 30000, "retry_backoff_ms": 100,
         "metadata_max_age_ms": 300000, "fetch_max_wait_ms": 50,
     },
 }  # fmt: skip
-"""What a setting means that a file does not name. Switches are off, and newer settings have their present defaults."""
+"""What a setting means that a file does not name. Switches are off, and other settings have their present defaults."""
 
 
 def read_system(node: Node) -> System:

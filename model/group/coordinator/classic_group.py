@@ -10,7 +10,6 @@ Left out: protocols to vote for; groups without subscriptions.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 
 from msgspec import structs
@@ -56,9 +55,6 @@ class ClassicGroup(Generations):
     def join(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
         """Let a consumer join, or a member rejoin."""
         member_id, instance = request.member_id, request.instance_id
-        if request.timeouts_ms is not None:
-            session_ms, rebalance_ms = request.timeouts_ms
-            self.settings = replace(self.settings, session_timeout_ms=session_ms, max_poll_interval_ms=rebalance_ms)
         if not self.has_room_for(request):
             self.expected.pop(member_id, None)
             if member_id in self.members:
@@ -68,7 +64,7 @@ class ClassicGroup(Generations):
             if instance is not None:
                 self.join_static(request_id, request, now)
             else:
-                self.expected[request.spare] = now + self.settings.session_timeout_ms
+                self.expected[request.spare] = now + (request.timeouts_ms or self.settings.timeouts_ms)[0]
                 self.answer_join(request_id, Error.MEMBER_ID_REQUIRED, request.spare)
         elif error := self.identity_error(member_id, instance, known=member_id in self.expected):
             self.answer_join(request_id, error)
@@ -126,7 +122,8 @@ class ClassicGroup(Generations):
             return
         is_stable = self.state is State.STABLE or self.is_written
         member = self.replace(old, request.spare, request_id)
-        member.session_end = now + self.settings.session_timeout_ms
+        member.timeouts_ms = request.timeouts_ms
+        self.renew_session(member, now)
         is_unnoticed = self.state is State.COMPLETING_REBALANCE and switches.replaced_without_rebalance
         if is_stable or is_unnoticed:
             # The new process gets the old assignment, and nobody else notices.
@@ -157,7 +154,8 @@ class ClassicGroup(Generations):
 
     def add(self, request_id: RequestId, member_id: int, request: JoinGroupRequest, now: int) -> None:
         """Add a member, and begin a rebalance."""
-        self.members[member_id] = Member(request.instance_id, session_end=now + self.settings.session_timeout_ms)
+        self.members[member_id] = member = Member(request.instance_id, timeouts_ms=request.timeouts_ms)
+        self.renew_session(member, now)
         if self.initial_end != NEVER:
             self.rebalance_end = min(now + self.settings.group_initial_rebalance_delay_ms, self.initial_end)
         self.await_others(request_id, member_id, request, now)
@@ -165,7 +163,8 @@ class ClassicGroup(Generations):
     def rejoin(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
         """Let a member rejoin. If nothing has changed, it gets the answer again that it has missed."""
         member = self.members[request.member_id]
-        member.session_end = now + self.settings.session_timeout_ms
+        member.timeouts_ms = request.timeouts_ms
+        self.renew_session(member, now)
         is_cooperative = self.settings.protocol is Protocol.COOPERATIVE
         is_changed = is_cooperative and (member.generation, member.owned) != (request.generation, request.owned)
         is_stable = self.state is State.STABLE or self.is_written
@@ -195,7 +194,7 @@ class ClassicGroup(Generations):
             self.outbox.answers.append((request_id, SyncGroupResponse(error)))
             return
         member = self.members[request.member_id]
-        member.session_end = now + self.settings.session_timeout_ms
+        self.renew_session(member, now)
         member.must_sync = False
         if self.state is State.PREPARING_REBALANCE:
             self.outbox.answers.append((request_id, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
@@ -225,7 +224,7 @@ class ClassicGroup(Generations):
         """Note that a member lives, and tell it whether it must rejoin."""
         error = self.member_error(request.member_id, request.instance_id, request.generation)
         if error is None:
-            self.members[request.member_id].session_end = now + self.settings.session_timeout_ms
+            self.renew_session(self.members[request.member_id], now)
             is_preparing = self.state is State.PREPARING_REBALANCE
             error = Error.REBALANCE_IN_PROGRESS if is_preparing else Error.NONE
         self.outbox.answers.append((request_id, HeartbeatResponse(error)))
@@ -252,6 +251,6 @@ class ClassicGroup(Generations):
             return None
         if error := self.member_error(request.member_id, request.instance_id, request.generation):
             return error
-        self.members[request.member_id].session_end = now + self.settings.session_timeout_ms
+        self.renew_session(self.members[request.member_id], now)
         is_completing = self.state is State.COMPLETING_REBALANCE
         return Error.REBALANCE_IN_PROGRESS if is_completing else None

@@ -105,6 +105,9 @@ class ConsumerGroup:
             self.outbox.answers.append((request_id, response))
             return
         member = self.members[request.member_id]
+        if request.rebalance_timeout_ms not in (None, member.rebalance_timeout_ms):
+            member.rebalance_timeout_ms = request.rebalance_timeout_ms
+            self.write_member(request.member_id, member)
         if request.topics != member.topics:
             member.topics = request.topics
             self.write_member(request.member_id, member)
@@ -154,7 +157,10 @@ class ConsumerGroup:
         if needs_room and len(self.members) >= self.settings.group_max_size:
             return Error.GROUP_MAX_SIZE_REACHED
         if old is None:
-            self.members[request.member_id] = member = Member(request.instance_id, topics=request.topics)
+            member = Member(
+                request.instance_id, topics=request.topics, rebalance_timeout_ms=request.rebalance_timeout_ms
+            )
+            self.members[request.member_id] = member
             self.write_member(request.member_id, member)
             self.begin_epoch()
             self.observer.add_member(self, request.member_id)
@@ -197,12 +203,17 @@ class ConsumerGroup:
                     others |= other.pending_revocation
         if next_assignment(member, self.target.get(number, 0), self.target_epoch, owned, others):
             self.write_assignment(number, member)
-            waits = member.pending_revocation != 0
-            member.revocation_end = now + self.settings.max_poll_interval_ms if waits else NEVER
+            self.await_revocation(member, now)
+
+    def await_revocation(self, member: Member, now: int) -> None:
+        """Give a member its rebalance timeout, if it has partitions to give up."""
+        timeout_ms = member.rebalance_timeout_ms or self.settings.max_poll_interval_ms
+        member.revocation_end = now + timeout_ms if member.pending_revocation else NEVER
 
     def write_member(self, number: int, member: Member) -> None:
         """Write to the log who a member is."""
-        self.outbox.records.append(Record(Key(Kind.MEMBER, number), MemberMetadata(member.instance, member.topics)))
+        value = MemberMetadata(member.instance, member.topics, member.rebalance_timeout_ms)
+        self.outbox.records.append(Record(Key(Kind.MEMBER, number), value))
 
     def write_assignment(self, number: int, member: Member) -> None:
         """Write to the log what a member has."""
@@ -298,9 +309,9 @@ class ConsumerGroup:
         """Apply a record of the log. Compaction may have removed any record that a later one replaces."""
         (kind, number), value = record
         if kind is Kind.GROUP_EPOCH:
-            self.epoch = value
+            self.epoch = value or 0
         elif kind is Kind.TARGET_EPOCH:
-            self.target_epoch = value
+            self.target_epoch = value or 0
         elif kind is Kind.TARGET:
             if value is None:
                 self.target.pop(number, None)
@@ -318,7 +329,7 @@ class ConsumerGroup:
             del self.members[number]
             return
         if kind is Kind.MEMBER:
-            member.instance, member.topics = value
+            member.instance, member.topics, member.rebalance_timeout_ms = value
         else:
             member.epoch, member.previous_epoch, member.assigned, member.pending_revocation, since = value
             member.since = dict(since)
@@ -330,5 +341,4 @@ class ConsumerGroup:
         self.empty_ms = 0 if self.settings.switches.expiry_by_commit_time else now
         for member in self.members.values():
             member.session_end = now + self.settings.session_timeout_ms
-            waits = member.pending_revocation != 0
-            member.revocation_end = now + self.settings.max_poll_interval_ms if waits else NEVER
+            self.await_revocation(member, now)

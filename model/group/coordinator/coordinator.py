@@ -6,8 +6,10 @@ that the coordinator had written before, since a new coordinator might not know 
 
 While the log accepts no writes, the coordinator refuses each request that would need one, and nothing has changed.
 
+A group without members and offsets is removed by tombstones, unless an open transaction has offsets for it.
+
 Source: CoordinatorRuntime.CoordinatorContext, CoordinatorLoaderImpl and GroupCoordinatorShard of Apache Kafka.
-Left out: groups that change their protocol while they have members; the removal of groups.
+Left out: groups that change their protocol while they have members.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ from logproof.model.group.coordinator.generations import ClassicGroupObserver
 from logproof.model.group.coordinator.log import decode_batch, encode_batch
 from logproof.model.group.coordinator.offsets import Offsets, commit_records
 from logproof.model.group.coordinator.outbox import Outbox
-from logproof.model.group.coordinator.records import Kind, Record
+from logproof.model.group.coordinator.records import OF_CONSUMER_GROUPS, OF_WHOLE_GROUPS, Key, Kind, Record
 from logproof.model.group.coordinator.staged_offsets import StagedOffsets, StagingSwitches
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Producer
@@ -35,6 +37,8 @@ from logproof.model.protocol import (
     GROUP_RESPONSES,
     NO_MEMBER,
     ConsumerGroupHeartbeatRequest,
+    DeleteGroupRequest,
+    DeleteGroupResponse,
     Error,
     GroupRequest,
     JoinGroupRequest,
@@ -79,6 +83,9 @@ class GroupCoordinatorObserver(ConsumerGroupObserver, ClassicGroupObserver):
     def delete_offsets(self) -> None:
         """An operator has deleted offsets."""
 
+    def remove_group(self) -> None:
+        """The group is gone. If it is used again, its generations or epochs begin anew."""
+
 
 class HostedGroup:
     """A group with its offsets."""
@@ -95,6 +102,8 @@ class HostedGroup:
         """Before this, the coordinator does not try again what the log has refused."""
         self.expiry_check_ms = 0
         """When old offsets are removed next."""
+        self.is_removed = False
+        """Whether the outbox has its tombstones."""
 
     def replay(self, record: Record, end_offset: int) -> None:
         """Apply a record of the log, whose batch ends at an offset."""
@@ -111,6 +120,8 @@ class HostedGroup:
             self.commit_offsets(request_id, request, now)
         elif isinstance(request, OffsetDeleteRequest):
             self.delete_offsets(request_id, request, staged.partitions(request.group_id))
+        elif isinstance(request, DeleteGroupRequest):
+            self.delete(request_id, staged.partitions(request.group_id))
         elif isinstance(request, ConsumerGroupHeartbeatRequest) == isinstance(self.group, ConsumerGroup):
             self.group.handle(request_id, request, now)
         else:
@@ -122,7 +133,7 @@ class HostedGroup:
         if self.settings.switches.unfenced_commit:
             error = None
         if error is None:
-            self.outbox.records += commit_records(request.offsets, now)
+            self.outbox.records += commit_records(request, now)
             self.observer.accept_commit(request_id)
         self.outbox.answers.append((request_id, OffsetCommitResponse(error or Error.NONE)))
 
@@ -144,6 +155,30 @@ class HostedGroup:
             if tombstones:
                 self.observer.expire(before_ms)
 
+    def delete(self, request_id: RequestId, staged: PartitionSet) -> None:
+        """Delete the group with its offsets, unless it has members."""
+        error = Error.NONE if self.group.is_empty else Error.NON_EMPTY_GROUP
+        if self.group.is_unknown and not self.offsets.latest and not staged:
+            error = Error.GROUP_ID_NOT_FOUND
+        if not error:
+            self.outbox.records += self.offsets.tombstones(lambda _: True, staged)
+            self.observer.delete_offsets()
+            self.remove()
+        self.outbox.answers.append((request_id, DeleteGroupResponse(error)))
+
+    def is_unused(self, now: int) -> bool:
+        """Whether the group has no offsets, nobody is about to join, and it was empty at the last check already."""
+        group, interval_ms = self.group, self.settings.offsets_retention_check_interval_ms
+        is_awaited = isinstance(group, ClassicGroup) and group.expected
+        has_been_empty = group.is_unknown or (group.is_empty and group.empty_ms + interval_ms <= now)
+        return has_been_empty and not is_awaited and not self.offsets.latest
+
+    def remove(self) -> None:
+        """Write the tombstones of the group, if the log has anything of it."""
+        self.is_removed = True
+        if not self.group.is_unknown:
+            self.outbox.records += (Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
+
     def next_deadline(self) -> int:
         """When there is something to do next."""
         return max(min(self.group.next_deadline(), self.expiry_check_ms), self.retry_ms)
@@ -153,7 +188,7 @@ class HostedGroup:
         vars(self.group).update(vars(before))
         self.outbox.records.clear()
         self.outbox.answers.clear()
-        self.outbox.continuation = None
+        self.outbox.continuation, self.is_removed = None, False
         self.observer.undo()
 
 
@@ -214,10 +249,20 @@ class Coordinator:
             elif producer_id is not None:
                 self.staged.stage(producer_id, group_id, records, self.position)
             for record in records if producer_id is None else ():
-                if (kind := record.key.kind) is not Kind.LEADER_EPOCH:
-                    is_consumer_group = None if kind is Kind.OFFSET else Kind.GROUP_EPOCH <= kind <= Kind.CURRENT
-                    self.group_of(group_id, is_consumer_group=is_consumer_group).replay(record, self.position)
+                self.replay(group_id, record)
         self.commit(now)
+
+    def replay(self, group_id: str, record: Record) -> None:
+        """Apply a record that is no part of a transaction. The tombstones of a group are those of both protocols."""
+        kind = record.key.kind
+        if kind is Kind.LEADER_EPOCH:
+            return
+        is_consumer_group = None if kind is Kind.OFFSET else kind in OF_CONSUMER_GROUPS
+        if record.value is None and kind in OF_WHOLE_GROUPS:
+            hosted = self.groups.get(group_id)
+            if hosted is None or isinstance(hosted.group, ConsumerGroup) != is_consumer_group:
+                return
+        self.group_of(group_id, is_consumer_group=is_consumer_group).replay(record, self.position)
 
     @property
     def is_loaded(self) -> bool:
@@ -250,8 +295,8 @@ class Coordinator:
             is_unstable = self.staged.is_unstable(request.group_id, request.partitions, self.high_watermark)
             if refusal is None and is_unstable and request.require_stable and not self.switches.unstable_offset_fetched:
                 refusal = Error.UNSTABLE_OFFSET_COMMIT
-            offsets = hosted.offsets.fetch(request.partitions) if refusal is None else ()
-            self.sent.append((request_id, OffsetFetchResponse(refusal or Error.NONE, offsets)))
+            response = hosted.offsets.fetch(request.partitions) if refusal is None else OffsetFetchResponse(refusal)
+            self.sent.append((request_id, response))
             return
         if isinstance(request, TxnOffsetCommitRequest):
             self.stage_offsets(hosted, request_id, request, now)
@@ -272,7 +317,7 @@ class Coordinator:
         if error is not None or not self.log.is_writable:
             self.sent.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
             return
-        records = tuple(commit_records(request.offsets, now))
+        records = tuple(commit_records(request, now))
         self.end_offset = self.log.append(encode_batch(request.group_id, records, now, Producer(*request.producer, 0)))
         self.staged.stage(request.producer[0], request.group_id, records, self.end_offset)
         hosted.outbox.answers.append((request_id, OffsetCommitResponse(Error.NONE)))
@@ -300,7 +345,7 @@ class Coordinator:
 
     def check_time(self, now: int) -> None:
         """Do what is due. If the log refuses that, try again later."""
-        for hosted in self.groups.values():
+        for hosted in tuple(self.groups.values()):
             if hosted.next_deadline() > now:
                 continue
             before, is_expiry_due = self.copy_group(hosted), now >= hosted.expiry_check_ms
@@ -308,10 +353,27 @@ class Coordinator:
             if is_expiry_due:
                 staged = self.staged.partitions(hosted.settings.group_id)
                 hosted.expire_offsets(now - hosted.settings.offsets_retention_ms, self.metadata, staged)
+                if not staged and self.may_remove(hosted) and hosted.is_unused(now):
+                    hosted.remove()
             if not self.flush(hosted, now, before):
                 hosted.retry_ms = now + RETRY_MS
             elif is_expiry_due:
                 hosted.expiry_check_ms = now + hosted.settings.offsets_retention_check_interval_ms
+
+    def may_remove(self, hosted: HostedGroup) -> bool:
+        """Whether the settings let a group go, and all that it has written counts."""
+        is_kept = hosted.settings.group_id in self.configured and not hosted.settings.is_removed_when_empty
+        return not is_kept and not hosted.offsets.is_replicating
+
+    def drop(self, hosted: HostedGroup, now: int) -> None:
+        """Forget a group that was removed. One that is configured or whose offsets are still told begins anew."""
+        group_id = hosted.settings.group_id
+        del self.groups[group_id]
+        if group_id in self.configured or hosted.offsets.is_replicating:
+            new = self.groups[group_id] = HostedGroup(hosted.settings, self.metadata, hosted.observer)
+            new.offsets, new.expiry_check_ms = hosted.offsets, now + hosted.settings.offsets_retention_check_interval_ms
+        if not hosted.group.is_unknown:
+            hosted.observer.remove_group()
 
     def check_offsets_soon(self) -> None:
         """Look for offsets to remove as soon as possible, since partitions were deleted."""
@@ -355,6 +417,9 @@ class Coordinator:
         if outbox.continuation is not None:
             self.waiting.append((self.end_offset, hosted, outbox.continuation))
             outbox.continuation = None
+        if hosted.is_removed:
+            hosted.is_removed = False
+            self.drop(hosted, now)
         return True
 
     def commit(self, now: int) -> None:

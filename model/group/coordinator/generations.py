@@ -62,6 +62,8 @@ class Member:
     """Whether it has yet to ask for its assignment of this generation."""
     sync: RequestId | None = None
     """Its SyncGroup, which is answered when the leader has assigned the partitions."""
+    timeouts_ms: tuple[int, int] | None = None
+    """Those of its session and of rebalances, if they are not those of the group's settings."""
 
 
 class ClassicGroupObserver:
@@ -125,15 +127,30 @@ class Generations:
         """Whether there are no members."""
         return self.state is State.EMPTY
 
+    @property
+    def is_unknown(self) -> bool:
+        """Whether the group has had no generation."""
+        return self.is_empty and not self.generation and not self.last_generation
+
+    @property
+    def rebalance_timeout_ms(self) -> int:
+        """The longest one of any member."""
+        usual = self.settings.timeouts_ms
+        return max(((member.timeouts_ms or usual)[1] for member in self.members.values()), default=usual[1])
+
+    def renew_session(self, member: Member, now: int) -> None:
+        """Let the session of a member begin anew."""
+        member.session_end = now + (member.timeouts_ms or self.settings.timeouts_ms)[0]
+
     # -- rebalances
 
     def prepare_rebalance(self, now: int) -> None:
         """Wait for all members to join. The first rebalance waits for more of them, too."""
         if self.state is State.EMPTY:
-            self.initial_end = now + self.settings.max_poll_interval_ms
+            self.initial_end = now + self.rebalance_timeout_ms
             self.rebalance_end = now + self.settings.group_initial_rebalance_delay_ms
         else:
-            self.rebalance_end = now + self.settings.max_poll_interval_ms
+            self.rebalance_end = now + self.rebalance_timeout_ms
         self.state, self.is_written = State.PREPARING_REBALANCE, False
         for member in self.members.values():
             if member.sync is not None:
@@ -153,13 +170,13 @@ class Generations:
             self.observer.expel(self, number)
         joined = [number for number, member in self.members.items() if member.join is not None]
         if self.members and not joined:
-            self.rebalance_end = now + self.settings.max_poll_interval_ms
+            self.rebalance_end = now + self.rebalance_timeout_ms
             return
         self.last_generation += 1
         self.generation = self.last_generation
         if not self.settings.switches.generation_reused:
             self.outbox.records.append(Record(Key(Kind.GENERATION), self.generation))
-        self.initial_end, self.rebalance_end = NEVER, now + self.settings.max_poll_interval_ms
+        self.initial_end, self.rebalance_end = NEVER, now + self.rebalance_timeout_ms
         if not self.members:
             self.state, self.leader, self.empty_ms, self.rebalance_end = State.EMPTY, None, now, NEVER
             self.write()
@@ -172,7 +189,7 @@ class Generations:
         for number, request_id in asked:
             member = self.members[number]
             member.join, member.must_sync = None, True
-            member.session_end = now + self.settings.session_timeout_ms
+            self.renew_session(member, now)
             assert request_id is not None
             self.answer_with_generation(request_id, number)
         self.observer.complete_join(self, asked)
@@ -196,12 +213,13 @@ class Generations:
         for member in self.members.values():
             if member.sync is not None:
                 self.outbox.answers.append((member.sync, SyncGroupResponse(Error.NONE, member.assignment)))
-                member.sync, member.session_end = None, now + self.settings.session_timeout_ms
+                member.sync = None
+                self.renew_session(member, now)
 
     def write(self) -> None:
         """Write the group to the log."""
         members = tuple(
-            ClassicMemberMetadata(number, m.instance, m.generation, m.owned, m.assignment)
+            ClassicMemberMetadata(number, m.instance, m.generation, m.owned, m.assignment, m.timeouts_ms)
             for number, m in sorted(self.members.items())
         )
         value = ClassicGroupMetadata(self.generation, self.leader, members, self.empty_ms)
@@ -251,7 +269,7 @@ class Generations:
     def replay(self, record: Record) -> None:
         """Take over what the log says."""
         if record.key.kind is Kind.GENERATION:
-            self.last_generation = record.value
+            self.last_generation = record.value or 0
             return
         value: ClassicGroupMetadata | None = record.value
         self.members = {}
@@ -262,10 +280,10 @@ class Generations:
         self.last_generation = max(self.last_generation, self.generation)
         self.empty_ms = 0 if self.settings.switches.empty_since_lost_on_load else value.empty_ms
         for m in value.members:
-            self.members[m.member] = Member(m.instance, m.generation, m.owned, m.assignment)
+            self.members[m.member] = Member(m.instance, m.generation, m.owned, m.assignment, timeouts_ms=m.timeouts_ms)
         self.state = State.STABLE if self.members else State.EMPTY
 
     def start(self, now: int) -> None:
         """Begin to serve the group after loading it. All sessions start anew."""
         for member in self.members.values():
-            member.session_end = now + self.settings.session_timeout_ms
+            self.renew_session(member, now)

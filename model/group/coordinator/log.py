@@ -12,6 +12,7 @@ from msgspec import json
 
 from logproof.model.group.coordinator.records import (
     ClassicGroupMetadata,
+    ClassicMemberMetadata,
     CommittedOffset,
     CurrentAssignment,
     Key,
@@ -46,10 +47,24 @@ class GroupBatch(NamedTuple):
     """What the batch says if it is a marker."""
 
 
+def trim(value: object) -> object:
+    """A value without the metadata and timeouts that it does not have.
+
+    So its size is the same in all releases, and a saved run has the same segments.
+    """
+    if isinstance(value, ClassicGroupMetadata):
+        return value.generation, value.leader, [trim(member) for member in value.members], value.empty_ms
+    if isinstance(value, CommittedOffset | ClassicMemberMetadata | MemberMetadata) and not value[-1]:
+        return value[:-1]
+    return value
+
+
 def encode_batch(group_id: str, records: Records, now: int, producer: batch.Producer | None = None) -> bytes:
     """Records of a group as a batch."""
     stored = [
-        record.Record(offset, max(now, 0), json.encode((group_id, *key)), None if value is None else json.encode(value))
+        record.Record(
+            offset, max(now, 0), json.encode((group_id, *key)), None if value is None else json.encode(trim(value))
+        )
         for offset, (key, value) in enumerate(records)
     ]
     return batch.encode(batch.Batch(0, stored, producer=producer, is_transactional=producer is not None))

@@ -4,17 +4,17 @@ A commit is in memory at once, and is answered when it is in the log. Whoever as
 committed in the log.
 
 Source: OffsetMetadataManager of Apache Kafka; KIP-211 for expiry.
-Left out: metadata of offsets.
 """
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from itertools import repeat
 
 from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind, Record
 from logproof.model.group.partitions import PartitionSet, partitions_of
-from logproof.model.protocol import NO_OFFSET, PartitionOffset
+from logproof.model.protocol import NO_OFFSET, Error, OffsetCommitRequest, OffsetFetchResponse, PartitionOffset
 
 
 class Offsets:
@@ -26,10 +26,17 @@ class Offsets:
         """All that was appended."""
         self.committed: dict[int, PartitionOffset] = {}
         """What the followers have, too."""
+        self.metadata: dict[int, str] = {}
+        """The texts that came with those offsets."""
         self._written: dict[int, int] = {}
         """For each partition, the end offset of the batch with its last record, which may be a tombstone."""
-        self._pending = deque[tuple[int, PartitionOffset]]()
-        """The end offset in the log, and the offset of each commit that is yet to be copied."""
+        self._pending = deque[tuple[int, PartitionOffset, str]]()
+        """The end offset in the log, and the offset and the text of each commit that is yet to be copied."""
+
+    @property
+    def is_replicating(self) -> bool:
+        """Whether the followers have yet to copy a change."""
+        return bool(self._pending)
 
     def replay(self, record: Record, end_offset: int, marker_end_offset: int | None = None) -> None:
         """Apply a record of the log, unless a later one replaces it. That of a transaction counts with its marker."""
@@ -42,18 +49,21 @@ class Offsets:
         else:
             self.latest[partition] = value
         position = (NO_OFFSET,) if value is None else (value.offset, value.leader_epoch)
-        self._pending.append((marker_end_offset or end_offset, PartitionOffset(partition, *position)))
+        text = "" if value is None else value.metadata
+        self._pending.append((marker_end_offset or end_offset, PartitionOffset(partition, *position), text))
 
     def commit(self, high_watermark: int) -> None:
         """Learn that the followers have the log up to an offset."""
         pending = self._pending
         while pending and pending[0][0] <= high_watermark:
-            _, offset = pending.popleft()
-            self.committed[offset.partition] = offset
+            _, offset, text = pending.popleft()
+            self.committed[offset.partition], self.metadata[offset.partition] = offset, text
 
-    def fetch(self, partitions: PartitionSet) -> tuple[PartitionOffset, ...]:
+    def fetch(self, partitions: PartitionSet) -> OffsetFetchResponse:
         """The committed offset of each partition, or `NO_OFFSET`."""
-        return tuple(self.committed.get(p) or PartitionOffset(p, NO_OFFSET) for p in partitions_of(partitions))
+        offsets = tuple(self.committed.get(p) or PartitionOffset(p, NO_OFFSET) for p in partitions_of(partitions))
+        texts = tuple(self.metadata.get(it.partition, "") for it in offsets)
+        return OffsetFetchResponse(Error.NONE, offsets, texts if any(texts) else ())
 
     def expired(self, before_ms: int, staged: PartitionSet = 0) -> tuple[Record, ...]:
         """The tombstones of the offsets that were committed before a time, unless transactions have staged others."""
@@ -65,6 +75,7 @@ class Offsets:
         return tuple(Record(Key(Kind.OFFSET, p), None) for p in known if is_gone(p))
 
 
-def commit_records(offsets: tuple[PartitionOffset, ...], now: int) -> list[Record]:
+def commit_records(request: OffsetCommitRequest, now: int) -> list[Record]:
     """The records of a commit."""
-    return [Record(Key(Kind.OFFSET, p), CommittedOffset(offset, now, epoch)) for p, offset, epoch in offsets]
+    annotated = zip(request.offsets, request.metadata or repeat(""), strict=False)
+    return [Record(Key(Kind.OFFSET, p), CommittedOffset(at, now, epoch, text)) for (p, at, epoch), text in annotated]

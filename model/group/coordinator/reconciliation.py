@@ -32,6 +32,7 @@ class Member:
     """Until when it must have given up the partitions that go to others."""
     topics: tuple[str, ...] | None = None
     """None: those of the group's settings."""
+    rebalance_timeout_ms: int | None = None
 
 
 def next_assignment(

@@ -9,7 +9,7 @@ Left out: the names of topics, since partitions are numbers; `encoding` adds the
 from __future__ import annotations
 
 from enum import IntEnum
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logproof.model.group.partitions import PartitionSet
 
@@ -30,6 +30,11 @@ class Kind(IntEnum):
     """The first record of a coordinator, which belongs to no group. Apache Kafka has none."""
 
 
+OF_CONSUMER_GROUPS: Final = frozenset({Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT})
+OF_WHOLE_GROUPS: Final = Kind.CLASSIC_GROUP, Kind.GENERATION, Kind.TARGET_EPOCH, Kind.GROUP_EPOCH
+"""The records that are left of a group without members and offsets, whichever protocols it has had."""
+
+
 class Key(NamedTuple):
     """A type, and the partition or the member that the record is about."""
 
@@ -45,11 +50,12 @@ class Record(NamedTuple):
 
 
 class CommittedOffset(NamedTuple):
-    """The offset of a partition, and when it was committed."""
+    """The offset of a partition, when it was committed, and the text that came with it."""
 
     offset: int
     committed_ms: int
     leader_epoch: int = -1
+    metadata: str = ""
 
 
 class ClassicMemberMetadata(NamedTuple):
@@ -60,6 +66,7 @@ class ClassicMemberMetadata(NamedTuple):
     generation: int
     owned: PartitionSet
     assignment: PartitionSet
+    timeouts_ms: tuple[int, int] | None = None
 
 
 class ClassicGroupMetadata(NamedTuple):
@@ -76,6 +83,7 @@ class MemberMetadata(NamedTuple):
 
     instance: int | None
     topics: tuple[str, ...] | None = None
+    rebalance_timeout_ms: int | None = None
 
 
 class CurrentAssignment(NamedTuple):

@@ -32,6 +32,8 @@ from logproof.systems.wire.live_cluster import LiveCluster
 T = TypeVar("T", bound=Hashable)
 FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
 """The id of a topic is this, plus the number of its first partition."""
+VERSION_2_SINCE: Final = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
+"""The first versions of requests that belong to transactions of version 2 (KIP-890)."""
 
 
 class Numbering(Generic[T]):
@@ -77,10 +79,6 @@ class Registry:
     heard: dict[int, Heard] = field(default_factory=lambda: defaultdict(Heard))
     protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
     """The last generation of each classic group, with the type and the name of its protocol."""
-    deleted_groups: set[str] = field(default_factory=set)
-    offset_metadata: dict[tuple[str, PartitionId, int], str] = field(default_factory=dict)
-    configs: dict[PartitionId, dict[str, str]] = field(default_factory=lambda: defaultdict(dict))
-    """What was set for each topic, by its first partition."""
 
     def member(self, member_id: str | None) -> int:
         """The number of a member id."""
@@ -155,6 +153,11 @@ class Call:
     def metadata(self) -> Metadata:
         """What the broker has read of the metadata log."""
         return self.site.cluster.model.brokers[self.broker].metadata
+
+    @property
+    def transaction_version(self) -> int:
+        """The version of transactions that the version of the request stands for."""
+        return 2 if self.api in VERSION_2_SINCE and self.version >= VERSION_2_SINCE[self.api] else 1
 
     async def ask(self, request: Request) -> Any:
         """The response of the broker."""

@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from logproof.model.protocol import Topic
+from logproof.model.protocol import AlterConfigsRequest, Topic
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -79,6 +79,7 @@ def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str
         config.get("unclean.leader.election.enable", "").lower() == "true",
         retention_ms if retention_ms >= 0 and "delete" in policy else None,
         "compact" in policy,
+        configs=tuple(config.items()),
     )
 
 
@@ -91,10 +92,10 @@ def entries_of(config: Mapping[str, str]) -> list[Fields]:
     ]
 
 
-def config_of(call: Call, resource: Fields) -> dict[str, str] | None:
+def config_of(call: Call, resource: Fields) -> Mapping[str, str] | None:
     """What was set for the topic that a resource names, if there is one."""
-    partitions = call.metadata.topics.get(resource["resource_name"])
-    return call.registry.configs[partitions[0]] if partitions and resource["resource_type"] == TOPIC else None
+    is_known = resource["resource_type"] == TOPIC and resource["resource_name"] in call.metadata.topics
+    return call.metadata.configs.get(resource["resource_name"], {}) if is_known else None
 
 
 async def describe_configs(call: Call) -> Fields:
@@ -111,11 +112,11 @@ async def describe_configs(call: Call) -> Fields:
 
 async def alter_configs(call: Call) -> Fields:
     """Set or delete settings of topics."""
-    outcomes = ((resource, *alter(call, resource)) for resource in call.body["resources"])
+    outcomes = [(resource, *await alter(call, resource)) for resource in call.body["resources"]]
     return {"responses": [it | {"error_code": error, "error_message": text} for it, error, text in outcomes]}
 
 
-def alter(call: Call, resource: Fields) -> tuple[ErrorCode, str | None]:
+async def alter(call: Call, resource: Fields) -> tuple[int, str | None]:
     """Change the settings of one topic, or say why not."""
     config, changes = config_of(call, resource), resource["configs"]
     if resource["resource_type"] != TOPIC or any(it["config_operation"] not in (SET, DELETE) for it in changes):
@@ -127,8 +128,7 @@ def alter(call: Call, resource: Fields) -> tuple[ErrorCode, str | None]:
     complaint = complaint_about(new) or (fixed and f"the reference cluster can't change {fixed[0]} of a topic")
     if complaint:
         return ErrorCode.invalid_config, complaint
-    for change in () if call.body["validate_only"] else changes:
-        config.pop(change["name"], None)
-        if change["config_operation"] == SET:
-            config[change["name"]] = change["value"]
-    return ErrorCode.none, None
+    if call.body["validate_only"]:
+        return ErrorCode.none, None
+    values = tuple((it["name"], it["value"] if it["config_operation"] == SET else None) for it in changes)
+    return (await call.ask(AlterConfigsRequest(((resource["resource_name"], values),)))).errors[0], None

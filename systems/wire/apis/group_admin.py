@@ -9,8 +9,8 @@ from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.coordinator.generations import State
-from logproof.model.group.partitions import partitions_of, set_of
-from logproof.model.protocol import Error, OffsetDeleteRequest
+from logproof.model.group.partitions import partitions_of
+from logproof.model.protocol import DeleteGroupRequest
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.apis.membership import hosted_group
 from logproof.systems.wire.codec import ErrorCode, Fields
@@ -26,7 +26,7 @@ def find(call: Call, group_id: str) -> Group | ErrorCode:
     if (hosted := hosted_group(call, group_id)) is not None:
         group = hosted.group
         was_used = group.generation if isinstance(group, ClassicGroup) else group.epoch
-        if group.members or hosted.offsets.latest or (was_used and group_id not in call.registry.deleted_groups):
+        if group.members or hosted.offsets.latest or was_used:
             return group
     return ErrorCode.group_id_not_found
 
@@ -119,13 +119,6 @@ async def delete_groups(call: Call) -> Fields:
     """Delete groups without members, with their offsets."""
     results = list[Fields]()
     for group_id in call.body["groups_names"]:
-        group = find(call, group_id)
-        if isinstance(group, ErrorCode):
-            error: int = group
-        else:
-            error = (await call.ask(OffsetDeleteRequest(set_of(call.metadata.partitions), group_id=group_id))).error
-        if not error:
-            call.registry.deleted_groups.add(group_id)
-        error = ErrorCode.non_empty_group if error == Error.GROUP_SUBSCRIBED_TO_TOPIC else error
+        error = (await call.ask(DeleteGroupRequest(group_id=group_id))).error
         results.append({"group_id": group_id, "error_code": error})
     return {"results": results}

@@ -100,7 +100,6 @@ async def join_group(call: Call) -> Fields:
     spare = registry.new_member(instance_id or call.client_id) if member == NO_MEMBER else member
     call.site.members.add((group_id, spare))
     registry.heard[spare].client_id = call.client_id
-    registry.deleted_groups.discard(group_id)
     request = JoinGroupRequest(
         *(member, spare, registry.instance(instance_id), NO_GENERATION, registry.offers.number(offer)),
         timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
@@ -203,9 +202,12 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     except re.error as error:
         return {"error_code": ErrorCode.invalid_regular_expression, "error_message": str(error)}
     call.site.members.add((body["group_id"], member))
-    registry.deleted_groups.discard(body["group_id"])
+    owned, timeout_ms = (
+        registry.heard[member].owned,
+        body["rebalance_timeout"] if body["rebalance_timeout"] > 0 else None,
+    )
     request = ConsumerGroupHeartbeatRequest(
-        member, instance, body["member_epoch"], registry.heard[member].owned, topics, group_id=body["group_id"]
+        member, instance, body["member_epoch"], owned, topics, timeout_ms, group_id=body["group_id"]
     )
     response = await call.ask(request)
     if response.error:

@@ -42,12 +42,13 @@ def offsets_in(named: Sequence[Named]) -> tuple[PartitionOffset, ...]:
     )
 
 
-def committed(call: Call, named: Sequence[Named], error: int) -> Fields:
-    """The response to a commit. The metadata of its offsets are noted."""
-    for one in named:
-        if one.partition is not None and not error and not refusal_of_offset(one):
-            key = call.body["group_id"], one.partition, one.fields["committed_offset"]
-            call.registry.offset_metadata[key] = one.fields["committed_metadata"] or ""
+def metadata_in(named: Sequence[Named]) -> tuple[str, ...]:
+    """The metadata of the same offsets."""
+    return tuple(one.fields["committed_metadata"] or "" for one in named if not refusal_of_offset(one))
+
+
+def committed(named: Sequence[Named], error: int) -> Fields:
+    """The response to a commit."""
     return {"topics": by_topic((one, {"error_code": refusal_of_offset(one) or error}) for one in named)}
 
 
@@ -55,8 +56,10 @@ async def offset_commit(call: Call) -> Fields:
     """Commit offsets."""
     body, named = call.body, call.partitions(call.body["topics"], "partitions")
     generation = body["generation_id_or_member_epoch"]
-    request = OffsetCommitRequest(*identity(call, body), generation, offsets_in(named), group_id=body["group_id"])
-    return committed(call, named, (await call.ask(request)).error)
+    request = OffsetCommitRequest(
+        *identity(call, body), generation, offsets_in(named), group_id=body["group_id"], metadata=metadata_in(named)
+    )
+    return committed(named, (await call.ask(request)).error)
 
 
 async def offset_fetch(call: Call) -> Fields:
@@ -81,10 +84,11 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
     found, answers = {it.partition: it for it in response.offsets}, list[tuple[Named, Fields]]()
+    texts = dict(zip(found, response.metadata, strict=False))
     for one in named:
         partition, offset, leader_epoch = found.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
         if offset != NO_OFFSET or response.error or not wants_all:
-            text = call.registry.offset_metadata.get((group_id, partition, offset), "")
+            text = texts.get(partition, "")
             fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
             answers.append((one, fields | {"error_code": response.error}))
     return {"group_id": group_id, "topics": by_topic(answers)}

@@ -49,9 +49,7 @@ OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
 async def produce(call: Call) -> Fields | None:
     """Append batches. With acks=0, there is no response."""
     body = call.body
-    named = [
-        (one, refusal_of_batch(call, one)) for one in call.partitions(body["topic_data"], "partition_data", "index")
-    ]
+    named = [(one, refusal_of_batch(one)) for one in call.partitions(body["topic_data"], "partition_data", "index")]
     batches = tuple((one.partition or 0, bytes(one.fields["records"])) for one, error in named if not error)
     request = ProduceRequest(body["acks"], body["timeout"], batches)
     if not request.acks:
@@ -68,23 +66,23 @@ async def produce(call: Call) -> Fields | None:
 
 async def produce_in_transaction(call: Call, partition: PartitionId, batch: bytes) -> Produced:
     """Append a batch once its coordinator has confirmed its transaction."""
-    request = TransactionalProduceRequest(call.body["transactional_id"], call.body["timeout"], partition, batch)
+    request = TransactionalProduceRequest(
+        call.body["transactional_id"], call.body["timeout"], partition, batch, version=call.transaction_version
+    )
     result: Produced = (await call.ask(request)).partitions[0]
     since, old = OLD_ERRORS.get(result.error, (0, result.error))
     return Produced(old) if call.version < since else result
 
 
-def refusal_of_batch(call: Call, one: Named) -> Error:
+def refusal_of_batch(one: Named) -> Error:
     """Why a batch does not get to the broker, if it does not."""
     if one.partition is None:
         return one.unknown
     if is_internal(one.topic["name"]):
         return Error.INVALID_TOPIC_EXCEPTION
     data = one.fields["records"] or b""
-    if len(data) < LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END]):
-        return Error.INVALID_RECORD
-    limit = call.registry.configs[call.metadata.topics[one.topic["name"]][0]].get("max.message.bytes")
-    return Error.MESSAGE_TOO_LARGE if limit and len(data) > int(limit) else Error.NONE
+    is_whole = len(data) >= LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END])
+    return Error.NONE if is_whole else Error.INVALID_RECORD
 
 
 def produced(call: Call, one: Named, result: Produced) -> Fields:

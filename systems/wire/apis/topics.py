@@ -6,7 +6,6 @@ Left out: different replicas for the partitions of one topic, if the client plac
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -39,7 +38,7 @@ async def metadata(call: Call) -> Fields:
     wants_all = asked is None or (not asked and call.version == 0)
     if call.body.get("allow_auto_topic_creation", True):
         for name in [it["name"] for it in asked or () if it["name"] and it["name"] not in call.metadata.topics]:
-            await create(call, topic_of(name, 1, REPLICAS, {}), {})
+            await create(call, topic_of(name, 1, REPLICAS, {}))
     response = await call.ask(MetadataRequest())
     known = {topic.name: described(topic, response.brokers) for topic in response.topics}
     topics = known.values() if wants_all else [known.get(call.topic_name(it)) or missing(it) for it in asked]
@@ -94,7 +93,7 @@ def has_room(call: Call, partitions: int) -> bool:
     return len(call.metadata.partitions) + partitions <= PARTITIONS_MAX
 
 
-async def create(call: Call, topic: Topic, config: Mapping[str, str]) -> int:
+async def create(call: Call, topic: Topic) -> int:
     """Create a topic, or only see whether that would work. Returns the error code."""
     if not has_room(call, topic.partitions):
         return ErrorCode.policy_violation
@@ -102,8 +101,6 @@ async def create(call: Call, topic: Topic, config: Mapping[str, str]) -> int:
         decision = Controller(call.metadata).create_topic(topic)
         return decision if isinstance(decision, Error) else Error.NONE
     error: Error = (await call.ask(CreateTopicsRequest((topic,)))).errors[0]
-    if not error:
-        call.registry.configs[call.site.cluster.model.metadata.topics[topic.name][0]] = dict(config)
     return error
 
 
@@ -122,7 +119,7 @@ async def create_topics(call: Call) -> Fields:
             error, text = ErrorCode.invalid_replica_assignment, "here, all partitions must have the same replicas"
         else:
             topic = replace(topic_of(name, partitions, replicas, config), replicas=placed[0] if placed else ())
-            error = await create(call, topic, config)
+            error = await create(call, topic)
         result: Fields = {"name": name, "error_code": error, "error_message": text, "configs": None}
         if not error:
             result |= {"num_partitions": partitions, "replication_factor": replicas, "configs": entries_of(config)}

@@ -22,7 +22,7 @@ from logproof.model.protocol import (
 )
 from logproof.systems.wire.apis.call import Call, by_topic
 from logproof.systems.wire.apis.membership import identity
-from logproof.systems.wire.apis.offsets import committed, offsets_in
+from logproof.systems.wire.apis.offsets import committed, metadata_in, offsets_in
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 TIMEOUT_MAX_MS: Final = 900_000
@@ -53,8 +53,10 @@ async def init_producer_id(call: Call) -> Fields:
                 "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
             }
         call.site.transactional_ids.add(name)
-    request = InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer_in(call.body))
-    response = await call.ask(request)
+    producer, timeout_ms = producer_in(call.body), call.body["transaction_timeout"]
+    response = await call.ask(
+        InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
+    )
     if response.error:
         return refused | {"error_code": known_error(call, response.error, 4)}
     return {"producer_id": response.producer_id, "producer_epoch": response.producer_epoch}
@@ -67,7 +69,7 @@ async def add_partitions_to_txn(call: Call) -> Fields:
     if any(one.partition is None for one in named):
         error = ErrorCode.operation_not_attempted
     for partition in (one.partition for one in named if one.partition is not None):
-        request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition)
+        request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
         error = error or known_error(call, (await call.ask(request)).error)
     answers = ((one, {"partition_error_code": one.unknown if one.partition is None else error}) for one in named)
     return {"results_by_topic_v3_and_below": by_topic(answers, "results_by_partition")}
@@ -75,7 +77,9 @@ async def add_partitions_to_txn(call: Call) -> Fields:
 
 async def add_offsets_to_txn(call: Call) -> Fields:
     """Add the offsets of a group to a transaction."""
-    request = AddOffsetsToTxnRequest(call.body["transactional_id"], producer_in(call.body), call.body["group_id"])
+    request = AddOffsetsToTxnRequest(
+        call.body["transactional_id"], producer_in(call.body), call.body["group_id"], version=1
+    )
     return {"error_code": known_error(call, (await call.ask(request)).error)}
 
 
@@ -88,16 +92,20 @@ async def txn_offset_commit(call: Call) -> Fields:
         offsets_in(named),
         body["transactional_id"],
         producer_in(body),
+        call.transaction_version,
         group_id=body["group_id"],
+        metadata=metadata_in(named),
     )
     error = (await call.ask(request)).error
-    return committed(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
+    return committed(named, call.refusal or COMMIT_ERRORS.get(error, error))
 
 
 async def end_txn(call: Call) -> Fields:
     """Commit or abort."""
-    body = call.body
-    response = await call.ask(EndTxnRequest(body["transactional_id"], producer_in(body), body["committed"]))
+    body, version = call.body, call.transaction_version
+    response = await call.ask(
+        EndTxnRequest(body["transactional_id"], producer_in(body), body["committed"], version=version)
+    )
     if response.error:
         return {"error_code": known_error(call, response.error)}
     return {"producer_id": response.producer_id, "producer_epoch": response.producer_epoch}

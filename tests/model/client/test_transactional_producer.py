@@ -6,7 +6,7 @@ from logproof.model.client.applications import Applications
 from logproof.model.client.network_client import NetworkClient
 from logproof.model.client.processor import Attempt, Processor, Supervisor
 from logproof.model.client.producer_batch import Outcome
-from logproof.model.client.transactional_producer import Transaction, TransactionalProducer
+from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.cluster.observer import GroupObserver, TransactionObserver
 from logproof.model.events import NEVER
 from logproof.model.protocol import (
@@ -28,7 +28,7 @@ from logproof.model.transactions.settings import TransactionSettings
 
 SETTINGS = TransactionSettings(version=1, request_timeout_ms=100, retry_backoff_ms=1)
 DONE, WRITTEN = TransactionResponse(Error.NONE, 7, 0), ProduceResponse(Error.NONE, (Produced(Error.NONE, 0),))
-COMMIT, ABORT = EndTxnRequest("a", (7, 0), committed=True), EndTxnRequest("a", (7, 0), committed=False)
+COMMIT, ABORT = (EndTxnRequest("a", (7, 0), commits, version=1) for commits in (True, False))
 
 
 class Conversation:
@@ -67,7 +67,7 @@ def test_a_batch_whose_time_is_up_aborts_its_transaction_and_needs_a_new_epoch()
     conversation = Conversation()
     conversation.answer(None)
     conversation.now += 3 * SETTINGS.request_timeout_ms
-    assert [conversation.answer(DONE) for _ in range(2)] == [ABORT, InitTransactionsRequest("a", (7, 0))]
+    assert [conversation.answer(DONE) for _ in range(2)] == [ABORT, InitTransactionsRequest("a", (7, 0), version=1)]
 
 
 @pytest.mark.parametrize(("lost", "outcome"), [((), Outcome.FAILED), ((None,), Outcome.UNKNOWN)])
@@ -76,6 +76,25 @@ def test_a_refused_commit_may_have_succeeded_if_an_answer_was_lost(lost, outcome
     for response in (WRITTEN, OffsetCommitResponse(Error.NONE), *lost, TransactionResponse(Error.PRODUCER_FENCED)):
         conversation.answer(response)
     assert conversation.transaction.outcome is outcome
+
+
+UNMAPPED = Error.INVALID_PRODUCER_ID_MAPPING
+
+
+@pytest.mark.parametrize(
+    ("responses", "phase"),
+    [
+        ([ProduceResponse(Error.NONE, (Produced(UNMAPPED),))], Phase.FENCED),
+        ([WRITTEN, OffsetCommitResponse(UNMAPPED)], Phase.FENCED),
+        ([WRITTEN, OffsetCommitResponse(Error.NONE), TransactionResponse(UNMAPPED)], Phase.FENCED),
+        ([WRITTEN, OffsetCommitResponse(Error.NONE), TransactionResponse(Error.PRODUCER_FENCED)], Phase.STARTING),
+    ],
+)
+def test_a_producer_whose_id_is_not_mapped_does_not_try_to_recover(responses, phase):
+    conversation = Conversation()
+    for response in responses:
+        conversation.answer(response)
+    assert (conversation.producer.phase, conversation.transaction.outcome) == (phase, Outcome.FAILED)
 
 
 @pytest.mark.parametrize("outcome", Outcome)

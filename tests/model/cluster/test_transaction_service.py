@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.model.cluster.events import Fence
+from logproof.model.cluster.events import CleanLog, Fence
 from logproof.model.events import CONTROLLER
 from logproof.model.log.records.batch import Producer
 from logproof.model.log.records.control import ControlType, EndTransaction
@@ -15,11 +15,14 @@ from logproof.model.protocol import (
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
     AddPartitionsToTxnRequest,
+    DeleteGroupRequest,
     EndTxnRequest,
     Error,
     FetchPartition,
     FetchRequest,
     InitTransactionsRequest,
+    OffsetCommitRequest,
+    OffsetDeleteRequest,
     OffsetFetchRequest,
     PartitionOffset,
     Topic,
@@ -39,12 +42,15 @@ NEW = InitTransactionsRequest("a", (NO_PRODUCER_ID, NO_EPOCH))
 class Transaction(Brokers):
     """An open transaction of version 1 with one record."""
 
-    def __init__(self, timeout_ms=LONG_MS):
-        inputs, offsets = Topic("t", 1, 2, 1, replicas=(0, 1)), Topic(OFFSETS_TOPIC, 1, 2, 1, replicas=(0, 1))
+    def __init__(self, timeout_ms=None):
+        inputs, offsets = (
+            Topic("t", 1, 2, 1, replicas=(0, 1)),
+            Topic(OFFSETS_TOPIC, 1, 2, 1, is_compacted=True, replicas=(0, 1)),
+        )
         log = Topic(TRANSACTIONS_TOPIC, 1, 2, 1, replicas=(COORDINATOR, 1))
-        settings = TransactionSettings(1, log, transaction_timeout_ms=timeout_ms, retry_backoff_ms=10)
+        settings = TransactionSettings(1, log, transaction_timeout_ms=LONG_MS, retry_backoff_ms=10)
         super().__init__(topics=(inputs, offsets, log), offsets_topic=offsets, transactions=settings)
-        started = self.ask(NEW, COORDINATOR)
+        started = self.ask(InitTransactionsRequest("a", NEW.producer, timeout_ms), COORDINATOR)
         self.producer = started.producer_id, started.producer_epoch
         assert (self.add(RECORDS), self.write(0)) == (Error.NONE, Error.NONE)
 
@@ -165,3 +171,36 @@ def test_a_leader_appends_only_what_the_coordinator_has_verified():
     assert transaction.produce(producer=producer, is_transactional=True).error is Error.INVALID_TXN_STATE
     transaction.cut((0, COORDINATOR))
     assert transaction.write(1) is Error.CONCURRENT_TRANSACTIONS
+
+
+PLAIN_COMMIT = OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, (PartitionOffset(RECORDS, 9),), group_id="g")
+
+
+@pytest.mark.parametrize(
+    ("later", "offset"),
+    [
+        (PLAIN_COMMIT, 9),
+        (OffsetDeleteRequest(1, group_id="g"), NO_OFFSET),
+        (DeleteGroupRequest(group_id="g"), NO_OFFSET),
+    ],
+)
+def test_the_later_record_of_an_offset_counts_before_and_after_compaction(later, offset):
+    transaction = Transaction()
+    transaction.stage(7)
+    assert (transaction.error_of(later, 0), transaction.end()) == (Error.NONE, Error.NONE)
+    assert transaction.committed_offset() == offset
+    transaction.happen(CleanLog(1, OFFSETS))
+    transaction.elect(OFFSETS, 1)
+    assert transaction.committed_offset(1) == offset
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_an_offset_outlives_compaction_behind_a_staged_one_that_is_open_or_aborted(commits):
+    transaction = Transaction()
+    transaction.ask(PLAIN_COMMIT)
+    transaction.stage(7)
+    transaction.happen(CleanLog(1, OFFSETS))
+    transaction.end(commits=commits)
+    transaction.happen(CleanLog(1, OFFSETS))
+    transaction.elect(OFFSETS, 1)
+    assert transaction.committed_offset(1) == (7 if commits else 9)

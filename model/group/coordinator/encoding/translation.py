@@ -60,13 +60,14 @@ class GroupLogWriter:
         """The fields of a value."""
         if kind is Kind.OFFSET:
             topic_id = self.names.topic_id(self.names.partitions[item][0])
-            position = {"offset": value.offset, "leader_epoch": value.leader_epoch}
+            position = {"offset": value.offset, "leader_epoch": value.leader_epoch, "metadata": value.metadata}
             return position | {"commit_timestamp": value.committed_ms, "topic_id": topic_id}
         if kind is Kind.CLASSIC_GROUP:
             return self.classic_group(value)
         if kind is Kind.MEMBER:
             topics = sorted(self.names.topic_ids.values())
-            timeout = {"rebalance_timeout_ms": self.settings.max_poll_interval_ms, "classic_member_metadata": None}
+            timeout_ms = value.rebalance_timeout_ms or self.settings.max_poll_interval_ms
+            timeout = {"rebalance_timeout_ms": timeout_ms, "classic_member_metadata": None}
             return {"instance_id": self.instance(value.instance), "subscribed_topic_names": topics} | CLIENT | timeout
         if kind is Kind.TARGET:
             return {"topic_partitions": self.owned(value)}
@@ -87,11 +88,12 @@ class GroupLogWriter:
                 "owned_partitions": self.named(member.owned),
                 "generation_id": member.generation,
             }
+            session_ms, rebalance_ms = member.timeouts_ms or self.settings.timeouts_ms
             described = {
                 "member_id": names.members[member.member],
                 "group_instance_id": self.instance(member.instance),
-                "rebalance_timeout": self.settings.max_poll_interval_ms,
-                "session_timeout": self.settings.session_timeout_ms,
+                "rebalance_timeout": rebalance_ms,
+                "session_timeout": session_ms,
                 "subscription": SUBSCRIPTION.encode(subscription),
                 "assignment": ASSIGNMENT.encode({"assigned_partitions": self.named(member.assignment)}),
             }

@@ -14,9 +14,9 @@ from logproof.model.group.settings import Settings
 from logproof.model.log.records.encoded_batch import EncodedBatch
 
 
-def stored(records: Records, offset: int) -> EncodedBatch:
+def stored(records: Records, offset: int, group_id: str) -> EncodedBatch:
     """A batch whose header says that it has one offset."""
-    batch = EncodedBatch.of(encode_batch("", records or (Record(Key(Kind.LEADER_EPOCH), 0),), 0))
+    batch = EncodedBatch.of(encode_batch(group_id, records or (Record(Key(Kind.LEADER_EPOCH), 0),), 0))
     return EncodedBatch(batch.header._replace(base_offset=offset, last_offset_delta=0), batch.data)
 
 
@@ -25,9 +25,9 @@ class MemoryLog:
 
     is_writable = True
 
-    def __init__(self, batches: Iterable[Records] = ()) -> None:
-        """Begin with some batches."""
-        self.batches = list(batches)
+    def __init__(self, batches: Iterable[Records] = (), group_id: str = "") -> None:
+        """Begin with some batches. All are of one group."""
+        self.batches, self.group_id = list(batches), group_id
 
     @property
     def end_offset(self) -> int:
@@ -41,7 +41,9 @@ class MemoryLog:
 
     def read(self, offset: int, count: int) -> Sequence[EncodedBatch]:
         """Up to so many batches from an offset on. Each has one offset."""
-        return [stored(batch, at) for at, batch in enumerate(self.batches[offset : offset + count], offset)]
+        return [
+            stored(batch, at, self.group_id) for at, batch in enumerate(self.batches[offset : offset + count], offset)
+        ]
 
     def append(self, data: bytes) -> int:
         """Append a batch. Returns its end offset."""

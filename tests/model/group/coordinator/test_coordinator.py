@@ -245,4 +245,4 @@ def test_a_group_keeps_its_offsets_when_it_changes_its_protocol() -> None:
     coordinator, offsets = coordinator_of(MemoryLog(), CLASSIC, 0), (PartitionOffset(0, 5),)
     send(coordinator, OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id="other"), 1)
     send(coordinator, ConsumerGroupHeartbeatRequest(0, None, JOINS, 0, group_id="other"), 2)
-    assert coordinator.groups["other"].offsets.fetch(0b01) == offsets
+    assert coordinator.groups["other"].offsets.fetch(0b01).offsets == offsets

@@ -8,7 +8,7 @@ from logproof.model.group.coordinator.offsets import commit_records
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, Key, Kind, Record
 from logproof.model.group.settings import Settings
 from logproof.model.group.switches import Switches
-from logproof.model.protocol import PartitionOffset
+from logproof.model.protocol import OffsetCommitRequest, PartitionOffset
 from tests.model.group.coordinator.memory_log import MemoryLog, new_coordinator
 
 COMMITTED_MS, EMPTY_MS, RETENTION_MS = 0, 5000, 1000
@@ -27,7 +27,8 @@ def test_offsets_expire_when_the_group_has_been_empty_for_long(switches: Switche
     settings = Settings(offsets_retention_ms=RETENTION_MS, offsets_retention_check_interval_ms=100, switches=switches)
     group = Record(Key(Kind.CLASSIC_GROUP), ClassicGroupMetadata(3, None, (), EMPTY_MS))
     old, new = (
-        tuple(commit_records((PartitionOffset(p, 7),), ms)) for p, ms in ((0, COMMITTED_MS), (1, EMPTY_MS + 50))
+        tuple(commit_records(OffsetCommitRequest(-1, None, -1, (PartitionOffset(p, 7),)), ms))
+        for p, ms in ((0, COMMITTED_MS), (1, EMPTY_MS + 50))
     )
     log = MemoryLog([old, (group,), new])
     coordinator = new_coordinator(log, settings)
