@@ -18,12 +18,13 @@ from logproof.model.client.processor import Processor, Reader, Supervisor
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.client.share_consumer import ShareConsumer, Shared
 from logproof.model.cluster.assumptions import may_answer, may_arrive_late
-from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.cluster import CLUSTER_HANDLERS, Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
-from logproof.model.events import CLIENT, Event, Message
+from logproof.model.events import CLIENT, Event, Handlers, Message
 from logproof.model.protocol import (
+    GROUP_RESPONSES,
     Answer,
     ConsumerGroupHeartbeatRequest,
     GroupRequest,
@@ -41,7 +42,8 @@ from logproof.model.transactions.settings import TransactionSettings
 MEMBER_IDS: Final = 1 << 40
 OUTSIDE: Final = 1 << 30
 """The client that stands for all real ones."""
-ABOUT_MEMBERSHIP: Final = JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest
+ABOUT_MEMBERSHIP: Final = frozenset({JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest})
+OF_MEMBERS: Final = frozenset(GROUP_RESPONSES) - {TxnOffsetCommitRequest}
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,17 +147,15 @@ class Deployment:
 
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
-        cluster = self.cluster
-        if not isinstance(event, events.ClientEvent):
-            is_possible = cluster.perform(event, now)
-            if len(cluster.log) != self.metadata_offset:
-                self.break_connections()
-        elif isinstance(event, events.HandleRequest):
-            is_possible = self.handle_request(self.clients[event.client], event.correlation_id, event.broker, now)
+        cluster, kind = self.cluster, type(event)
+        if kind in CLUSTER_HANDLERS:
+            is_possible = CLUSTER_HANDLERS[kind](cluster, event, now)
         else:
-            is_possible = CLIENT_HANDLERS[type(event)](self.clients[event.client], event, now)
-            if cluster.context.failed:
-                cluster.stop_failed_brokers()
+            is_possible = HANDLERS[kind](self, event, now)
+        if cluster.context.failed:
+            cluster.stop_failed_brokers()
+        if len(cluster.log) != self.metadata_offset:
+            self.break_connections()
         if cluster.answers:
             self.send_answers()
         return is_possible
@@ -168,8 +168,7 @@ class Deployment:
         transactions = self.system.cluster.transactions
         if transactions is not None and last.done is None and not may_arrive_late(transactions, last.request):
             return False
-        is_of_member = isinstance(last.request, GroupRequest) and not isinstance(last.request, TxnOffsetCommitRequest)
-        if is_of_member and not self.announce(client, correlation_id, broker):
+        if type(last.request) in OF_MEMBERS and not self.announce(client, correlation_id, broker):
             return False
         for number, exchange in client.in_order(correlation_id):
             if not exchange.has_arrived:
@@ -200,9 +199,9 @@ class Deployment:
 
     def is_assumed_lost(self, client: int, broker: int, request: Request) -> bool:
         """Whether an answer is one of a replaced coordinator that runs do without."""
-        if isinstance(request, ABOUT_MEMBERSHIP) or (
-            isinstance(request, OffsetFetchRequest) and client > self.operator
-        ):
+        kind = type(request)
+        if kind in ABOUT_MEMBERSHIP or (kind is OffsetFetchRequest and client > self.operator):
+            assert isinstance(request, GroupRequest)
             return self.is_former_coordinator(broker, request.group_id)
         return self.supervisor is not None and not may_answer(self.cluster, broker, request)
 
@@ -237,3 +236,15 @@ class Deployment:
                             del client.exchanges[number]
                     if lost:
                         self.effects.append(Message(broker, client.number, events.Disconnect(client.number, broker)))
+
+
+def perform_at_client(system: Deployment, event: events.ClientEvent, now: int) -> bool:
+    """Let a client carry out an event."""
+    return CLIENT_HANDLERS[type(event)](system.clients[event.client], event, now)
+
+
+HANDLERS: Final = Handlers[Deployment]()
+HANDLERS.update(dict.fromkeys(CLIENT_HANDLERS, perform_at_client))
+HANDLERS.on(
+    events.HandleRequest, lambda it, e, now: it.handle_request(it.clients[e.client], e.correlation_id, e.broker, now)
+)

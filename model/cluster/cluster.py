@@ -43,7 +43,7 @@ from logproof.model.protocol import (
     RequestId,
     TopicsRequest,
 )
-from logproof.model.quorum.events import QuorumEvent
+from logproof.model.quorum.quorum import QUORUM_HANDLERS
 
 
 class Cluster:
@@ -96,15 +96,7 @@ class Cluster:
 
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
-        if isinstance(event, PartitionEvent):
-            partition = self.partitions.get(event.partition)
-            is_possible = partition is not None and PARTITION_HANDLERS[type(event)](partition, event, now)
-        elif isinstance(event, QuorumEvent):
-            is_possible = self.controllers.perform(event, now)
-        elif isinstance(event, BrokerEvent):
-            is_possible = BROKER_HANDLERS[type(event)](self.brokers[event.broker], event, now)
-        else:
-            is_possible = CLUSTER_HANDLERS[type(event)](self, event, now)
+        is_possible = CLUSTER_HANDLERS[type(event)](self, event, now)
         if self.context.failed:
             self.stop_failed_brokers()
         return is_possible
@@ -232,12 +224,13 @@ class Cluster:
     def write_no_op(self, controller: int, epoch: int, _now: int = 0) -> bool:
         """Let an active controller write a NoOpRecord, so that brokers learn what is committed before.
 
-        The interval is as long as the leader holds a fetch back, as it is by default.
+        The interval is as long as the leader holds a fetch back, as it is by default. See `writes_no_ops_when_idle`.
         """
         active, quorum = self.controllers.active(controller), self.settings.quorum
         if quorum is None or active is None or active.epoch != epoch:
             return False
-        self.controllers.append(controller, (), events.WriteNoOp(controller, epoch))
+        if self.settings.writes_no_ops_when_idle or self.controllers.has_news(controller):
+            self.controllers.append(controller, (), events.WriteNoOp(controller, epoch))
         self.effects.append(Timer(controller, quorum.fetch_wait_max_ms, events.WriteNoOp(controller, epoch)))
         return True
 
@@ -441,7 +434,21 @@ def decisions_on(request: TopicsRequest, controller: Controller) -> Iterator[Rec
     return map(controller.delete_topic, request.topics)
 
 
+def perform_at_partition(cluster: Cluster, event: PartitionEvent, now: int) -> bool:
+    """Let a partition carry out an event, if it still exists."""
+    partition = cluster.partitions.get(event.partition)
+    return partition is not None and PARTITION_HANDLERS[type(event)](partition, event, now)
+
+
+def perform_at_broker(cluster: Cluster, event: BrokerEvent, now: int) -> bool:
+    """Let a broker carry out an event."""
+    return BROKER_HANDLERS[type(event)](cluster.brokers[event.broker], event, now)
+
+
 CLUSTER_HANDLERS: Final = Handlers[Cluster]()
+CLUSTER_HANDLERS.update(dict.fromkeys(PARTITION_HANDLERS, perform_at_partition))
+CLUSTER_HANDLERS.update(dict.fromkeys(BROKER_HANDLERS, perform_at_broker))
+CLUSTER_HANDLERS.update(dict.fromkeys(QUORUM_HANDLERS, lambda it, e, now: it.controllers.perform(e, now)))
 CLUSTER_HANDLERS.on(events.SendMetadata, lambda it, e, now: it.send_metadata(e.broker, now))
 CLUSTER_HANDLERS.on(events.ReadMetadata, lambda it, e, now: it.read_metadata(e.broker, e.count, now))
 CLUSTER_HANDLERS.on(

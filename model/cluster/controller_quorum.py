@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Protocol
+from typing import Final, Protocol
 
 from logproof.model.cluster.controller import Controller
 from logproof.model.cluster.events import CheckSessions, ElectFirstLeaders, Register, WriteNoOp
@@ -23,10 +23,11 @@ from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import Metadata, Records
 from logproof.model.events import CONTROLLER, Effect, Event, Timer
 from logproof.model.quorum.events import Append
-from logproof.model.quorum.node import Node
+from logproof.model.quorum.node import Node, Role
 from logproof.model.quorum.observer import Observer
-from logproof.model.quorum.quorum import Quorum
+from logproof.model.quorum.quorum import QUORUM_HANDLERS, Quorum
 
+LEADER: Final = Role.LEADER
 Commit = Callable[[Records, Event], None]
 """What the cluster does when records are committed. The event is what has caused them."""
 Reply = Callable[[], object]
@@ -54,6 +55,9 @@ class Controllers(Protocol):
 
     def can_unfence(self, number: int, broker: int) -> bool:
         """Whether a broker has read its own registration, so that a controller may unfence it."""
+
+    def has_news(self, number: int) -> bool:
+        """Whether a broker needs another entry in the metadata log before a controller may unfence it."""
 
     def append(self, number: int, records: Records, cause: Event) -> None:
         """Let an active controller write a decision to the metadata log."""
@@ -94,6 +98,11 @@ class SoleController:
         """Always, since a broker has read everything when it registers."""
         del number, broker
         return True
+
+    def has_news(self, number: int) -> bool:
+        """Never."""
+        del number
+        return False
 
     def append(self, number: int, records: Records, cause: Event) -> None:
         """Commit the records."""
@@ -149,11 +158,11 @@ class ControllerQuorum:
 
     def perform(self, event: Event, now: int) -> bool:
         """Carry out an event of the quorum, and what is committed by it."""
-        if not self.quorum.perform(event, now):
+        if not QUORUM_HANDLERS[type(event)](self.quorum, event, now):
             return False
         for member in self.members.values():
             node = member.node
-            if node.applied != member.offset or node.leads != member.is_active:
+            if node.applied != member.offset or (node.role is LEADER) != member.is_active:
                 self.follow(member)
         return True
 
@@ -215,6 +224,10 @@ class ControllerQuorum:
         if self.switches.unfenced_only_at_log_end:
             return self.known_offset >= self.members[number].node.log.end_offset
         return self.known_offset >= self.registrations[broker]
+
+    def has_news(self, number: int) -> bool:
+        """Whether a broker needs another entry in the metadata log before a controller may unfence it."""
+        return not all(self.can_unfence(number, broker) for broker in range(len(self.registrations)))
 
     def append(self, number: int, records: Records, cause: Event) -> None:
         """Let an active controller replay a decision, and write it to the metadata log."""

@@ -67,6 +67,8 @@ class Settings:
     """
     switches: Switches = NO_BUGS
     producer_switches: ProducerStateSwitches = ProducerStateSwitches()  # noqa: RUF009 - it is frozen
+    writes_no_ops_when_idle: bool = True
+    """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
 
     @property
     def first_topics(self) -> tuple[Topic, ...]:

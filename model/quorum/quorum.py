@@ -53,7 +53,7 @@ class Quorum:
 
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
-        return HANDLERS[type(event)](self, event, now)
+        return QUORUM_HANDLERS[type(event)](self, event, now)
 
     # -- messages
 
@@ -386,7 +386,7 @@ class Quorum:
         if replication.has_news(leader, fetch.request):
             return self.answer_parked(leader.number, follower, now)
         known = leader.progress.get(follower, NO_PROGRESS).end_offset
-        replication.answer_fetch(leader, follower, fetch.request, now)
+        replication.count_fetch(leader, follower, fetch.request, now)
         self.parked[leader.number].add(follower)
         self.observer.park_fetch(leader.number, follower)
         if fetch.request.offset != known and not fetch.request.is_impostor:
@@ -474,27 +474,27 @@ class Quorum:
         return True
 
 
-HANDLERS: Final = Handlers[Quorum]()
-HANDLERS.on(events.Poll, lambda it, e, now: it.poll(e.node, e.wake, now))
-HANDLERS.on(events.AskLeader, lambda it, e, now: it.ask_leader(e.node, e.asker, now))
-HANDLERS.on(events.SendVote, lambda it, e, now: it.send_vote(e.node, e.voter, now))
-HANDLERS.on(events.HandleVote, lambda it, e, now: it.handle_vote(e.node, e.candidate, now))
-HANDLERS.on(events.TakeVote, lambda it, e, now: it.take_vote(e.node, e.voter, now))
-HANDLERS.on(events.LearnEpoch, lambda it, e, now: it.learn_epoch(e.node, e.epoch, now))
-HANDLERS.on(events.LearnLeader, lambda it, e, now: it.learn_leader(e.node, e.epoch, now))
-HANDLERS.on(events.Resign, lambda it, e, now: it.resign(e.node, now))
-HANDLERS.on(
+QUORUM_HANDLERS: Final = Handlers[Quorum]()
+QUORUM_HANDLERS.on(events.Poll, lambda it, e, now: it.poll(e.node, e.wake, now))
+QUORUM_HANDLERS.on(events.AskLeader, lambda it, e, now: it.ask_leader(e.node, e.asker, now))
+QUORUM_HANDLERS.on(events.SendVote, lambda it, e, now: it.send_vote(e.node, e.voter, now))
+QUORUM_HANDLERS.on(events.HandleVote, lambda it, e, now: it.handle_vote(e.node, e.candidate, now))
+QUORUM_HANDLERS.on(events.TakeVote, lambda it, e, now: it.take_vote(e.node, e.voter, now))
+QUORUM_HANDLERS.on(events.LearnEpoch, lambda it, e, now: it.learn_epoch(e.node, e.epoch, now))
+QUORUM_HANDLERS.on(events.LearnLeader, lambda it, e, now: it.learn_leader(e.node, e.epoch, now))
+QUORUM_HANDLERS.on(events.Resign, lambda it, e, now: it.resign(e.node, now))
+QUORUM_HANDLERS.on(
     events.HearResignation, lambda it, e, now: it.hear_resignation(e.node, e.epoch, e.position, e.successors, now)
 )
-HANDLERS.on(events.SendFetch, lambda it, e, now: it.send_fetch(e.node, now))
-HANDLERS.on(events.HandleFetch, lambda it, e, now: it.handle_fetch(e.node, now))
-HANDLERS.on(events.AnswerParked, lambda it, e, now: it.answer_parked(e.node, e.follower, now))
-HANDLERS.on(events.RefuseFetch, lambda it, e, now: it.refuse_fetch(e.node, now))
-HANDLERS.on(events.TakeResponse, lambda it, e, now: it.take_response(e.node, now))
-HANDLERS.on(events.Append, lambda it, e, now: it.append(e.node, now))
-HANDLERS.on(events.Flush, lambda it, e, now: it.flush(e.node, now))
-HANDLERS.on(events.AddVoter, lambda it, e, now: it.add_voter(e.node, e.voter, now))
-HANDLERS.on(events.RemoveVoter, lambda it, e, now: it.remove_voter(e.node, e.voter, now))
-HANDLERS.on(events.TakeSnapshot, lambda it, e, now: it.take_snapshot(e.node, now))
-HANDLERS.on(events.Restart, lambda it, e, now: it.restart(e.node, e.lost, now))
-HANDLERS.on(events.LoseDisk, lambda it, e, now: it.lose_disk(e.node, now))
+QUORUM_HANDLERS.on(events.SendFetch, lambda it, e, now: it.send_fetch(e.node, now))
+QUORUM_HANDLERS.on(events.HandleFetch, lambda it, e, now: it.handle_fetch(e.node, now))
+QUORUM_HANDLERS.on(events.AnswerParked, lambda it, e, now: it.answer_parked(e.node, e.follower, now))
+QUORUM_HANDLERS.on(events.RefuseFetch, lambda it, e, now: it.refuse_fetch(e.node, now))
+QUORUM_HANDLERS.on(events.TakeResponse, lambda it, e, now: it.take_response(e.node, now))
+QUORUM_HANDLERS.on(events.Append, lambda it, e, now: it.append(e.node, now))
+QUORUM_HANDLERS.on(events.Flush, lambda it, e, now: it.flush(e.node, now))
+QUORUM_HANDLERS.on(events.AddVoter, lambda it, e, now: it.add_voter(e.node, e.voter, now))
+QUORUM_HANDLERS.on(events.RemoveVoter, lambda it, e, now: it.remove_voter(e.node, e.voter, now))
+QUORUM_HANDLERS.on(events.TakeSnapshot, lambda it, e, now: it.take_snapshot(e.node, now))
+QUORUM_HANDLERS.on(events.Restart, lambda it, e, now: it.restart(e.node, e.lost, now))
+QUORUM_HANDLERS.on(events.LoseDisk, lambda it, e, now: it.lose_disk(e.node, now))

@@ -86,18 +86,25 @@ def answer_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> 
         if not request.is_impostor:
             note_contact(node, follower, now)
         return mismatch
-    if not request.is_impostor and note_progress(node, follower, request.offset, now):
-        advance_high_watermark(node)
+    count_fetch(node, follower, request, now)
     known = node.high_watermark if node.high_watermark > node.epoch_start_offset else 0
     return FetchResponse(node.log.read(request.offset, node.settings.entries_max), known)
 
 
+def count_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> None:
+    """Count a fetch that fits the leader's log."""
+    if not request.is_impostor and note_progress(node, follower, request.offset, now):
+        advance_high_watermark(node)
+
+
 def note_progress(node: Node, follower: int, offset: int, now: int) -> bool:
     """Remember a fetch. Returns whether its offset is new."""
-    known = node.progress.setdefault(follower, Progress())
+    if follower not in node.progress:
+        node.progress[follower] = Progress()
+    known, end_offset = node.progress[follower], node.log.end_offset
     is_new = known.end_offset != offset
-    known.caught_up = known.caught_up or offset >= min(node.log.end_offset, known.leader_end_offset)
-    known.end_offset, known.fetched_ms, known.leader_end_offset = offset, now, node.log.end_offset
+    known.caught_up = known.caught_up or offset >= min(end_offset, known.leader_end_offset)
+    known.end_offset, known.fetched_ms, known.leader_end_offset = offset, now, end_offset
     note_contact(node, follower, now)
     return is_new
 

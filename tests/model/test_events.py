@@ -11,7 +11,7 @@ from logproof.model.cluster.settings import Settings
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CLIENT
 from logproof.model.quorum.events import QuorumEvent
-from logproof.model.quorum.quorum import HANDLERS
+from logproof.model.quorum.quorum import QUORUM_HANDLERS
 
 
 def leaves(kind):
@@ -21,8 +21,8 @@ def leaves(kind):
 def test_every_event_has_a_handler():
     assert leaves(PartitionEvent) == set(PARTITION_HANDLERS)
     assert leaves(BrokerEvent) == set(BROKER_HANDLERS)
-    assert leaves(ClusterEvent) == set(CLUSTER_HANDLERS)
-    assert leaves(QuorumEvent) == set(HANDLERS)
+    assert leaves(ClusterEvent) == set(CLUSTER_HANDLERS) - {*PARTITION_HANDLERS, *BROKER_HANDLERS, *QUORUM_HANDLERS}
+    assert leaves(QuorumEvent) == set(QUORUM_HANDLERS)
     assert leaves(ClientEvent) == {*CLIENT_HANDLERS, HandleRequest}
 
 

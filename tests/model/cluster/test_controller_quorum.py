@@ -20,6 +20,7 @@ from logproof.model.events import Event
 from logproof.model.protocol import Error
 from logproof.model.quorum import events as q
 from logproof.model.quorum.node import Settings as QuorumSettings
+from tests.model.brokers import Brokers
 from tests.model.quorum.network import A, B, C
 
 
@@ -170,3 +171,19 @@ def test_a_controller_decides_only_once_it_has_caught_up() -> None:
     wrong = cluster_with_early_controller(Switches(active_before_caught_up=True))
     assert wrong is not None
     assert wrong.step.partition("(")[0] == "controller_fence"
+
+
+@pytest.mark.parametrize("when_idle", [True, False])
+def test_a_restarted_broker_is_unfenced_and_an_idle_log_grows_only_if_no_ops_are_wanted(when_idle):
+    quorum = QuorumSettings(election_timeout_ms=50, fetch_timeout_ms=200, fetch_wait_max_ms=50)
+    brokers = Brokers(quorum=quorum, writes_no_ops_when_idle=when_idle)
+    brokers.wait(500)
+    brokers.cut(*((2, controller) for controller in (A, B, C)))
+    brokers.happen(e.Fence(2))
+    brokers.happen(e.Restart(2))
+    brokers.cut()
+    brokers.wait(500)
+    assert (brokers.cluster.metadata.fenced, brokers.cluster.brokers[2].epoch) == (set(), 1)
+    before = len(brokers.cluster.controllers.committed)
+    brokers.wait(300)
+    assert (len(brokers.cluster.controllers.committed) > before) == when_idle
