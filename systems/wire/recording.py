@@ -19,7 +19,7 @@ from logproof.checkers.history.history import Json
 from logproof.model.log.records.batch import CorruptBatch, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import split_batches
-from logproof.systems.wire.apis.call import Call, Named
+from logproof.systems.wire.apis.call import Call, RequestedPartition
 from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.control import StoredRecord
 from logproof.systems.wire.listeners import Serve
@@ -127,13 +127,13 @@ class Recording:
             for batch, offset in zip(sends, offsets, strict=True):
                 self.answer(batch, offset, is_acknowledged=is_answered and call.body["transactional_id"] is None)
 
-    def _send(self, call: Call, one: Named) -> list[Send]:
+    def _send(self, call: Call, one: RequestedPartition) -> list[Send]:
         try:
             return self.send(key, bytes(one.fields["records"] or b"")) if (key := self._key(call, one)) else []
         except CorruptBatch:
             return []
 
-    def _key(self, call: Call, one: Named) -> str | None:
+    def _key(self, call: Call, one: RequestedPartition) -> str | None:
         name = one.topic["name"]
         if one.partition is None or name.startswith("__"):
             return None

@@ -185,6 +185,18 @@ def check_reload(run):
     assert run.offsets() == before != {}
 
 
+def check_producers(run):
+    """A replica on a disk has no state but that of its files, and remembers five batches of a producer by them."""
+    number = run.cluster.metadata.topics["t"][0]
+    logs = [replica.log for replica in run.cluster.partitions[number].replicas.values()]
+    assert all(log.files is None or log.producers.states is log.files.log.producers for log in logs)
+    before = [[sent.last_offset for sent in it.batches] for _, it in sorted(logs[0].producers.states.entries.items())]
+    for event in (events.Fence(0), events.Restart(0)):
+        run.perform(event)
+    after = [[sent.last_offset for sent in it.batches] for _, it in sorted(logs[0].producers.states.entries.items())]
+    assert (after, max(map(len, after))) == (before, 5)
+
+
 def check_end(run):
     """No transaction hangs, and the share group is done with everything."""
     for number in run.cluster.metadata.topics["out"]:
@@ -217,6 +229,7 @@ def test_each_input_has_one_output_while_logs_are_cleaned(inputs, outputs, versi
     check_outputs(run, inputs, outputs)
     check_end(run)
     check_reload(run)
+    check_producers(run)
     assert any(log.intact_offset for log in run.logs("out"))
 
 

@@ -59,7 +59,7 @@ class Offer(NamedTuple):
 
 
 @dataclass(slots=True)
-class Heard:
+class LastHeartbeat:
     """What a member has last said. A heartbeat of KIP-848 leaves out what has not changed."""
 
     client_id: str = ""
@@ -76,7 +76,7 @@ class Registry:
     instances: Numbering[str] = field(default_factory=Numbering)
     offers: Numbering[Offer] = field(default_factory=Numbering)
     assignments: Numbering[bytes] = field(default_factory=lambda: Numbering(b""))
-    heard: dict[int, Heard] = field(default_factory=lambda: defaultdict(Heard))
+    heard: dict[int, LastHeartbeat] = field(default_factory=lambda: defaultdict(LastHeartbeat))
     protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
     """The last generation of each classic group, with the type and the name of its protocol."""
 
@@ -115,7 +115,7 @@ class Site:
     """So much of a partition a fetch gets at most, but always one batch."""
 
 
-class Named(NamedTuple):
+class RequestedPartition(NamedTuple):
     """A partition in a request: the fields of its topic, its own, and its number if the broker knows it."""
 
     topic: Fields
@@ -176,16 +176,18 @@ class Call:
         state = self.metadata.partitions.get(topic_id.int - FIRST_TOPIC_ID)
         return "" if state is None or state.index else state.topic.name
 
-    def partitions(self, topics: Iterable[Fields], key: str, index: str = "partition_index") -> list[Named]:
+    def partitions(
+        self, topics: Iterable[Fields], key: str, index: str = "partition_index"
+    ) -> list[RequestedPartition]:
         """The partitions of a request. Each topic has them under a key, as numbers or as fields with an index."""
-        found = list[Named]()
+        found = list[RequestedPartition]()
         for topic in topics:
             name = self.topic_name(topic)
             ids = self.metadata.topics.get(name, ())
             label = {"name": name, "topic": name, "topic_id": topic.get("topic_id")}
             for part in topic[key]:
                 fields, number = (part, part[index]) if isinstance(part, dict) else ({}, part)
-                found.append(Named(label, fields, number, ids[number] if 0 <= number < len(ids) else None))
+                found.append(RequestedPartition(label, fields, number, ids[number] if 0 <= number < len(ids) else None))
         return found
 
     def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:
@@ -202,13 +204,13 @@ def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
     return UUID(int=FIRST_TOPIC_ID + partitions[0])
 
 
-def paired(named: Iterable[Named], results: Iterable[Any]) -> Iterator[tuple[Named, Any]]:
+def paired(named: Iterable[RequestedPartition], results: Iterable[Any]) -> Iterator[tuple[RequestedPartition, Any]]:
     """Each partition with its result. There are only results for those that the broker knows; the others get None."""
     left = iter(results)
     return ((one, None if one.partition is None else next(left)) for one in named)
 
 
-def by_topic(answers: Iterable[tuple[Named, Fields]], key: str = "partitions") -> list[Fields]:
+def by_topic(answers: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:
     """The topics of a response, each with the answers for its partitions under a key."""
     return [
         topic | {key: [dict.fromkeys(("index", "partition", "partition_index"), n.number) | it for n, it in same]}

@@ -18,21 +18,21 @@ from logproof.model.protocol import (
     OffsetFetchRequest,
     PartitionOffset,
 )
-from logproof.systems.wire.apis.call import Call, Named, by_topic
+from logproof.systems.wire.apis.call import Call, RequestedPartition, by_topic
 from logproof.systems.wire.apis.membership import identity
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 METADATA_MAX: Final = 4096
 
 
-def refusal_of_offset(one: Named) -> int:
+def refusal_of_offset(one: RequestedPartition) -> int:
     """Why an offset does not get to the coordinator, if it does not."""
     if one.partition is None:
         return one.unknown
     return ErrorCode.offset_metadata_too_large if len(one.fields["committed_metadata"] or "") > METADATA_MAX else 0
 
 
-def offsets_in(named: Sequence[Named]) -> tuple[PartitionOffset, ...]:
+def offsets_in(named: Sequence[RequestedPartition]) -> tuple[PartitionOffset, ...]:
     """The offsets of a commit that get to the coordinator."""
     return tuple(
         PartitionOffset(one.partition, fields["committed_offset"], fields.get("committed_leader_epoch", NO_EPOCH))
@@ -42,12 +42,12 @@ def offsets_in(named: Sequence[Named]) -> tuple[PartitionOffset, ...]:
     )
 
 
-def metadata_in(named: Sequence[Named]) -> tuple[str, ...]:
+def metadata_in(named: Sequence[RequestedPartition]) -> tuple[str, ...]:
     """The metadata of the same offsets."""
     return tuple(one.fields["committed_metadata"] or "" for one in named if not refusal_of_offset(one))
 
 
-def committed(named: Sequence[Named], error: int) -> Fields:
+def committed(named: Sequence[RequestedPartition], error: int) -> Fields:
     """The response to a commit."""
     return {"topics": by_topic((one, {"error_code": refusal_of_offset(one) or error}) for one in named)}
 
@@ -83,7 +83,7 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     )
     if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
-    found, answers = {it.partition: it for it in response.offsets}, list[tuple[Named, Fields]]()
+    found, answers = {it.partition: it for it in response.offsets}, list[tuple[RequestedPartition, Fields]]()
     texts = dict(zip(found, response.metadata, strict=False))
     for one in named:
         partition, offset, leader_epoch = found.get(one.partition) or PartitionOffset(-1, NO_OFFSET)

@@ -31,7 +31,7 @@ from logproof.model.protocol import (
     ProduceRequest,
     TransactionalProduceRequest,
 )
-from logproof.systems.wire.apis.call import Call, Named, by_topic, paired
+from logproof.systems.wire.apis.call import Call, RequestedPartition, by_topic, paired
 from logproof.systems.wire.apis.topics import is_internal
 from logproof.systems.wire.codec import Fields
 
@@ -74,7 +74,7 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
     return Produced(old) if call.version < since else result
 
 
-def refusal_of_batch(one: Named) -> Error:
+def refusal_of_batch(one: RequestedPartition) -> Error:
     """Why a batch does not get to the broker, if it does not."""
     if one.partition is None:
         return one.unknown
@@ -85,7 +85,7 @@ def refusal_of_batch(one: Named) -> Error:
     return Error.NONE if is_whole else Error.INVALID_RECORD
 
 
-def produced(call: Call, one: Named, result: Produced) -> Fields:
+def produced(call: Call, one: RequestedPartition, result: Produced) -> Fields:
     """What became of a batch."""
     if result.error:
         return {"error_code": result.error, "base_offset": NO_OFFSET}
@@ -113,13 +113,13 @@ async def fetch(call: Call) -> Fields:
     return {"responses": by_topic(answers)}
 
 
-def stable(call: Call, one: Named, high_watermark: int) -> int:
+def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:
     """The last stable offset of a partition."""
     replica = call.site.cluster.model.brokers[call.broker].replicas.get(-1 if one.partition is None else one.partition)
     return high_watermark if replica is None else min(high_watermark, replica.last_stable_offset)
 
 
-def fetched(call: Call, one: Named, result: Fetched) -> Fields:
+def fetched(call: Call, one: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
     aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {
@@ -145,7 +145,7 @@ async def list_offsets(call: Call) -> Fields:
         for one in named
         if one.partition is not None
     ]
-    answers = list[tuple[Named, Fields]]()
+    answers = list[tuple[RequestedPartition, Fields]]()
     for one, result in paired(named, (await call.ask(ListOffsetsRequest(tuple(queries)))).partitions):
         found, time = result or FoundOffset(one.unknown), -1
         if found.offset != NO_OFFSET and time_of(call, one) >= 0:
@@ -160,7 +160,7 @@ async def list_offsets(call: Call) -> Fields:
     return {"topics": by_topic(answers)}
 
 
-def time_of(call: Call, one: Named) -> int:
+def time_of(call: Call, one: RequestedPartition) -> int:
     """The time that a client asks for. Offsets in tiered storage are asked for as a time that never comes."""
     time: int = one.fields["timestamp"]
     if time == MAX_TIMESTAMP:

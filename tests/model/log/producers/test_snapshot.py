@@ -77,3 +77,11 @@ def test_the_latest_snapshot_that_can_be_read_is_taken() -> None:
     states, offset = load_latest_snapshot(disk, "t-0", 1, 10)
     assert (2, 5, [0, 5, 12]) == (states.entries[7].epoch, offset, snapshot_offsets(disk, "t-0"))
     assert (ProducerStates(), 6) == load_latest_snapshot(disk, "t-0", 6, 10)
+
+
+@pytest.mark.parametrize(("batches_max", "last_offsets"), [(1, [6]), (5, [2, 3, 4, 5, 6])])
+def test_a_snapshot_has_as_many_batches_of_a_producer_as_the_config_says(batches_max, last_offsets):
+    sent = tuple(SentBatch(offset, offset, 0, 9) for offset in range(2, 7))
+    states = ProducerStates.of([ProducerEntry(7, 1, sent, timestamp=9), ProducerEntry(8, 2)])
+    found = decode_snapshot(encode_snapshot(states, batches_max), "x").entries
+    assert ([it.last_offset for it in found[7].batches], found[8]) == (last_offsets, states.entries[8])
