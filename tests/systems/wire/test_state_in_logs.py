@@ -31,7 +31,8 @@ def test_the_metadata_of_an_offset_shares_the_outcome_of_its_transaction(kafka_c
         topics = [{"name": client.name, "partition_indexes": [0]}]
         return client.to_group("OffsetFetch", 7, topics=topics, require_stable=True)["topics"][0]["partitions"][0]
 
-    assert eventually(fetch, lambda it: not it["error_code"])["metadata"] == text
+    # confluent-kafka sends the end of its C string, too.
+    assert eventually(fetch, lambda it: not it["error_code"])["metadata"].removesuffix("\0") == text
 
 
 async def started(version=1):
