@@ -1,1 +1,1 @@
-"""A small Kafka cluster without I/O: brokers and a controller as state machines, and the code that connects them."""
+"""A small Kafka cluster without I/O: brokers and controllers as state machines, and the code that connects them."""

@@ -3,6 +3,8 @@
 Each change is made in memory and then in the files. After anything but an append, the files are read again, so they
 have the last word. If they fail, the current event ends with what is in memory, and then the broker stops.
 
+The state of producers and the aborted transactions exist once: in the files if there are any, and else in memory.
+
 Source: kafka.log.UnifiedLog and LeaderEpochFileCache of Apache Kafka; KIP-101, KIP-279.
 Left out: retention.bytes. In memory there are no segments, so retention and compaction go batch by batch.
 """

@@ -1,1 +1,1 @@
-"""The controllers: the metadata log, what they decide on topics and brokers, and when that takes effect."""
+"""What controllers decide on: the records of the metadata log, and the placement of replicas."""

@@ -1,1 +1,1 @@
-"""Consumer groups: coordinators, members, and the assignment of partitions to them."""
+"""Consumer groups: their coordinators, and the assignment of partitions to members."""

@@ -1,1 +1,1 @@
-"""Transactions: the coordinator on `__transaction_state`, and what partition leaders do for it."""
+"""Transactions: the coordinator on `__transaction_state`, and its rules. `cluster` has what partition leaders do."""

@@ -1,1 +1,1 @@
-"""The disk that a log is written to, and the names of its files."""
+"""The disk that a log is written to, the names of its files, and checkpoints."""

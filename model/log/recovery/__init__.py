@@ -1,1 +1,1 @@
-"""What happens when a log is opened: checks, repairs, and checkpoints."""
+"""What happens when a log is opened: checks and repairs."""

@@ -97,3 +97,49 @@ def test_a_transaction_whose_abort_was_truncated_may_be_committed():
     replica.truncate(1)
     replica.log.append(EncodedBatch.of(marker(ControlType.COMMIT, 7)).at(1, 5))
     assert replica.producers.aborted_between(0, 2) == ()
+
+
+def offsets_with_records(replica):
+    return [it.header.base_offset for it in replica.log.batches if it.header.record_count]
+
+
+def test_compaction_removes_aborted_records_and_ends_at_the_last_stable_offset():
+    aborted, still_open = (
+        (batch(0, is_transactional=True), marker(ControlType.ABORT, 7)),
+        batch(1, is_transactional=True),
+    )
+    replica = replica_with(batch(), *aborted, still_open, batch(), is_compacted=True)
+    replica.high_watermark = 5
+    replica.clean(100)
+    assert (offsets_with_records(replica), replica.last_stable_offset) == ([0, 2, 3, 4], 3)
+
+
+@pytest.mark.parametrize(
+    ("delete_retention_ms", "elsewhere", "stays"), [(0, 9, False), (0, 1, True), (500, 9, True), (None, 9, True)]
+)
+def test_a_marker_goes_when_its_time_is_up_and_all_replicas_have_cleaned_it(delete_retention_ms, elsewhere, stays):
+    ended = (
+        batch(0, is_transactional=True),
+        marker(ControlType.COMMIT, 7),
+        batch(1, is_transactional=True),
+        marker(ControlType.COMMIT, 7),
+    )
+    replica = replica_with(*ended, batch(), batch(), is_compacted=True, delete_retention_ms=delete_retention_ms)
+    for replica.high_watermark in (4, 5, 6):
+        replica.clean(100, elsewhere)
+    assert (1 in offsets_with_records(replica)) == stays
+
+
+def test_readers_wait_at_the_start_of_the_log_if_retention_has_removed_a_part_of_an_open_transaction():
+    replica = replica_with(batch(0, is_transactional=True), batch(1, is_transactional=True), retention_ms=10)
+    replica.high_watermark = 1
+    replica.clean(100)
+    replica.high_watermark = 2
+    assert (replica.log.start_offset, replica.last_stable_offset) == (1, 1)
+
+
+def test_after_a_restart_readers_still_wait_for_a_marker_that_is_not_replicated():
+    replica = replica_with(batch(0, is_transactional=True), marker(ControlType.COMMIT, 7))
+    replica.high_watermark = 1
+    replica.log.reload_producers(takes_snapshot=True)
+    assert replica.last_stable_offset == 0
