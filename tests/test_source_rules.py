@@ -16,7 +16,7 @@ PACKAGES = ("logproof", "reports", "systems", "checkers", "specs", "model")
 FUNCTION_LINES_MAX = 45
 EXAMPLES = {Path("logproof/testing/replicated_log"), Path("logproof/testing/kafka_worker")}
 """Projects as a user would write them, which import what users import."""
-TESTS_OF_THE_WHOLE = {Path(), Path("benchmarks"), Path("guarantees"), Path("planted_bugs"), Path("released")}
+TESTS_OF_THE_WHOLE = set(map(Path, ("", "benchmarks", "guarantees", "guarantees/conformance", "mutation", "released")))
 """Folders of tests that belong to no package."""
 CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {

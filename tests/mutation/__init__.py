@@ -1,0 +1,1 @@
+"""Mutation testing: which mechanical changes of `model/` make `tests/guarantees` fail."""

@@ -1,1 +1,0 @@
-"""One-statement bugs in `model/`, which measure what the default tests catch."""
