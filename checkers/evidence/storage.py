@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from unittest.mock import patch
 
 import numpy as np
@@ -14,13 +14,20 @@ from logproof.checkers.crash_consistency.io_errors import ErrorBounds, Fault, er
 from logproof.checkers.crash_consistency.log_start import try_log_starts
 from logproof.checkers.crash_consistency.misdirected_writes import BATCH_BYTES, misdirected_writes
 from logproof.checkers.crash_consistency.operations import Operation
+from logproof.checkers.crash_consistency.plain_batches import compare_readers
 from logproof.checkers.crash_consistency.random_damage import try_damage
+from logproof.checkers.crash_consistency.random_programs import Focus, run_programs
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
 from logproof.checkers.refinement.compaction import run_walks
+from logproof.model.log.compaction.retention_rules import Compaction
 from logproof.model.log.fail_stop import FailStop
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.log.producers.state import ProducerStates
+from logproof.model.log.records import record
 from logproof.model.log.recovery import recovery
 from logproof.model.log.recovery.recovery import LogLoader
+from logproof.model.log.segment import Segment
 from logproof.model.theory.entropy import refutations
 
 SUBJECT = "reference_log"
@@ -53,6 +60,13 @@ ERRORS = (
 """All operations, on a disk of which one operation fails, which is full, or which drops what it could not flush."""
 ERRORS_AT_FLUSH = (ErrorBounds(1, Fault.DROPPED, (Operation.FLUSH,), (APPEND,), system_restarts=True),)
 SEEDS = range(20)
+PROGRAMS: Mapping[Focus, range] = {
+    "faults": range(60),
+    "reads": range(100, 120),
+    "compaction": range(200, 225),
+    "producers": range(300, 320),
+}
+"""The seeds of the random programs of each kind."""
 SYMBOLS = 20_000
 SKEWED = (0.6, 0.2, 0.1, 0.05, 0.05)
 
@@ -121,6 +135,56 @@ def fail_disks(all_bounds: Sequence[ErrorBounds]) -> TrialResult:
     return TrialResult(what, "".join(findings[:1]))
 
 
+def in_step_with_a_plain_log(focus: Focus) -> TrialResult:
+    """Random programs of one kind."""
+    found = run_programs(focus, PROGRAMS[focus])
+    return TrialResult(f"{found.operations:,} operations of {len(PROGRAMS[focus])} random programs", found.finding)
+
+
+def faults_leave_what_a_plain_log_has() -> TrialResult:
+    """Power fails, and the disk fails or is full, at any moment of long programs."""
+    return in_step_with_a_plain_log("faults")
+
+
+def segments_that_are_never_flushed() -> TrialResult:
+    """A log that takes its segments for durable without flushing them."""
+    with patch.object(Segment, "flush_log"), patch.object(Segment, "flush_all"):
+        return faults_leave_what_a_plain_log_has()
+
+
+def reads_are_those_of_a_plain_log() -> TrialResult:
+    """By offset, by time, of leader epochs, and of aborted transactions."""
+    return in_step_with_a_plain_log("reads")
+
+
+def reads_without_a_limit() -> TrialResult:
+    """A log that shows every reader all that it has."""
+    with patch.object(PartitionLog, "end_for", lambda log, _: log.log_end_offset):
+        return reads_are_those_of_a_plain_log()
+
+
+def cleanings_remove_what_a_plain_log_may() -> TrialResult:
+    """Replaced and aborted records, and tombstones and markers in their time."""
+    return in_step_with_a_plain_log("compaction")
+
+
+def tombstones_removed_at_once() -> TrialResult:
+    """A cleaner that does not wait for the delete horizon."""
+    with patch.object(Compaction, "is_expired", lambda *_: True):
+        return cleanings_remove_what_a_plain_log_may()
+
+
+def appends_are_those_of_a_plain_log() -> TrialResult:
+    """Retries are recognised. Batches that are out of turn, fenced or invalid are refused."""
+    return in_step_with_a_plain_log("producers")
+
+
+def any_batch_accepted() -> TrialResult:
+    """A log that does not check producers."""
+    with patch.object(ProducerStates, "validate"):
+        return appends_are_those_of_a_plain_log()
+
+
 def indexes_find_what_a_scan_finds() -> TrialResult:
     """All small segments."""
     found = check_indexes()
@@ -160,6 +224,18 @@ def batches_round_trip_and_flips_are_refused() -> TrialResult:
     return TrialResult(f"{found.batches} batches of five codecs, and {found.flips:,} flipped bits", found.finding)
 
 
+def batches_are_read_as_by_a_plain_reader() -> TrialResult:
+    """Each byte is changed, and the CRC put right."""
+    found = compare_readers(1)
+    return TrialResult(f"{found.flips:,} variants of {found.batches} batches", found.finding)
+
+
+def reader_that_ignores_offsets() -> TrialResult:
+    """A reader that does not look at the order of the offsets in a batch."""
+    with patch.object(record, "_previous_offset", lambda *_: -1):
+        return batches_are_read_as_by_a_plain_reader()
+
+
 def no_codec_beats_entropy() -> TrialResult:
     """Symbols of a known distribution, and of the uniform one."""
     wrong = []
@@ -177,9 +253,14 @@ def checks() -> Iterator[Check]:
     yield from trial_checks("LOG-4", "S", SUBJECT, damage_is_repaired_or_refused)
     yield from trial_checks("LOG-4", "S", SUBJECT, disk_errors_lose_nothing, log_that_does_not_stop)
     yield from trial_checks("LOG-4", "S", SUBJECT, misdirected_writes_are_noticed, recovery_that_cuts_whatever_is_wrong)
+    yield from trial_checks("LOG-4", "S", SUBJECT, faults_leave_what_a_plain_log_has, segments_that_are_never_flushed)
+    yield from trial_checks("LOG-5", "S", SUBJECT, reads_are_those_of_a_plain_log, reads_without_a_limit)
+    yield from trial_checks("LOG-6", "S", SUBJECT, cleanings_remove_what_a_plain_log_may, tombstones_removed_at_once)
+    yield from trial_checks("TXN-1", "S", SUBJECT, appends_are_those_of_a_plain_log, any_batch_accepted)
     yield from trial_checks("LOG-5", "S", SUBJECT, indexes_find_what_a_scan_finds)
     yield from trial_checks("LOG-6", "S", SUBJECT, cleaned_logs_keep_to_the_spec)
     yield from trial_checks("LOG-6", "S", SUBJECT, cleaned_transactions_keep_to_the_spec)
     yield from trial_checks("LOG-7", "S", SUBJECT, the_start_never_goes_back)
     yield from trial_checks("LOG-8", "S", SUBJECT, batches_round_trip_and_flips_are_refused)
+    yield from trial_checks("LOG-8", "S", SUBJECT, batches_are_read_as_by_a_plain_reader, reader_that_ignores_offsets)
     yield from trial_checks("INF-1", "M", SUBJECT, no_codec_beats_entropy)

@@ -17,7 +17,7 @@ from logproof.checkers.assignors.partitioning import (
 )
 from logproof.model.client.partitioner import StickyBytes, murmur2
 from logproof.model.theory.hash_balance import balance_of
-from tests.model.client.test_partitioner import UTILS_TEST_MURMUR2
+from tests.guarantees.conformance.test_partitioner import UTILS_TEST_MURMUR2
 
 
 def test_murmur2_of_many_is_kafkas() -> None:

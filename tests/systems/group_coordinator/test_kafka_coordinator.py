@@ -25,7 +25,7 @@ from logproof.systems.group_coordinator.stored_log import load_folder
 
 SEEDS = 20
 REAL_LOG = Path(__file__).parents[2] / "model/group/coordinator/__consumer_offsets-0"
-"""A partition of a real broker, which `test_real_log` describes."""
+"""A partition of a real broker, which `test_real_group_log` describes."""
 DYNAMIC, MODERN = (False, False, False), (True, True, True)
 SMALLEST = {
     "early-upgrade": Plan((True, False, False), (False, True, True), (("heartbeat", 0), ("heartbeat", 1))),

@@ -17,7 +17,10 @@ from logproof.checkers.simulation.disk.medium import Medium
 from logproof.model.log.disk.disk import Disk, DiskError, DiskFull, FlushFailed, ReadFailed
 from logproof.model.log.disk.file_disk import FileDisk
 from logproof.model.log.fail_stop import LogStopped
+from tests.guarantees.conformance import supports
 from tests.model.log.logs import batch, content, open_log, values
+
+pytestmark = supports("LOG-4")
 
 PATHS = ("a", "b", "a/x", "a/y", "a/x/deep", "b/x", "")
 Call = tuple[str, tuple[object, ...]]

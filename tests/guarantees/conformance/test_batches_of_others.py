@@ -22,8 +22,12 @@ from logproof.model.log.records.batch import (
 )
 from logproof.model.log.records.record import Record
 from logproof.systems.brokers import kafka_install
+from tests.guarantees.conformance import supports
 from tests.model.log.batches import MadeByOthers, describe, made_by_others
 from tests.model.log.batches.make import ask_broker, join_descriptions, mock_broker
+
+pytestmark = supports("LOG-8")
+DATA = Path(__file__).parents[2] / "model/log"
 
 OTHERS = made_by_others()
 TIME = 1_700_000_000_000
@@ -47,7 +51,7 @@ def test_all_codecs_and_kinds_of_batches_are_there() -> None:
 
 
 def test_every_file_says_how_it_was_made() -> None:
-    paths = sorted((Path(__file__).parent / "batches").glob("*.json"))
+    paths = sorted((DATA / "batches").glob("*.json"))
     assert len(paths) == 4
     for path in paths:
         found = json.loads(path.read_text(encoding="utf-8"))
@@ -133,7 +137,7 @@ def test_librdkafka_reads_what_is_written_here(name: str) -> None:
 @pytest.mark.real
 def test_apache_kafka_reads_what_is_written_here(tmp_path: Path) -> None:
     jars = kafka_install.installed_jars("4.1.0")  # later versions have moved the classes that the program uses
-    source = Path(__file__).parent / "batches" / "ApacheKafkaBatches.java"
+    source = DATA / "batches" / "ApacheKafkaBatches.java"
     kafka_install.compile_java(source, jars, tmp_path)
     path = f"{tmp_path}:{jars}/*"
     read = [kafka_install.java(), "-cp", path, "ApacheKafkaBatches", "read"]

@@ -27,9 +27,13 @@ from logproof.model.group.coordinator.records import Kind, Record
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Settings
 from logproof.systems.group_coordinator.stored_log import read_log
+from tests.guarantees.conformance import supports
 
-FOLDER = Path(__file__).with_name("__consumer_offsets-0")
-TOLD: dict[str, Any] = json.loads(Path(__file__).with_name("kafka_admin.json").read_text("utf-8"))
+pytestmark = supports("GRP-4")
+DATA = Path(__file__).parents[2] / "model/group/coordinator"
+
+FOLDER = DATA / "__consumer_offsets-0"
+TOLD: dict[str, Any] = json.loads((DATA / "kafka_admin.json").read_text("utf-8"))
 TOPIC_IDS = {UUID(bytes=urlsafe_b64decode(f"{text}==")): topic for topic, text in TOLD["topics"].items()}
 
 

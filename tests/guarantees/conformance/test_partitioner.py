@@ -24,6 +24,10 @@ from logproof.model.client.partitioner import (
     to_positive,
 )
 from logproof.model.theory.hash_balance import chi_square_p_value
+from tests.guarantees.conformance import supports
+
+pytestmark = supports("PART-1 PART-2")
+DATA = Path(__file__).parents[2] / "model/client"
 
 UTILS_TEST_MURMUR2 = {
     b"21": -973932308,
@@ -57,7 +61,7 @@ def test_murmur2_is_kafkas(key: bytes, expected: int) -> None:
 
 
 def test_murmur2_agrees_with_another_implementation_on_random_keys() -> None:
-    table = json.loads((Path(__file__).parent / "murmur2_of_kafka_python.json").read_text("utf-8"))["hashes"]
+    table = json.loads((DATA / "murmur2_of_kafka_python.json").read_text("utf-8"))["hashes"]
     keys = [bytes.fromhex(key) for key, _ in table]
     assert (205, set(range(65))) == (len(keys), {len(key) for key in keys})
     assert [hashed for _, hashed in table] == [murmur2(key) for key in keys]

@@ -38,9 +38,13 @@ from logproof.model.group.coordinator.records import (
 )
 from logproof.model.group.settings import Settings
 from logproof.model.log.records.corruption import CorruptBatch
+from tests.guarantees.conformance import supports
+
+pytestmark = supports("GRP-4")
+DATA = Path(__file__).parents[2] / "model/group/coordinator"
 
 TOPIC_ID = UUID(int=(1 << 64) + ord("t"))
-LINES = [line.split() for line in Path(__file__).with_name("kafka_group_log.txt").read_text("utf-8").splitlines()]
+LINES = [line.split() for line in (DATA / "kafka_group_log.txt").read_text("utf-8").splitlines()]
 LOG = [(bytes.fromhex(key), None if value == "-" else bytes.fromhex(value)) for key, value in LINES]
 
 VERSIONS = {

@@ -16,6 +16,9 @@ from logproof.model.group.assignors.java_hash_order import (
     uuid_hash,
     uuid_order,
 )
+from tests.guarantees.conformance import supports
+
+pytestmark = supports("ASSIGN-4")
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,106 @@
+"""What a cleaning must keep and remove, in the simplest terms.
+
+Source: LOG-6 of `specs.guarantees`; KIP-534.
+Left out: other replicas and a full map of keys, which `checkers.refinement.compaction` has.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import pairwise
+
+from logproof.checkers.crash_consistency.expected_log import ExpectedLog, aborted_transactions
+from logproof.checkers.crash_consistency.failing_log import FailingLog, Mismatch
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.log.records.batch import BatchHeader, peek_header, records
+from logproof.model.log.records.record import Record
+
+Stored = dict[int, tuple[BatchHeader, Record]]
+"""Records by offset, each with the header of its batch."""
+
+
+def stored_records(batches: Iterable[bytes]) -> Stored:
+    """The records of some batches."""
+    return {record.offset: (peek_header(data), record) for data in batches for record in records(data)}
+
+
+def cleanable_end(log: PartitionLog, now: int) -> int:
+    """The start of the first segment that has a young or an unstable record, or else of the last one."""
+    lag_ms = log.config.min_compaction_lag_ms
+    for segment, following in pairwise(log.segments):
+        is_young = lag_ms and any(now - it.header.max_timestamp < lag_ms for it in segment.batches())
+        if is_young or following.base_offset > log.last_stable_offset:
+            return segment.base_offset
+    return log.segments[-1].base_offset
+
+
+def discarded(log: ExpectedLog, stored: Stored, end: int) -> set[int]:
+    """The offsets of the records below `end` that are aborted, or that a later one below it replaces."""
+    aborted, latest, found = aborted_transactions(log.appended_batches), dict[bytes | None, int](), set[int]()
+    for offset, (header, record) in stored.items():
+        if offset >= end or header.is_control:
+            continue
+        if any(producer == header.producer_id and first <= offset < last for producer, first, last in aborted):
+            found.add(offset)
+            continue
+        if record.key in latest:
+            found.add(latest[record.key])
+        latest[record.key] = offset
+    return found
+
+
+class Cleanings:
+    """Compacts a log, and checks what that does."""
+
+    def __init__(self, subject: FailingLog) -> None:
+        """Nothing is cleaned yet."""
+        self.subject, self.end = subject, 0
+        self.first_seen_ms: dict[tuple[int, int], int] = {}
+        """When a cleaning has first reached each record, by offset and timestamp."""
+        self.is_thorough = True
+        """Whether the cleaner knows what is dirty. It does not after the log was replaced by another one."""
+
+    def compact(self) -> None:
+        """Raises Mismatch."""
+        subject, writer = self.subject, self.subject.writer
+        before, end = subject.expected, cleanable_end(subject.log, writer.now)
+        old, self.end = stored_records(before.batches), max(self.end, end)
+        for offset, (_, record) in old.items():
+            if offset < self.end:
+                self.first_seen_ms.setdefault((offset, record.timestamp), writer.now)
+        self.is_thorough &= all(offset >= before.start for offset in old)
+        if subject.do(writer.compact()) is None:
+            return
+        new, replaced = stored_records(subject.expected.batches), discarded(before, old, self.end)
+        for offset, (header, record) in new.items():
+            was = old.get(offset)
+            if was is None or (was[1], identity_of(was[0])) != (record, identity_of(header)):
+                raise Mismatch(f"compaction has changed the record at offset {offset}, or its batch")
+        for offset in sorted(old.keys() - new.keys() - replaced):
+            if offset >= before.start and not self.has_expired(offset, old, new):
+                raise Mismatch(f"compaction has removed the record at offset {offset}")
+        if self.is_thorough and (left := discarded(before, new, end)):
+            raise Mismatch(f"compaction has kept the record at offset {min(left)}, which is aborted or replaced")
+
+    def has_expired(self, offset: int, old: Stored, new: Stored) -> bool:
+        """Whether a record is a tombstone, or a marker without records, that readers have had the time to see."""
+        (header, record), now = old[offset], self.subject.writer.now
+        seen_ms = self.first_seen_ms.get((offset, record.timestamp), now)
+        if now - seen_ms < self.subject.log.config.delete_retention_ms:
+            return False
+        if not header.is_control:
+            return record.value is None
+        own = [it for at, (it, _) in new.items() if at < offset and it.producer_id == header.producer_id]
+        return not own or own[-1].is_control or own[-1].base_offset < self.previous_marker(header)
+
+    def previous_marker(self, marker: BatchHeader) -> int:
+        """The offset of the marker of the producer's transaction before, or -1."""
+        headers = map(peek_header, self.subject.expected.appended_batches)
+        own = (it.base_offset for it in headers if it.is_control and it.producer_id == marker.producer_id)
+        return max((offset for offset in own if offset < marker.base_offset), default=-1)
+
+
+def identity_of(header: BatchHeader) -> tuple[object, ...]:
+    """What compaction never changes of a batch."""
+    producer = header.producer_id, header.producer_epoch, header.base_sequence
+    return header.base_offset, header.last_offset, header.leader_epoch, *producer, header.is_transactional

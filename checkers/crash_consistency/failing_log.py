@@ -1,0 +1,166 @@
+"""A log beside its plain model, on a disk that loses power, fails or is full at any moment. Each step is compared.
+
+Source: LOG-4 of `specs.guarantees`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+
+from logproof.checkers.crash_consistency.expected_log import Allowed, ExpectedLog, outcome_when_idle
+from logproof.checkers.crash_consistency.oracle import complaint_of, log_after_crash
+from logproof.checkers.crash_consistency.recovered_log import Recovery, contents
+from logproof.checkers.crash_consistency.workload import PendingOperation, Writer
+from logproof.checkers.simulation.choices import Choices
+from logproof.checkers.simulation.disk.disk import Crashed, SimulatedDisk
+from logproof.checkers.simulation.disk.medium import Journal, Medium, NameOrder
+from logproof.model.log.config import CleanupPolicy, LogConfig
+from logproof.model.log.disk.disk import DiskError, ReadFailed
+from logproof.model.log.partition_log import LogStopped, PartitionLog
+
+
+class Mismatch(Exception):
+    """The log differs from its model."""
+
+
+def require_equal(what: str, found: object, expected: object) -> None:
+    """Raises Mismatch."""
+    if found != expected:
+        raise Mismatch(f"{what} is {found!r}, where {expected!r} would be right")
+
+
+def require_refusal(what: str, error: type[Exception], act: Callable[[], object]) -> None:
+    """Raise Mismatch unless the log raises an error."""
+    with suppress(error):
+        act()
+        raise Mismatch(f"the log accepts {what}")
+
+
+def generate_config(choices: Choices) -> LogConfig:
+    """Settings with which a segment has a few batches, and any of its limits may end it."""
+    segment_bytes = choices.pick((300, 700), "bytes of a segment")
+    return LogConfig(
+        segment_bytes=segment_bytes,
+        segment_ms=choices.pick((100, 10_000), "age of a segment in ms"),
+        index_interval_bytes=choices.pick((0, 150, 4096), "bytes between index entries"),
+        segment_index_bytes=choices.pick((48, 480), "bytes of an index"),
+        retention_bytes=choices.pick((segment_bytes, 3 * segment_bytes, None), "retention in bytes"),
+        retention_ms=choices.pick((100, 500, None), "retention in ms"),
+        cleanup_policy=CleanupPolicy.COMPACT_DELETE,
+        delete_retention_ms=50,
+        min_compaction_lag_ms=choices.pick((0, 0, 60), "compaction lag in ms"),
+        max_message_bytes=choices.pick((250, 1000), "bytes of a batch"),
+        producer_id_expiration_ms=100,
+    )
+
+
+class FailingLog:
+    """The methods without parameters are operations of a program. All raise Mismatch."""
+
+    def __init__(self, choices: Choices) -> None:
+        """Open an empty log."""
+        journal, order = choices.pick(tuple(Journal), "journal"), choices.pick(tuple(NameOrder), "order of names")
+        self.choices = choices
+        self.disk = SimulatedDisk(Medium(choices.pick((64, 512), "bytes of a sector"), journal, order), choices)
+        self.recovery = Recovery("orders-0", generate_config(choices), 1_000)
+        self.writer = Writer(self.disk, self.recovery)
+
+    @property
+    def log(self) -> PartitionLog:
+        """The log as it was last opened."""
+        return self.writer.log
+
+    @property
+    def expected(self) -> ExpectedLog:
+        """What it must contain."""
+        return self.writer.expected
+
+    def do(self, step: PendingOperation, *, is_readable: bool = True) -> object:
+        """What the log returns; None if power or the disk fails, and then the log is opened again.
+
+        After an error, the log accepts no change. It can still be read, unless it was being opened or truncated.
+        """
+        try:
+            return self.writer.do(step)
+        except Crashed:
+            self.lose_power()
+        except DiskError:
+            if is_readable:
+                self.compare(self.writer.allowed_after_error)
+            self.disk.capacity = None
+            self.recover(self.disk, self.writer.allowed_after_error)
+        return None
+
+    def compare(self, allowed: Allowed = ()) -> None:
+        """Compare the open log with what is allowed, or expected. An epoch may have begun that has no batch yet."""
+        found = contents(self.log)
+        written = tuple(entry for entry in found.epochs if entry[1] < found.end)
+        allowed = allowed or outcome_when_idle(replace(self.expected, flushed_end=self.expected.end))
+        if complaint := complaint_of(replace(found, epochs=written), allowed):
+            raise Mismatch(complaint)
+
+    def recover(self, disk: SimulatedDisk, allowed: Allowed) -> None:
+        """Open the log, which must be one that is allowed. If that fails, power fails as well."""
+        left = log_after_crash(self.recovery.recover(disk.image), allowed)
+        if isinstance(left, str):
+            raise Mismatch(f"after a recovery, {left}")
+        known, now = self.writer.durable_state, self.writer.now
+        if left is not None and disk is self.disk:  # Power has not failed, so there may be more than would survive it.
+            left = replace(left, flushed_end=min(left.flushed_end, known.log.flushed_end))
+        try:
+            self.writer = Writer(disk, self.recovery, known.after_crash(left or ExpectedLog()))
+        except (Crashed, DiskError):
+            disk.capacity = None
+            self.recover(disk.crash(self.choices), allowed if left is None else outcome_when_idle(left))
+            return
+        self.disk, self.writer.now = disk, now
+        if left is None:  # All of it was about to go, and a part may have gone.
+            step = self.writer.truncate_fully_to(allowed[-1].log.end)
+            self.do(replace(step, allowed_meanwhile=allowed), is_readable=False)
+
+    def lose_power(self) -> None:
+        """What is not flushed may be lost."""
+        self.recover(self.disk.crash(self.choices), self.writer.allowed)
+
+    def lose_power_soon(self) -> None:
+        """Power fails within one of the next operations."""
+        self.disk.crash_at = self.disk.operations + self.choices.between(1, 20, "operations of the disk")
+
+    def fail_soon(self) -> None:
+        """The disk fails within one of the next operations."""
+        self.disk.error_at = self.disk.operations + self.choices.between(1, 12, "operations of the disk")
+
+    def fail_in_recovery(self) -> None:
+        """Power fails, and then it or the disk fails during the recovery."""
+        disk, operations = self.disk.crash(self.choices), self.choices.between(1, 12, "operations of the disk")
+        disk.error_at, disk.crash_at = (operations, None) if self.choices.flag("an error") else (None, operations)
+        self.recover(disk, self.writer.allowed)
+
+    def fill_disk(self) -> None:
+        """The disk has little room left."""
+        self.disk.capacity = self.disk.used_bytes + self.choices.choose(400, "free bytes")
+
+    def fail_read(self) -> None:
+        """A sector can't be read for a while. The log goes on."""
+        path, offset = self.choices.pick(self.log.segments, "segment").log_path, self.some_offset()
+        self.disk.fail_reads(path, self.choices.choose(6, "sector") * self.disk.medium.sector_bytes)
+        with suppress(ReadFailed):
+            self.log.read(offset, 1 << 20)
+        self.disk.mend_reads(path)
+
+    def kill(self) -> None:
+        """The process dies, and the machine goes on."""
+        self.do(self.writer.reopen(), is_readable=False)
+
+    def restart(self) -> None:
+        """The log is closed, and opened again."""
+        log = self.log
+        self.do(self.writer.restart(), is_readable=False)
+        if self.disk.crash_at is None:
+            require_refusal("a flush after it was closed", LogStopped, log.flush)
+
+    def some_offset(self) -> int:
+        """An offset from the start of the log to its end."""
+        return self.choices.between(self.expected.start, self.expected.end, "offset")

@@ -1,0 +1,211 @@
+"""Producers, coordinators and a leader that write to a log: what it must append, recognise, and refuse.
+
+Source: TXN-1, TXN-2 and LOG-8 of `specs.guarantees`; KIP-98, KIP-360, KIP-890.
+"""
+
+from __future__ import annotations
+
+from copy import copy
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from logproof.checkers.crash_consistency.failing_log import FailingLog, require_equal, require_refusal
+from logproof.model.log.partition_log import Appended, LogStopped
+from logproof.model.log.producers import state
+from logproof.model.log.records.batch import (
+    Batch,
+    Compression,
+    CorruptBatch,
+    Producer,
+    TimestampType,
+    encode,
+    peek_header,
+    set_offset_and_epoch,
+)
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.record import Record
+from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, UnexpectedOffset
+
+IDEMPOTENT, TRANSACTIONAL = (0, 2), (3, 4)
+"""The ids of the producers."""
+SEQUENCES: Final = 1 << 31
+COORDINATOR_EPOCH: Final = 1
+
+
+class LogClients:
+    """The methods without parameters are operations of a program. All raise Mismatch."""
+
+    def __init__(self, subject: FailingLog) -> None:
+        """No producer has sent anything."""
+        self.subject, self.choices = subject, subject.choices
+        self.truncated_at = 0
+        """The highest offset at which the log was truncated, and has read its producers from a snapshot."""
+
+    def next_batch(self, producer_id: int | None) -> Batch:
+        """Records that are not in the order of their times. An unknown producer may begin at any sequence number."""
+        choices, writer = self.choices, self.subject.writer
+        writer.now += 10
+        first_ms, producer = writer.now - choices.choose(60, "delay in ms"), None
+        records = [
+            Record(n, first_ms + 3 * (n % 2), b"key%d" % choices.choose(4, "key"), b"value%d" % writer.now)
+            for n in range(choices.between(1, 3, "records"))
+        ]
+        if choices.happens("a tombstone", once_in=4):
+            records[-1] = Record(len(records) - 1, records[-1].timestamp, records[-1].key, None)
+        if producer_id is not None and (seen := writer.producer(producer_id)) is not None:
+            producer = Producer(producer_id, seen.epoch, writer.next_sequence(producer_id) % SEQUENCES)
+            if seen.transaction_start is None and choices.happens("a new producer epoch", once_in=8):
+                producer = Producer(producer_id, seen.epoch + 1, 0)
+        elif producer_id is not None:
+            producer = Producer(producer_id, 0, choices.pick((0, SEQUENCES - 3), "first sequence number"))
+        codec = Compression.ZSTD if choices.happens("compression", once_in=5) else Compression.NONE
+        return Batch(0, records, producer=producer, compression=codec, is_transactional=producer_id in TRANSACTIONAL)
+
+    def marker(self, producer_id: int, epoch: int, coordinator_epoch: int = COORDINATOR_EPOCH) -> Batch:
+        """A marker of either kind."""
+        kind = self.choices.pick((ControlType.COMMIT, ControlType.ABORT), "outcome")
+        record = Record(0, self.subject.writer.now, *encode_control(EndTransaction(kind, coordinator_epoch)))
+        return Batch(0, [record], producer=Producer(producer_id, epoch, -1), is_transactional=True, is_control=True)
+
+    def append(self, batch: Batch) -> None:
+        """After an error, nothing is appended before the log is opened again."""
+        subject, data = self.subject, encode(batch)
+        log, disk, end = subject.log, subject.disk, subject.expected.end
+        answer = subject.do(subject.writer.append_as_leader(data))
+        if answer is not None:
+            require_equal("the result of an append", answer, Appended(end, end + len(batch.records) - 1))
+        elif subject.disk is disk:
+            again = partial(log.append_as_leader, data, subject.writer.epoch, subject.writer.now)
+            require_refusal("a batch after its disk has failed", LogStopped, again)
+
+    def refuse(self, what: str, error: type[Exception], data: bytes, version: int | None = None) -> None:
+        """Offer a leader's log a batch that it must refuse."""
+        writer = self.subject.writer
+        act = partial(writer.log.append_as_leader, data, writer.epoch, writer.now, transaction_version=version)
+        require_refusal(what, error, act)
+
+    # -- what is appended
+
+    def produce(self) -> None:
+        """Some batches of any producer."""
+        producer = self.choices.pick((None, *IDEMPOTENT, *TRANSACTIONAL), "producer")
+        for _ in range(self.choices.pick((1, 1, 2, 4), "batches")):
+            self.append(self.next_batch(producer))
+
+    def end_transaction(self) -> None:
+        """The marker of producer 3 has the next epoch, as in version 2, and that of producer 4 the same."""
+        producer = self.choices.pick(TRANSACTIONAL, "producer")
+        if (seen := self.subject.writer.producer(producer)) is not None:
+            self.append(self.marker(producer, seen.epoch + (producer == TRANSACTIONAL[0])))
+
+    def fetch(self) -> None:
+        """A follower gets a batch, after a gap or not, and maybe the beginning of the next one."""
+        writer, data = self.subject.writer, encode(self.next_batch(None))
+        gap = self.choices.choose(4, "gap") if writer.may_leave_gap else 0
+        fetched = set_offset_and_epoch(data, writer.expected.end + gap, writer.epoch)
+        rest = data[: self.choices.pick((0, 5, 30, len(data) - 1), "bytes of the next batch")]
+        require_equal("the result of appending no whole batch", writer.log.append_as_follower(rest, writer.now), None)
+        act = partial(writer.log.append_as_follower, fetched + rest, writer.now)
+        if (answer := self.subject.do(replace(writer.append_as_follower(data, gap), act=act))) is not None:
+            header = peek_header(fetched)
+            require_equal("the result of an append", answer, Appended(header.base_offset, header.last_offset))
+
+    # -- what is not
+
+    def repeat(self) -> None:
+        """Send again each batch that the log must remember: the last five, or only the last one from a snapshot."""
+        writer = self.subject.writer
+        since = max(writer.opened_at, self.truncated_at)
+        for seen in filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL))):
+            due = {offset for _, offset in seen.batches if offset >= since or offset == seen.batches[-1][1]}
+            for data in writer.expected.appended_batches:
+                if (header := peek_header(data)).last_offset in due:
+                    answer = writer.log.append_as_leader(data, writer.epoch, writer.now)
+                    right = Appended(header.base_offset, header.last_offset, is_duplicate=True)
+                    require_equal("the result of a retry", answer, right)
+
+    def send_out_of_turn(self) -> None:
+        """Batches and markers of known producers that skip records, are fenced, or leave their transactions."""
+        writer = self.subject.writer
+        for seen in filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL))):
+            batch, sequence = self.next_batch(seen.id), writer.next_sequence(seen.id) % SEQUENCES
+
+            def sent(epoch: int, sequence: int, batch: Batch = batch, producer: int = seen.id) -> bytes:
+                return encode(replace(batch, producer=Producer(producer, epoch, sequence % SEQUENCES)))
+
+            self.refuse("a batch after a gap", state.OutOfOrderSequence, sent(seen.epoch, sequence + 1))
+            self.refuse("a new epoch that does not begin at 0", state.OutOfOrderSequence, sent(seen.epoch + 1, 1))
+            if seen.epoch:
+                for data in (sent(seen.epoch - 1, sequence), encode(self.marker(seen.id, seen.epoch - 1))):
+                    self.refuse("a batch of a fenced producer", state.InvalidProducerEpoch, data)
+            if seen.transaction_start is not None:
+                plain = sent(seen.epoch, sequence, replace(batch, is_transactional=False))
+                self.refuse("a batch outside of the open transaction", state.InvalidTransactionState, plain)
+                late = encode(self.marker(seen.id, seen.epoch))
+                self.refuse("a late marker of version 2", state.InvalidProducerEpoch, late, version=2)
+            headers = map(peek_header, writer.expected.appended_batches)
+            if any(
+                it.is_control and it.producer_id == seen.id and it.base_offset >= writer.opened_at for it in headers
+            ):
+                former = encode(self.marker(seen.id, seen.epoch + 1, COORDINATOR_EPOCH - 1))
+                self.refuse("a marker of a former coordinator", state.CoordinatorFenced, former)
+
+    def send_invalid(self) -> None:
+        """Batches that no producer may send."""
+        batch, config = replace(self.next_batch(None), compression=Compression.NONE), self.subject.log.config
+        now, data = self.subject.writer.now, encode(batch)
+        invalid = {
+            "with a gap": replace(batch, last_offset=len(batch.records)),
+            "with a wrong max timestamp": replace(batch, max_timestamp=now + 9),
+            "with an append time": Batch(
+                0,
+                batch.records[:1],
+                timestamp_type=TimestampType.LOG_APPEND_TIME,
+                max_timestamp=batch.records[0].timestamp,
+            ),
+            "with a delete horizon": replace(batch, delete_horizon_ms=now),
+            "without a key": Batch(0, [Record(0, now, b"k", b""), Record(1, now, None, b"")]),
+            "of a transaction without a producer": replace(batch, is_transactional=True),
+            "with a negative producer epoch": replace(batch, producer=Producer(9, -1, 0)),
+            "with a negative sequence number": replace(batch, producer=Producer(9, 0, -1)),
+            "that is too large": Batch(
+                0, [Record(0, now, b"k", bytes(min(config.segment_bytes, config.max_message_bytes) - 65))]
+            ),
+        }
+        for what, wrong in invalid.items():
+            self.refuse(f"a batch {what}", InvalidRecord, encode(wrong))
+        self.refuse("two batches at once", InvalidRecord, data + data)
+        self.refuse("a damaged batch", CorruptBatch, data[:-1] + bytes([data[-1] ^ 1]))
+        self.send_stale(data)
+
+    def send_stale(self, data: bytes) -> None:
+        """Batches of a former leader, and fetched ones that do not continue the log."""
+        writer = self.subject.writer
+        log, end, latest = writer.log, writer.expected.end, writer.log.epochs.latest
+        if latest:
+            act = partial(log.append_as_leader, data, latest - 1, writer.now)
+            require_refusal("a batch of a former leader", StaleLeaderEpoch, act)
+            require_refusal("an earlier leader epoch", StaleLeaderEpoch, partial(log.start_epoch, latest - 1))
+        fetched = [set_offset_and_epoch(data, end, writer.epoch) * 2]
+        if writer.may_leave_gap:
+            fetched.append(set_offset_and_epoch(data, end - 1, writer.epoch))
+            fetched += [set_offset_and_epoch(data, end, writer.epoch - 1)] * (writer.epoch > 0)
+        for wrong in fetched:
+            act_as_follower = partial(log.append_as_follower, wrong, writer.now)
+            require_refusal("a fetched batch that does not continue it", UnexpectedOffset, act_as_follower)
+
+    def expire(self) -> None:
+        """A copy of the log forgets exactly the idle producers without an open transaction."""
+        writer = self.subject.writer
+        log, headers = copy(writer.log), [peek_header(data) for data in writer.expected.appended_batches]
+        log.producers = copy(log.producers)
+        last = {it.producer_id: it for it in headers if it.producer_id >= 0}
+        if last and all(it.base_offset >= writer.opened_at for it in last.values()):
+            idle_ms = log.config.producer_id_expiration_ms
+            now = self.choices.pick([it.max_timestamp for it in last.values()], "time") + idle_ms
+            now -= self.choices.choose(2, "ms too early")
+            log.expire_producers(now)
+            is_open = {number: it.is_transactional and not it.is_control for number, it in last.items()}
+            left = {number for number, it in last.items() if is_open[number] or now - it.max_timestamp < idle_ms}
+            require_equal("the set of producers that have not expired", set(log.producers.entries), left)

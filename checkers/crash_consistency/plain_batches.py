@@ -1,0 +1,138 @@
+"""A second reader of record batches, written from the format's documentation, and batches with every byte changed.
+
+A changed batch gets the right CRC again, so that what is behind the CRC is looked at. Both readers must then refuse it,
+or read the same from it.
+
+Source: the sections "Record Batch" and "Record" of Apache Kafka's documentation; LOG-8 of `specs.guarantees`.
+Left out: codecs, which both readers leave to the same library.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterator
+from typing import Final
+
+import google_crc32c
+
+from logproof.checkers.crash_consistency.batches import BatchesResult, random_batch
+from logproof.checkers.simulation.choices import choices_from_seed
+from logproof.model.log.records.batch import Batch, Compression, CorruptBatch, Producer, TimestampType, decode, encode
+from logproof.model.log.records.record import Record
+
+HEADER: Final = struct.Struct(">qiibIhiqqqhii")
+LONGS: Final = range(-(1 << 63), 1 << 63)
+EDGES: Final = (
+    Batch(0, [Record(0, 0, None, None)], last_offset=0, max_timestamp=0),
+    Batch(
+        5,
+        [Record(5, 100, b"", b""), Record(68, 163, b"k", b"v"), Record(69, 8291, None, b"v", (("", None), ("h", b"")))],
+        producer=Producer(0, 0, (1 << 31) - 1),
+        last_offset=9000,
+        max_timestamp=8291,
+    ),
+    Batch(LONGS[-2], [Record(LONGS[-2], LONGS[-2], b"k" * 64, None)], last_offset=LONGS[-1], max_timestamp=LONGS[-1]),
+)
+"""Batches whose numbers are where a varint gets longer, or a field ends."""
+
+
+class Malformed(Exception):
+    """Bytes are no batch."""
+
+
+class Reader:
+    """Reads fields from bytes. Raises Malformed."""
+
+    def __init__(self, data: bytes) -> None:
+        self.data = data
+
+    def take(self, count: int) -> bytes:
+        """The next bytes."""
+        if not 0 <= count <= len(self.data):
+            raise Malformed
+        taken, self.data = self.data[:count], self.data[count:]
+        return taken
+
+    def varint(self, bits: int = 32) -> int:
+        """A number in zigzag encoding, seven bits in each byte."""
+        number = 0
+        for shift in range(0, bits, 7):
+            byte = self.take(1)[0]
+            number |= (byte & 127) << shift
+            if byte < 128 and number < 1 << bits:
+                return -(number + 1) // 2 if number % 2 else number // 2
+        raise Malformed
+
+    def field(self) -> bytes | None:
+        """Bytes after their length, which is -1 for none."""
+        length = self.varint()
+        return None if length == -1 else self.take(length)
+
+    def record(self, base_offset: int, base_timestamp: int) -> Record:
+        """A record after its length. Its attributes are not used."""
+        own = Reader(self.take(self.varint()))
+        own.take(1)
+        timestamp, offset = base_timestamp + own.varint(64), base_offset + own.varint()
+        key, value, count, headers = own.field(), own.field(), own.varint(), list[tuple[str, bytes | None]]()
+        for _ in range(count):
+            headers.append((own.take(own.varint()).decode(errors="surrogateescape"), own.field()))
+        if count < 0 or own.data or timestamp not in LONGS:
+            raise Malformed
+        return Record(offset, timestamp, key, value, tuple(headers))
+
+
+def read_plainly(data: bytes) -> Batch:
+    """An uncompressed batch with the right CRC. Raises Malformed."""
+    reader = Reader(data)
+    base, length, epoch, magic, _, flags, delta, first_ms, last_ms, *sender, count = HEADER.unpack(reader.take(61))
+    is_valid = magic == 2 and min(base, delta, count) >= 0 and min(epoch, *sender) >= -1 and base + delta in LONGS
+    if not is_valid or flags & 7:
+        raise Malformed
+    reader, records, is_append_time = Reader(reader.take(length - 49)), list[Record](), bool(flags & 8)
+    for _ in range(count):
+        it = reader.record(base, first_ms)
+        if not (records[-1].offset if records else base - 1) < it.offset <= base + delta:
+            raise Malformed
+        records.append(Record(it.offset, last_ms if is_append_time else it.timestamp, it.key, it.value, it.headers))
+    if reader.data:
+        raise Malformed
+    return Batch(
+        base, tuple(records), epoch, None if sender == [-1] * 3 else Producer(*sender), Compression.NONE,
+        TimestampType(is_append_time), bool(flags & 16), bool(flags & 32), first_ms if flags & 64 else None,
+        base + delta, last_ms,
+    )  # fmt: skip
+
+
+def variants_of(data: bytes) -> Iterator[bytes]:
+    """A batch itself, with each byte changed, doubled or left out, and cut at each byte. The CRC is right."""
+    changed = [data]
+    for at, byte in enumerate(data):
+        others = {byte ^ 1, byte ^ 128, (byte + 2) % 256, (byte - 2) % 256, 0, 1, 127, 255} - {byte}
+        changed += (data[:at] + bytes([other]) + data[at + 1 :] for other in sorted(others))
+        for resized in (data[:at], data[:at] + data[at + 1 :], data[: at + 1] + data[at:]):
+            changed += resized, resized[:8] + struct.pack(">i", len(resized) - 12) + resized[12:]
+    for it in changed:
+        end = 12 + int.from_bytes(it[8:12], "big")
+        yield it[:17] + struct.pack(">I", google_crc32c.value(it[21:end])) + it[21:] if len(it) > 21 else it
+
+
+def compare_readers(count: int) -> BatchesResult:
+    """Let both readers read all variants of some batches."""
+    choices, variants = choices_from_seed(1), 0
+    batches = (*EDGES, *(random_batch(choices, Compression.NONE) for _ in range(count)))
+    for batch in batches:
+        for data in variants_of(encode(batch)):
+            if len(data) > 22 and 0 < data[22] & 7 <= max(Compression):
+                continue
+            variants += 1
+            try:
+                found: Batch | None = decode(data)
+            except CorruptBatch:
+                found = None
+            try:
+                right: Batch | None = read_plainly(data)
+            except Malformed:
+                right = None
+            if found != right:
+                return BatchesResult(len(batches), variants, f"{data.hex()} is read as {found}, and not as {right}")
+    return BatchesResult(len(batches), variants)

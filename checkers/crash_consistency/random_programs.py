@@ -1,0 +1,148 @@
+"""Random programs on a log, in step with its plain model: after each operation, the two must agree.
+
+Every program writes, elects, rolls, truncates, deletes, compacts and restarts. Each kind of program adds operations of
+its own: faults of the disk, reads, more cleanings, or batches that the log must refuse.
+
+Source: model-based testing; swarm testing (Groce and others, 2012).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import Final, Literal, NamedTuple
+
+from logproof.checkers.crash_consistency import expected_reads
+from logproof.checkers.crash_consistency.expected_compaction import Cleanings
+from logproof.checkers.crash_consistency.failing_log import FailingLog, Mismatch, require_equal, require_refusal
+from logproof.checkers.crash_consistency.log_clients import LogClients
+from logproof.checkers.simulation.choices import Choices, choices_from_seed
+from logproof.model.log.partition_log import OffsetOutOfRange
+
+Focus = Literal["faults", "reads", "compaction", "producers"]
+Operation = Callable[[], None]
+STEPS: Final = 40
+READS: Final = (
+    expected_reads.read_by_offset,
+    expected_reads.read_by_time,
+    expected_reads.read_epochs,
+    expected_reads.read_aborted_transactions,
+)
+
+
+class Program:
+    """A log with all that can be done to it. The methods without parameters are operations."""
+
+    def __init__(self, choices: Choices) -> None:
+        """The log is empty."""
+        self.choices, self.subject = choices, FailingLog(choices)
+        self.clients, self.cleanings = LogClients(self.subject), Cleanings(self.subject)
+
+    def operations(self, focus: Focus) -> Sequence[Operation]:
+        """The operations of a program, each as often as it is likely."""
+        subject, clients = self.subject, self.clients
+        faults = subject.lose_power, subject.lose_power_soon, subject.fail_soon, subject.fail_in_recovery
+        own: Mapping[Focus, Sequence[Operation]] = {
+            "faults": (*faults, subject.lose_power, subject.lose_power_soon, subject.fill_disk, subject.fail_read),
+            "reads": (self.read,) * 4,
+            "compaction": (self.compact, self.compact, self.compact, self.roll, clients.end_transaction),
+            "producers": (clients.repeat, clients.send_out_of_turn, clients.send_invalid, clients.expire),
+        }
+        optional = (
+            clients.fetch, self.elect, self.flush, self.roll, self.truncate, self.truncate_fully, self.delete_records,
+            self.apply_retention, self.compact, subject.kill, subject.restart,
+        )  # fmt: skip
+        chosen = [it for it in optional if not self.choices.happens("an operation is left out", once_in=3)]
+        return (*(clients.produce,) * 5, *(clients.end_transaction, self.replicate) * 2, *own[focus], *chosen)
+
+    def compare(self) -> None:
+        """What must hold after each operation."""
+        self.subject.compare()
+        expected_reads.compare_offsets(self.subject)
+        log = self.subject.log
+        require_equal("the size of the log", log.size_bytes, sum(len(data) for data in self.stored()))
+
+    def stored(self) -> list[bytes]:
+        """The batches in the files."""
+        return [bytes(it.data) for segment in self.subject.log.segments for it in segment.batches()]
+
+    def read(self) -> None:
+        """Read in every way."""
+        for read in READS:
+            read(self.subject)
+
+    def elect(self) -> None:
+        """Begin a leader epoch."""
+        self.subject.do(self.subject.writer.elect())
+
+    def replicate(self) -> None:
+        """Raise the high watermark, often to the end."""
+        lag = self.choices.pick((-1, 0, 0, 1, 4, 100), "offsets that are not replicated")
+        self.subject.writer.advance_high_watermark(self.subject.expected.end - lag)
+
+    def flush(self) -> None:
+        """Flush."""
+        self.subject.do(self.subject.writer.flush())
+
+    def roll(self) -> None:
+        """Begin a segment."""
+        self.subject.do(self.subject.writer.roll())
+
+    def truncate(self) -> None:
+        """Truncate, but not what is compacted."""
+        writer = self.subject.writer
+        end = writer.expected.end
+        offset = max(end - self.choices.choose(12, "offsets"), min(writer.compacted_to, end))
+        self.clients.truncated_at = max(self.clients.truncated_at, offset)
+        self.subject.do(writer.truncate_to(offset), is_readable=False)
+
+    def truncate_fully(self) -> None:
+        """Begin anew, a little before or after the end."""
+        offset = max(self.subject.expected.end + self.choices.between(-5, 5, "offsets"), 0)
+        self.cleanings.is_thorough = False
+        self.subject.do(self.subject.writer.truncate_fully_to(offset), is_readable=False)
+
+    def delete_records(self) -> None:
+        """Delete the first records, which must be replicated."""
+        self.replicate()
+        writer, offset = self.subject.writer, self.subject.some_offset()
+        if offset > writer.high_watermark:
+            act = partial(writer.log.delete_records_before, offset)
+            require_refusal("the deletion of records above the high watermark", OffsetOutOfRange, act)
+        else:
+            self.subject.do(writer.delete_records_before(offset))
+
+    def apply_retention(self) -> None:
+        """Let time pass, and apply retention."""
+        self.subject.writer.now += self.choices.pick((0, 80, 600), "time in ms")
+        self.replicate()
+        self.subject.do(self.subject.writer.apply_retention())
+
+    def compact(self) -> None:
+        """Let time pass, and compact."""
+        self.subject.writer.now += self.choices.pick((0, 49, 50, 100), "time in ms")
+        self.replicate()
+        self.cleanings.compact()
+
+
+class ProgramsResult(NamedTuple):
+    """How many operations have run, and the first difference from the model."""
+
+    operations: int
+    finding: str = ""
+
+
+def run_programs(focus: Focus, seeds: range, steps: int = STEPS) -> ProgramsResult:
+    """Run one program for each seed."""
+    for count, seed in enumerate(seeds):
+        program, names = Program(choices_from_seed(seed)), list[str]()
+        operations = program.operations(focus)
+        try:
+            for _ in range(steps):
+                operation = program.choices.pick(operations, "operation")
+                names.append(operation.__name__)
+                operation()
+                program.compare()
+        except (Mismatch, ValueError) as error:
+            return ProgramsResult(count * steps + len(names), f"seed {seed}: {error}; after {', '.join(names)}")
+    return ProgramsResult(len(seeds) * steps)
