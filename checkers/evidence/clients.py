@@ -6,13 +6,17 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Final
+from unittest.mock import patch
 
 from logproof.checkers.evidence.check import Check, Evidence
 from logproof.checkers.evidence.trial import TrialResult, bug_checks, run_seeds, trial_checks
+from logproof.checkers.refinement.clients.walks import ConsumerWalk, ProducerWalk, run_walks
 from logproof.checkers.refinement.idempotent_writes import walk_in_step
 from logproof.checkers.runs.experiments.producer_rules import wrong_backpressure, wrong_batches, wrong_retries
 from logproof.checkers.runs.random_runs import simulate
+from logproof.model.client import fetcher
 from logproof.model.client.producer import Producer
+from logproof.model.client.sequences import Sequences
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 
@@ -100,6 +104,30 @@ def walk_all(switches: ProducerStateSwitches) -> TrialResult:
     return TrialResult(f"{steps} steps in step with idempotent_producer")
 
 
+def producers_number_batches_as_their_spec() -> TrialResult:
+    """A producer alone, against brokers that answer anything."""
+    steps, problem = run_walks(ProducerWalk, range(TRIALS // 2))
+    return TrialResult(f"{steps:,} steps of {TRIALS // 2} producers", problem)
+
+
+def batches_given_up_leave_no_gap() -> TrialResult:
+    """A producer that takes a batch for written when it has given that up."""
+    with patch.object(Sequences, "is_resolved", lambda _: True):
+        return producers_number_batches_as_their_spec()
+
+
+def consumers_move_positions_as_their_spec() -> TrialResult:
+    """A consumer alone, against brokers that answer anything."""
+    steps, problem = run_walks(ConsumerWalk, range(TRIALS))
+    return TrialResult(f"{steps:,} steps of {TRIALS} consumers", problem)
+
+
+def aborted_records_are_shown() -> TrialResult:
+    """A consumer that hides only markers."""
+    with patch.object(fetcher, "is_hidden", lambda header, _: header.is_control):
+        return consumers_move_positions_as_their_spec()
+
+
 # -------------------------------------------------------------------------------------------- clients of the cluster
 
 
@@ -109,6 +137,10 @@ def checks() -> Iterator[Check]:
     yield from trial_checks("CLI-2", "S", SUBJECT, retries_keep_to_their_times, backoff_starts_too_long)
     yield from trial_checks("CLI-3", "S", SUBJECT, a_full_buffer_blocks_but_not_for_long, buffer_is_twice_as_large)
     yield from trial_checks("TXN-1", "S", SUBJECT, producer_keeps_to_the_spec, replica_that_accepts_any_first_batch)
+    yield from trial_checks(
+        "TXN-1", "S", SUBJECT, producers_number_batches_as_their_spec, batches_given_up_leave_no_gap
+    )
+    yield from trial_checks("OFF-4", "S", SUBJECT, consumers_move_positions_as_their_spec, aborted_records_are_shown)
     evidence = tuple(Evidence(guarantee, "S", SUBJECT, PROPERTY, MUTANTS) for guarantee in GUARANTEES)
     command = f"logproof simulate cluster --seeds {len(SEEDS)}"
     yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, partial(run_seeds, simulate, SEEDS))

@@ -27,6 +27,7 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import Error
 from logproof.specs.kraft_replication import state, whole_protocol
 from logproof.specs.language import NONE
+from logproof.specs.language.schema import MAX_VALUES
 
 Part = tuple[int, ...]
 """A column, the number of values, and the values from there on."""
@@ -35,27 +36,27 @@ STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.I
 NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
 FULL: Final = "a partition has more batches or epochs than the spec"
 RECORDS: Final = 512
-"""How many batches the spec has room for."""
-PARTITION_EPOCHS: Final = 512
-"""How often the partition may change in the spec."""
+"""For how many batches and changes of a partition the spec has room at first."""
+ROOM_MAX: Final = 4096
+"""When that is used up, the same spec takes over with this much room, or with as much as a spec can have."""
 FAULTS: Final = 1 << 14
 """How many faults of each kind a run may have."""
 
 
-def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int) -> dict[str, int]:
-    """Bounds of the spec that no run reaches."""
+def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
+    """The bounds of the spec, with room for so many batches and changes of the partition."""
     return {
         "replicas": replicas, "min_insync_replicas": min_insync_replicas,
-        "log_size": RECORDS, "max_records": RECORDS, "max_leader_epoch": PARTITION_EPOCHS,
-        "max_partition_epoch": PARTITION_EPOCHS, "max_fences": FAULTS, "max_lossy_restarts": FAULTS,
+        "log_size": room, "max_records": room, "max_leader_epoch": room,
+        "max_partition_epoch": room, "max_fences": FAULTS, "max_lossy_restarts": FAULTS,
         "max_clean_restarts": FAULTS // 2, "max_reassignments": FAULTS, "acks_1": 1,
         "fetch_size": settings.fetch_size, "parked_fetches": int(settings.replica_fetch_wait_max_ms is not None),
     }  # fmt: skip
 
 
-def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int) -> Oracle:
+def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room: int = RECORDS) -> Oracle:
     """The judge of a partition. It is shared by all partitions with the same bounds, whatever bugs they have."""
-    return oracle_with(**bounds_of(settings, replicas, min_insync_replicas))
+    return oracle_with(**bounds_of(settings, replicas, min_insync_replicas, room))
 
 
 @lru_cache(maxsize=16)
@@ -85,18 +86,14 @@ class PartitionStates(PartitionObserver, Journal):
         Journal.__init__(self, oracle, events)
         self.partition, self.replicas, self.committed = partition, partition.replicas, metadata
         self.index = {broker: index for index, broker in enumerate(brokers)}
-        self.numbers, place = oracle.numbers, oracle.places
-        self.logs = {b: place["replicas", r, "entries", 0, "id"] for b, r in self.index.items()}
-        self.heads = {b: place["replicas", r, "log_end_offset"] for b, r in self.index.items()}
-        self.fetches = {b: place["fetches", r, "stage"] for b, r in self.index.items()}
-        self.requests = {b: place["requests", r, "stage"] for b, r in self.index.items()}
-        self.metadata, self.controller = place["metadata", 0, "leader"], place["controller", "partition_epoch"]
-        self.next_record, self.fetch_entries = place["next_record_id",], 2 * oracle.instance.bounds["fetch_size"]
+        self.find_columns()
         self.sets: dict[frozenset[int], int] = {}
         self.oldest = 0
         """The records of the metadata log below this are blank: every broker is past them."""
         self.ids: dict[tuple[int, int], int] = {}
         """The number of each batch, by its leader epoch and its offset."""
+        self.batches: list[EncodedBatch] = []
+        """All batches that leaders have appended, by their numbers."""
         self.whole = {broker: WholeLog(replica.log) for broker, replica in self.replicas.items()}
         self.batch_ends = {broker: log.ends for broker, log in self.whole.items()}
         self.crossings: dict[int, Crossing | None] = {}
@@ -107,6 +104,27 @@ class PartitionStates(PartitionObserver, Journal):
         """Those of leaders, in batches."""
         self.create()
         partition.observer = self
+
+    def find_columns(self) -> None:
+        """Note where the parts of the state begin."""
+        oracle, self.room = self.oracle, self.oracle.instance.bounds["log_size"]
+        self.numbers, place = oracle.numbers, oracle.places
+        self.logs = {b: place["replicas", r, "entries", 0, "id"] for b, r in self.index.items()}
+        self.heads = {b: place["replicas", r, "log_end_offset"] for b, r in self.index.items()}
+        self.fetches = {b: place["fetches", r, "stage"] for b, r in self.index.items()}
+        self.requests = {b: place["requests", r, "stage"] for b, r in self.index.items()}
+        self.metadata, self.controller = place["metadata", 0, "leader"], place["controller", "partition_epoch"]
+        self.next_record, self.fetch_entries = place["next_record_id",], 2 * oracle.instance.bounds["fetch_size"]
+
+    def make_room(self) -> None:
+        """Go on at larger bounds, if there are any."""
+        room = min(ROOM_MAX, MAX_VALUES // (2 * len(self.index)) - 2 * len(self.index) - 3)
+        if self.room >= room:
+            self.stop(FULL)
+        else:
+            topic = self.partition.state.topic
+            self.widen(oracle_for(self.partition.settings, len(self.index), topic.min_insync_replicas, room))
+            self.find_columns()
 
     def create(self) -> None:
         """Tell how the first state differs from that of a new cluster. The spec says whether it may."""
@@ -130,8 +148,8 @@ class PartitionStates(PartitionObserver, Journal):
         for part in parts:
             step += part
         self.add(step)
-        if len(self.partition.states) >= PARTITION_EPOCHS - 2:
-            self.stop(FULL)
+        if len(self.partition.states) >= self.room - 2:
+            self.make_room()
 
     # -- the parts of the state
 
@@ -165,7 +183,7 @@ class PartitionStates(PartitionObserver, Journal):
         """The room after the end of a log, which may have become shorter."""
         whole = self.whole[number]
         whole.truncate(whole.log.end_offset)
-        return self.logs[number] + len(whole.entries), len(whole.entries) - 2 * RECORDS
+        return self.logs[number] + len(whole.entries), len(whole.entries) - 2 * self.room
 
     def fetch_parts(self, number: int) -> tuple[Part, Part]:
         """The fetch under way, which is a request or none."""
@@ -204,18 +222,18 @@ class PartitionStates(PartitionObserver, Journal):
 
     def append(self, leader: int, action: str = "leader_append") -> None:
         """The batch, and the new end of the log."""
-        if len(self.ids) >= RECORDS:
-            self.stop(FULL)
-            return
         log, ends = self.replicas[leader].log, self.batch_ends[leader]
         header = log.batches[-1].header
         self.ids[header.leader_epoch, header.base_offset] = number = len(self.ids)
+        self.batches.append(log.batches[-1])
         ends.append(log.end_offset)
         self.whole[leader].entries += number, header.leader_epoch
         self.add((
             self.numbers[action], self.index[leader], 3, self.logs[leader] + 2 * len(ends) - 2, 2, number,
             header.leader_epoch, self.heads[leader], 1, len(ends), self.next_record, 1, number + 1,
         ))  # fmt: skip
+        if number + 2 >= self.room:
+            self.make_room()
 
     def append_with_acks_1(self, leader: int) -> None:
         """The same."""
@@ -305,7 +323,7 @@ class PartitionStates(PartitionObserver, Journal):
         if (crossing := self.crossings.get(follower)) is not None:
             action, parts = "follower_cross_gap", self.crossed_parts(follower, crossing)
         elif isinstance(response, FetchResponse):
-            batches = log.read(ends[-1] if ends else 0, RECORDS) if response.batches else ()
+            batches = log.read(ends[-1] if ends else 0, self.room) if response.batches else ()
             batches = response.batches if log.start_offset > response.request.offset else batches
             entries = self.entries(batches)
             parts = ((self.logs[follower] + 2 * len(ends), len(entries), *entries),)
@@ -328,7 +346,7 @@ class PartitionStates(PartitionObserver, Journal):
     def crossed_parts(self, follower: int, crossing: Crossing) -> tuple[Part, Part]:
         """The log of a follower that has crossed a gap. A batch that it lacks, or should not have, has no id."""
         whole = self.whole[follower]
-        whole.become(crossing.prefix, crossing.log_start_offset)
+        whole.become(crossing.prefix, crossing.log_start_offset, len(crossing.batches))
         log, entries = whole.log, self.held_entries(follower)
         for batch in crossing.batches:
             if batch.header.next_offset > log.start_offset and batch not in log.read(batch.header.base_offset, 1):
@@ -339,10 +357,10 @@ class PartitionStates(PartitionObserver, Journal):
         """The log of a replica: the batches that it holds, read anew, and in its gaps those that were told."""
         whole = self.whole[number]
         entries, intact = whole.entries.copy(), 2 * bisect_right(whole.ends, whole.gap_end)
-        for batch in whole.log.read(whole.known_offset, RECORDS, whole.gap_end):
+        for batch in whole.log.read(whole.known_offset, self.room, whole.gap_end):
             at = 2 * bisect_right(whole.ends, batch.header.last_offset)
             entries[at : at + 2] = self.entries((batch,))
-        entries[intact:] = self.entries(whole.log.read(whole.gap_end, RECORDS))
+        entries[intact:] = self.entries(whole.log.read(whole.gap_end, self.room))
         return entries
 
     def lose_fetch(self, follower: int) -> None:
@@ -421,7 +439,7 @@ class PartitionStates(PartitionObserver, Journal):
         ]  # fmt: skip
         for number in self.replicas:
             fetch, first, held = partition.fetches[number], self.logs[number], self.held_entries(number)
-            row[first : first + 2 * RECORDS] = 0
+            row[first : first + 2 * self.room] = 0
             has_entries = isinstance(fetch, FetchResponse) and number not in self.crossings
             fetched = self.entries(fetch.batches if isinstance(fetch, FetchResponse) and has_entries else ())
             parts += (first, len(held), *held), self.broker_part(number)

@@ -104,6 +104,16 @@ class Oracle:
         """A state of the spec as a row of columns."""
         return np.array([value_at(state, path) for path in self.places], self.number_dtype)
 
+    def columns_in(self, wider: Oracle) -> list[int]:
+        """The column that each field has in the same spec at larger bounds."""
+        return [wider.places[path] for path in self.places]
+
+    def row_in(self, wider: Oracle, row: Array) -> Array:
+        """A state as the same spec has it at larger bounds."""
+        widened = wider.initial.copy()
+        widened[self.columns_in(wider)] = row
+        return widened
+
     def steps(self, journal: Sequence[int]) -> Iterator[JournalStep]:
         """The steps in a journal."""
         at = 0
@@ -206,6 +216,13 @@ class Judgement:
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
         return None if reason < 0 else WrongStep(position + int(self.at[0]), int(reason))
+
+    def widen(self, wider: Oracle) -> None:
+        """Go on at larger bounds, from the state that the spec has reached by itself."""
+        expected, told = Memory(wider), Memory(wider)
+        expected.columns[:] = self.oracle.row_in(wider, self.expected.columns)
+        told.columns[:] = self.oracle.row_in(wider, self.told.columns)
+        self.oracle, self.expected, self.told = wider, expected, told
 
     def allowed(self, steps: Array) -> Array:
         """Which steps the spec allows now. Each row has the number of an action, and its arguments."""

@@ -1,9 +1,9 @@
-"""The spec `quorum` as the judge of a quorum, at bounds that no run reaches."""
+"""The spec `quorum` as the judge of a quorum."""
 
 from __future__ import annotations
 
 from copy import copy
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Final
 
 from logproof.checkers.refinement.oracle import Oracle
@@ -14,19 +14,26 @@ NODES: Final = 5
 FETCH_SIZE: Final = 8
 """How many entries a fetch response may have."""
 ENTRIES: Final = 600
-"""How many entries a log may have in a run."""
+"""How many entries a log may have at first."""
 EPOCHS: Final = 600
-"""The last epoch that a run may reach."""
+"""The last epoch at first."""
+ROOM_MAX: Final = 1080
+"""When the entries or the epochs are used up, the same spec takes over with so many. No spec can have more."""
 BOUNDS: Final = {
     "voters": NODES, "fetch_size": FETCH_SIZE, "max_epoch": EPOCHS, "log_size": ENTRIES, "max_lost_disks": NODES,
     "late_requests": 1, "pre_votes": 1, "voter_changes": 1, "snapshots": 1,
 }  # fmt: skip
 
 
-@lru_cache(maxsize=1)
-def oracle_of_all() -> Oracle:
+def bounds_of(room: int = ROOM_MAX) -> dict[str, int]:
+    """The bounds with room for so many entries and epochs."""
+    return BOUNDS | {"max_epoch": room, "log_size": room}
+
+
+@cache
+def oracle_of_all(room: int = ENTRIES) -> Oracle:
     """The spec that judges a quorum in which all nodes are voters from the start."""
-    return Oracle(protocol.SPEC, BOUNDS)
+    return Oracle(protocol.SPEC, bounds_of(room))
 
 
 @lru_cache(maxsize=NODES)

@@ -10,7 +10,7 @@ from functools import cache
 from typing import Any, Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS, FETCH_SIZE, NODES
+from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE, NODES, ROOM_MAX, oracle_of_all
 from logproof.checkers.refinement.spec_judge import Journal
 from logproof.model.events import CONTROLLER
 from logproof.model.quorum.messages import DivergingResponse, Entry, Fetch, FetchResponse, Snapshot
@@ -65,8 +65,12 @@ class QuorumStates(Observer, Journal):
         self.committed: list[int] = []
         """The entries that some leader has committed, as the spec has them."""
         self.committed_voters = int(oracle.initial[oracle.places["committed", "voter_set"]])
-        numbers, place = range(NODES), oracle.places
         self.numbers = range(CONTROLLER, CONTROLLER + NODES)
+        self.find_columns()
+
+    def find_columns(self) -> None:
+        """Note where the parts of the state begin."""
+        numbers, place, self.room = range(NODES), self.oracle.places, self.oracle.instance.bounds["log_size"]
         self.roles = [place["voters", v, "role"] for v in numbers]
         self.logs = [place["voters", v, "entries", 0, "epoch"] for v in numbers]
         self.ends = [place["voters", v, "log_end_offset"] for v in numbers]
@@ -88,7 +92,12 @@ class QuorumStates(Observer, Journal):
         for part in parts:
             step += part
         self.add(step)
-        if len(self.first) >= ENTRIES - 1 or self.quorum.nodes[CONTROLLER + arguments[0]].epoch >= EPOCHS - 2:
+        if len(self.first) < self.room - 1 and self.quorum.nodes[CONTROLLER + arguments[0]].epoch < self.room - 2:
+            return
+        if self.room < ROOM_MAX:
+            self.widen(oracle_of_all(ROOM_MAX))
+            self.find_columns()
+        else:
             self.stopped, self.quorum.observer = "the metadata log is longer than the spec's", Observer()
 
     # -- the parts of the state
@@ -122,7 +131,7 @@ class QuorumStates(Observer, Journal):
     def log_part(self, number: int, offset: int) -> tuple[int, ...]:
         """The entries of a node from an offset on."""
         log = self.quorum.nodes[number].log
-        entries = self.entries(log.read(offset, ENTRIES), offset)
+        entries = self.entries(log.read(offset, self.room), offset)
         return self.logs[number - CONTROLLER] + WIDTH * offset, len(entries), *entries
 
     def blank_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
@@ -130,7 +139,7 @@ class QuorumStates(Observer, Journal):
         log, column = self.quorum.nodes[number].log, self.logs[number - CONTROLLER]
         return (column, -WIDTH * log.start_offset), (
             column + WIDTH * log.end_offset,
-            WIDTH * (log.end_offset - ENTRIES),
+            WIDTH * (log.end_offset - self.room),
         )
 
     def snapshot_part(self, number: int) -> tuple[int, ...]:
@@ -296,7 +305,7 @@ class QuorumStates(Observer, Journal):
 
     def full_row(self, _told: Array) -> Array:
         """The whole state, read anew from the quorum. It differs from the journal if a write was forgotten."""
-        row, quorum = self.oracle.initial.copy(), self.quorum
+        row, quorum = self.initial.copy(), self.quorum
         parts = [
             (self.committed_log, len(self.committed), *self.committed),
             (self.committed_end, 1, len(self.committed) // WIDTH),

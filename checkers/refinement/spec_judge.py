@@ -58,6 +58,16 @@ class Journal(ABC):
         self.step_ends.append(len(self.journal))
         self.earlier.append(len(self.events))
 
+    def widen(self, wider: Oracle) -> None:
+        """Go on with the same spec at larger bounds. No write may span two fields that move apart."""
+        columns, journal = self.oracle.columns_in(wider), self.journal
+        for start in (0, *self.step_ends[:-1]):
+            at = start + 2 + len(wider.instance.actions[journal[start]].parameters)
+            for _ in range(journal[at - 1]):
+                journal[at] = columns[journal[at]]
+                at += 2 + max(journal[at + 1], 0)
+        self.initial, self.oracle = self.oracle.row_in(wider, self.initial), wider
+
     @abstractmethod
     def full_row(self, told: Array) -> Array | None:
         """The state or its beginning, read anew from the system; None if that is impossible now.
@@ -79,6 +89,9 @@ class SpecJudge:
     def find_wrong_step(self, *, is_last: bool = True) -> WrongStep | None:
         """The first step since the last judgement that the spec does not allow."""
         journal = self.states.journal
+        if self.oracle is not self.states.oracle:
+            self.oracle = self.states.oracle
+            self.judgement.widen(self.oracle)
         found = self.judgement.judge(journal[self.judged :], self.judged)
         self.judged, self.judgements = len(journal), self.judgements + 1
         if found is None and (is_last or self.judgements % self.readings_once_in == 0) and self.has_untold_change():

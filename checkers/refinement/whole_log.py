@@ -20,6 +20,8 @@ class WholeLog:
         self.known_offset = 0
         """What the replica holds below this offset may be left from a log that diverged. No leader has it any more."""
         self.widest_gap_end = 0
+        self.has_missed_batches = False
+        """Whether the replica may never have seen some of these batches, or may have forgotten what they said."""
 
     @property
     def gap_end(self) -> int:
@@ -39,7 +41,7 @@ class WholeLog:
         if count <= len(self.ends):
             del self.ends[count:], self.entries[2 * count :]
             if count and self.is_in_former_gap(end_offset):
-                self.ends[-1] = end_offset
+                self.ends[-1], self.has_missed_batches = end_offset, True
         self.known_offset = min(self.known_offset, end_offset)
 
     def prefix(self, end_offset: int) -> WholeLog:
@@ -49,7 +51,8 @@ class WholeLog:
         copy.truncate(end_offset)
         return copy
 
-    def become(self, other: WholeLog, known_offset: int) -> None:
-        """Have the batches of a leader, which cannot tell what was below an offset."""
+    def become(self, other: WholeLog, known_offset: int, fetched: int) -> None:
+        """Have the batches of a leader, by fetching so many. The leader cannot tell what was below an offset."""
+        self.has_missed_batches |= self.entries != other.entries[: len(other.entries) - 2 * fetched]
         self.ends[:], self.entries[:] = other.ends, other.entries
         self.known_offset = min(max(self.known_offset, known_offset), self.log.end_offset)

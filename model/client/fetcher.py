@@ -121,6 +121,25 @@ class Records(NamedTuple):
     records: tuple[ConsumedRecord, ...]
 
 
+class PositionObserver:
+    """Is told what a consumer does with its positions, right after. This one ignores it."""
+
+    def assign(self, position: Position, offset: int, epoch: int) -> None:
+        """The consumer begins to read a partition, at an offset or at `NO_OFFSET`."""
+
+    def hear_of_leader(self, position: Position, leader: Leader) -> None:
+        """The consumer was told of a leader, which it may have known."""
+
+    def ask(self, position: Position, broker: int, query: Query) -> None:
+        """A query is sent."""
+
+    def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
+        """A query has its result."""
+
+    def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
+        """The application has asked for so many records, and has got some."""
+
+
 class Position:
     """Where a consumer reads one partition."""
 
@@ -129,6 +148,7 @@ class Position:
     ) -> None:
         """Begin at an offset. No leader is known yet."""
         self.partition, self.settings, self.state = partition, settings, FetchState.FETCHING
+        self.observer = PositionObserver()
         self.offset, self.offset_epoch = offset, epoch
         """The offset of the next record for the application, and the leader epoch of the record before it."""
         self.buffer: list[ConsumedRecord] = []
@@ -164,13 +184,13 @@ class Position:
 
     def update_leader(self, leader: Leader) -> None:
         """Learn of a leader. The position must be checked there, if its epoch is known. Older news are ignored."""
-        if leader.epoch <= self.leader.epoch:
-            return
-        self.leader, self.retry_ms = leader, 0
-        if self.is_known:
-            self.preferred_read_replica, self.buffer, self.fetched = None, [], None
-            is_checked = self.offset_epoch == NO_EPOCH or self.settings.switches.position_not_validated
-            self.state = FetchState.FETCHING if is_checked else FetchState.AWAIT_VALIDATION
+        if leader.epoch > self.leader.epoch:
+            self.leader, self.retry_ms = leader, 0
+            if self.is_known:
+                self.preferred_read_replica, self.buffer, self.fetched = None, [], None
+                is_checked = self.offset_epoch == NO_EPOCH or self.settings.switches.position_not_validated
+                self.state = FetchState.FETCHING if is_checked else FetchState.AWAIT_VALIDATION
+        self.observer.hear_of_leader(self, leader)
 
     def reset(self) -> None:
         """Give up the position, because there is no such offset."""
@@ -183,6 +203,7 @@ class Position:
             self.offset, self.offset_epoch = taken[-1].offset + 1, taken[-1].leader_epoch
         elif self.fetched is not None:
             (_, self.offset, self.offset_epoch), self.fetched = self.fetched, None
+        self.observer.hand_over(self, count, taken)
         return taken
 
     # -- requests
@@ -213,6 +234,7 @@ class Position:
             self.handle_epoch_end(result, query)
         elif self.state is FetchState.AWAIT_RESET:
             self.seek(result.offset)
+        self.observer.take_result(self, query, result)
 
     def handle_error(self, result: Fetched | FoundOffset, now: int) -> None:
         """Try again later, at the leader if that may have changed."""
@@ -279,7 +301,7 @@ class Fetcher:
 
     def __init__(self, settings: ConsumerSettings, metadata: ClientMetadata) -> None:
         """It reads nothing yet."""
-        self.settings, self.metadata = settings, metadata
+        self.settings, self.metadata, self.observer = settings, metadata, PositionObserver()
         self.positions: dict[PartitionId, Position] = {}
         self.busy = set[tuple[int, type]]()
         """The brokers that have a request, with the type of its queries."""
@@ -289,9 +311,11 @@ class Fetcher:
     def add(self, partition: PartitionId, offset: int = NO_OFFSET, epoch: int = NO_EPOCH) -> None:
         """Begin to read a partition. Without an offset, auto.offset.reset decides where."""
         position = self.positions[partition] = Position(partition, self.settings, max(offset, 0), epoch)
-        position.update_leader(self.metadata.leaders.get(partition, NO_HINT))
         if offset == NO_OFFSET and self.settings.auto_offset_reset != "earliest":
             position.reset()
+        position.observer = self.observer
+        self.observer.assign(position, offset, epoch)
+        position.update_leader(self.metadata.leaders.get(partition, NO_HINT))
 
     def take_records(self, count: int, paused: PartitionSet = 0) -> list[Records]:
         """Hand up to so many records of each partition to the application."""
@@ -312,6 +336,7 @@ class Fetcher:
                 broker, query = position.next_query(now)
                 if (broker, type(query)) not in self.busy:
                     position.query = query
+                    self.observer.ask(position, broker, query)
                     queries.setdefault((broker, type(query)), []).append(query)
         self.busy.update(queries)
         return [(broker, self.request_of(tuple(parts))) for (broker, _), parts in queries.items()]

@@ -81,12 +81,35 @@ class WaitingRecord(NamedTuple):
     deadline_ms: int
 
 
+class ProducerObserver:
+    """Is told what an idempotent producer does with its sequence numbers, right after. This one ignores it."""
+
+    def reopen(self, producer: Producer) -> None:
+        """Another producer has taken the place of the one so far."""
+
+    def send(self, batch: ProducerBatch) -> None:
+        """A batch is sent, for the first time or again."""
+
+    def acknowledge(self, batch: ProducerBatch) -> None:
+        """A batch is written."""
+
+    def retry(self, batch: ProducerBatch, error: Error) -> None:
+        """A request has failed, and its batch waits to be sent again."""
+
+    def give_up(self, batch: ProducerBatch, error: Error) -> None:
+        """A batch has ended without success."""
+
+    def resolve(self) -> None:
+        """The producer has looked at its gaps, and may have begun a new epoch."""
+
+
 class Producer:
     """One producer, for all topics."""
 
     def __init__(self, producer_id: int, settings: ProducerSettings) -> None:
         """Create a producer that knows no leader yet. While its id is `NO_ID`, it sends nothing that needs one."""
         self.producer_id, self.settings = producer_id, settings
+        self.observer = ProducerObserver()
         self.accumulator = RecordAccumulator(settings)
         self.sequences = defaultdict[int, Sequences](lambda: Sequences(settings.switches))
         self.leaders: dict[PartitionId, Leader] = {}
@@ -115,6 +138,8 @@ class Producer:
         new.leaders, new.requests_sent = self.leaders, self.requests_sent
         brokers = {*self.disconnects, *(leader.broker for leader in self.leaders.values())}
         new.disconnects = {broker: self.disconnects.get(broker, 0) + 1 for broker in brokers}
+        new.observer = self.observer
+        new.observer.reopen(new)
         return new
 
     def send(self, to: PartitionId | Sequence[PartitionId], ticket: int, record: Record, draw: int = 0) -> bool:
@@ -168,7 +193,9 @@ class Producer:
         """Do what is due: end what has taken too long, and send all batches that are ready."""
         self.time_out_requests(now, draw)
         self.expire_batches(now)
-        self.resolve_sequences()
+        if self.unresolved or self.restarting:
+            self.resolve_sequences()
+            self.observer.resolve()
         self.admit_waiting(now)
         sent = list[Sending]()
         for partition, queue in sorted(self.accumulator.queues.items()):
@@ -224,6 +251,7 @@ class Producer:
         else:
             batch.request = number
             self.requests[number] = SentRequest(batch, broker, now + settings.request_timeout_ms)
+            self.observer.send(batch)
         connection = self.disconnects.get(broker, 0)
         return Sending(number, broker, connection, partition, encoded)
 
@@ -238,6 +266,7 @@ class Producer:
         batch.request = None
         if error is Error.NONE or error is Error.DUPLICATE_SEQUENCE_NUMBER:
             self.finish(batch, Outcome.ACKNOWLEDGED, base_offset=response.base_offset)
+            self.observer.acknowledge(batch)
             return
         batch.is_doubtful = batch.is_doubtful or error not in NOTHING_APPENDED
         if error in OUTDATED_METADATA:
@@ -255,6 +284,7 @@ class Producer:
             batch.failures, settings.retry_backoff_ms, settings.retry_backoff_max_ms, draw
         )
         self.accumulator.put_back(batch)
+        self.observer.retry(batch, error)
 
     def disconnect(self, broker: int, now: int, draw: int) -> None:
         """Lose the connection to a broker, and with it the responses to all requests that are under way to it."""
@@ -283,6 +313,7 @@ class Producer:
             self.sequences[batch.partition].give_up(batch)
             (self.unresolved if batch.is_doubtful else self.restarting).add(batch.partition)
         self.finish(batch, Outcome.UNKNOWN if batch.is_doubtful else Outcome.FAILED, error)
+        self.observer.give_up(batch, error)
 
     def expire_batches(self, now: int) -> None:
         """End the batches that are older than delivery.timeout.ms."""

@@ -8,7 +8,7 @@ from typing import Final
 
 from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, PARTITIONS
 from logproof.checkers.refinement.oracle import Oracle
-from logproof.specs.groups.classic import protocol
+from logproof.specs.groups import changing_topics
 
 GENERATIONS: Final = 2000
 INSTANCES: Final = 5
@@ -21,7 +21,7 @@ def oracle_of_both(partitions: int) -> Oracle:
         "members": MEMBERS, "partitions": partitions, "max_generation": GENERATIONS, "max_disturbances": 1_000_000,
         "instances": INSTANCES,
     }  # fmt: skip
-    return Oracle(protocol.SPEC, bounds, history=("disturbances",))
+    return Oracle(changing_topics.CLASSIC, bounds, history=("disturbances",))
 
 
 @cache

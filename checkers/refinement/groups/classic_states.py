@@ -18,7 +18,7 @@ from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.model.client.classic_member import ClassicMember, Stage
 from logproof.model.client.group_member import GroupMember
 from logproof.model.group.coordinator.generations import Asked, Generations, Member, State
-from logproof.model.group.partitions import PartitionSet, set_of
+from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import NO_MEMBER, RequestId
 from logproof.specs.groups.classic import state
 from logproof.specs.language import NONE
@@ -125,11 +125,18 @@ class ClassicGroupStates(GroupStates):
         self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *answers)
 
     def assign_partitions(self, group: Generations) -> None:
-        """The leader has assigned the partitions, one after the other."""
-        assigned = dict.fromkeys(group.members, 0)
-        for partition in range(self.all.bit_length()):
+        """The leader has assigned the partitions of the topics that it knows, one after the other."""
+        assigned, leaders = (
+            dict.fromkeys(group.members, 0),
+            (it for it in self.consumers_now() if id_of(it) == group.leader),
+        )
+        topics = next((it.assigned[1] for it in leaders if isinstance(it, ClassicMember) and it.assigned), {})
+        known = set_of(partition for partitions in topics.values() for partition in partitions)
+        if known != self.all:
+            self.coordinate("leader_omit", (self.all & ~known,), (self.unassigned, 1, known))
+        for partition in partitions_of(known):
             owner = next((number for number, m in group.members.items() if m.assignment >> partition & 1), NONE)
-            parts = [(self.unassigned, 1, self.all >> partition + 1 << partition + 1)]
+            parts = [(self.unassigned, 1, known >> partition + 1 << partition + 1)]
             if owner != NONE:
                 assigned[owner] |= 1 << partition
                 parts.append((self.assignments + owner, 1, assigned[owner]))
@@ -152,7 +159,7 @@ class ClassicGroupStates(GroupStates):
     def full_row(self, _told: Array) -> Array | None:
         """What the coordinator knows, read anew. It differs from the journal if a write was forgotten."""
         row, group = self.oracle.initial.copy(), self.group_now()
-        if self.undecided or not isinstance(group, Generations):
+        if not self.is_readable or not isinstance(group, Generations):
             return None
         for column, _, *values in self.group_parts(group):
             row[column : column + len(values)] = values

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.refinement.groups.classic_states import STATES
 from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Ids, Refused, SmallSpec
 from logproof.model.group.coordinator.generations import Generations
+from logproof.model.group.settings import Protocol
 from logproof.specs.groups.classic import protocol, state
 
 SPEC: Final = SmallSpec(
@@ -23,6 +24,8 @@ SPEC: Final = SmallSpec(
      "group.assignment", "group.instance_ids"),
 )  # fmt: skip
 OPAQUE_BITS: Final = 8
+Claims = tuple[int, int]
+"""What a member of a cooperative group owns, and its generation."""
 
 
 class Member(NamedTuple):
@@ -30,7 +33,7 @@ class Member(NamedTuple):
 
     number: int
     instance: int | None
-    claims: int
+    claims: Claims
     assignment: int
     awaits_join: bool
     awaits_sync: bool
@@ -54,14 +57,22 @@ class Step(NamedTuple):
     answered: tuple[int, ...] = ()
     instance: int | None = None
     generation: int = 0
-    claims: int = 0
+    claims: Claims = (0, 0)
     assignments: tuple[tuple[int, int], ...] = ()
+
+
+def claims_of(group: Generations, owned: int, generation: int) -> Claims:
+    """What makes a group rebalance if a member joins again with another value."""
+    return (owned, generation) if group.settings.protocol is Protocol.COOPERATIVE else (0, 0)
 
 
 def snapshot_of(group: Generations) -> Snapshot:
     """The group as it is now."""
     members = tuple(
-        Member(n, m.instance, m.owned, m.assignment, m.join is not None, m.sync is not None and not group.is_written)
+        Member(
+            *(n, m.instance, claims_of(group, m.owned, m.generation), m.assignment),
+            *(m.join is not None, m.sync is not None and not group.is_written),
+        )
         for n, m in group.members.items()
     )
     now = state.STABLE if group.is_written else STATES[group.state]

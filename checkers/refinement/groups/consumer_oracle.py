@@ -6,7 +6,7 @@ from functools import cache
 from typing import Final
 
 from logproof.checkers.refinement.oracle import Oracle
-from logproof.specs.groups.consumer import protocol
+from logproof.specs.groups import changing_topics
 
 MEMBERS: Final = 60
 """How many member ids there may be."""
@@ -27,4 +27,4 @@ def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS) -> Oracle:
         "members": MEMBERS, "partitions": partitions, "max_epoch": EPOCHS, "max_disturbances": 100_000, "commits": 0,
         "instances": INSTANCES, "late_names": 1, "max_size": max_size,
     }  # fmt: skip
-    return Oracle(protocol.SPEC, bounds, history=("disturbances",))
+    return Oracle(changing_topics.CONSUMER, bounds, history=("disturbances",))

@@ -16,7 +16,8 @@ from logproof.model.client.consumer_protocol_member import ConsumerProtocolMembe
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.reconciliation import Member
-from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.group.coordinator.records import Kind
+from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import (
     JOINS,
     LEAVES_FOR_A_WHILE,
@@ -50,6 +51,7 @@ class ConsumerGroupStates(GroupStates):
         """Nothing has happened yet."""
         super().__init__(oracle, events)
         self.partitions = oracle.instance.bounds["partitions"]
+        self.ever_assigned: PartitionSet = 0
         place = oracle.places
         self.epoch_column, self.joined, self.target = place["epoch",], place["joined",], place["target", 0]
         count = oracle.instance.bounds["members"]
@@ -62,8 +64,10 @@ class ConsumerGroupStates(GroupStates):
 
     def group_part(self, group: ConsumerGroup) -> Part:
         """The epoch of the group, its members, the target, what is yet to be assigned, and who is away."""
-        owners = {p: member for member, target in group.target.items() for p in partitions_of(target)}
-        target = [owners.get(partition, NONE) for partition in range(self.partitions)]
+        target = [NONE] * self.partitions
+        for member, partitions in group.target.items():
+            for partition in partitions_of(partitions):
+                target[partition] = member
         unassigned = (1 << self.partitions) - 1 if group.target_epoch < group.epoch else 0
         joined = sum(1 << member for member in group.members)
         away = sum(1 << number for number, member in group.members.items() if member.epoch == LEAVES_FOR_A_WHILE)
@@ -72,7 +76,9 @@ class ConsumerGroupStates(GroupStates):
     def member_part(self, group: ConsumerGroup, number: int) -> Part:
         """What the coordinator knows of a member."""
         member = group.members.get(number, NOBODY)
-        since = [member.since.get(partition, 0) for partition in range(self.partitions)]
+        since = [0] * self.partitions
+        for partition, epoch in member.since.items():
+            since[partition] = epoch
         return (
             self.members[number], 5 + self.partitions, max(member.epoch, 0), member.previous_epoch, member.assigned,
             member.pending_revocation, *since, instance_id_of(member.instance),
@@ -83,8 +89,25 @@ class ConsumerGroupStates(GroupStates):
         self.coordinate("coordinator_add_member", (member,), self.group_part(group), self.member_part(group, member))
 
     def assign(self, group: ConsumerGroup) -> None:
-        """The assignor has chosen a member for each partition, one after the other."""
-        unassigned = (1 << self.partitions) - 1
+        """The assignor has chosen a member for each partition, one after the other.
+
+        Each epoch that the last heartbeat has begun without a new member is for a subscription or for the topics.
+        """
+        everything, own = (1 << self.partitions) - 1, [it.topics for it in group.members.values()]
+        names = {name for topics in own for name in (group.settings.topics if topics is None else topics)}
+        unassigned = set_of(partition for name in names for partition in group.topics.get(name, ()))
+        begun = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
+        begun -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
+        for epoch in range(group.epoch - begun + 1, group.epoch + 1):
+            parts = (self.epoch_column, 1, epoch), (self.target + self.partitions, 1, everything)
+            if any(topics is not None for topics in own):
+                self.coordinate("coordinator_begin_epoch", (), *parts)
+            else:
+                self.coordinate("coordinator_notice_topics", (unassigned,), *parts)
+        if omitted := everything & ~unassigned:
+            gone = ((self.target + p, 1, NONE) for p in partitions_of(omitted & self.ever_assigned))
+            self.coordinate("coordinator_omit", (omitted,), (self.target + self.partitions, 1, unassigned), *gone)
+        self.ever_assigned |= unassigned
         for member, target in group.target.items():
             for p in partitions_of(target):
                 unassigned &= ~(1 << p)
@@ -170,7 +193,7 @@ class ConsumerGroupStates(GroupStates):
         The messages come last in the state, and are left out.
         """
         group = self.group_now()
-        if self.undecided or not isinstance(group, ConsumerGroup):
+        if not self.is_readable or not isinstance(group, ConsumerGroup):
             return None
         row = self.row_of(group)
         for consumer in self.consumers_now():

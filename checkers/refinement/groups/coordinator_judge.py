@@ -135,23 +135,24 @@ class CoordinatorJudge(GroupObserver):
 
     # -- the classic protocol
 
-    def _join(self, action: str, *members: int, is_answered: bool) -> classic_step.Step:
+    def _join(self, group: Generations, action: str, *members: int, is_answered: bool) -> classic_step.Step:
         request = self._request
         assert isinstance(request, JoinGroupRequest)
+        claims = classic_step.claims_of(group, request.owned, request.generation)
         answered = members[:1] if is_answered else ()
-        return classic_step.Step(action, members, answered, request.instance_id, claims=request.owned)
+        return classic_step.Step(action, members, answered, request.instance_id, claims=claims)
 
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
-        self._step(group, self._join("coordinator_handle_join", member, is_answered=False))
+        self._step(group, self._join(group, "coordinator_handle_join", member, is_answered=False))
 
     def answer_join(self, group: Generations, member: int, asked: RequestId) -> None:
         """A member was told the present generation again."""
-        self._step(group, self._join("coordinator_handle_join", member, is_answered=True))
+        self._step(group, self._join(group, "coordinator_handle_join", member, is_answered=True))
 
     def replace_member(self, group: Generations, old: int, new: int, asked: RequestId | None) -> None:
         """A static member has another member id."""
-        self._step(group, self._join("coordinator_replace_member", new, old, is_answered=asked is not None))
+        self._step(group, self._join(group, "coordinator_replace_member", new, old, is_answered=asked is not None))
 
     def complete_join(self, group: Generations, asked: Asked) -> None:
         """The next generation has begun."""

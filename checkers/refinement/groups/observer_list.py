@@ -14,22 +14,21 @@ class ObserverList(GroupObserver):
 
     def __init__(self, *observers: GroupObserver) -> None:
         """They are told in this order."""
-        self._lists = list[list[Callable[..., None]]]()
-        for name in dir(GroupObserver):
-            if not name.startswith("_"):
-                usual = getattr(GroupObserver, name)
-                self._lists.append([getattr(o, name) for o in observers if getattr(type(o), name) is not usual])
-                if self._lists[-1]:
-                    setattr(self, name, partial(tell, self._lists[-1]))
+        self.listeners = {name: list[Callable[..., None]]() for name in dir(GroupObserver) if not name.startswith("_")}
+        for name, listeners in self.listeners.items():
+            setattr(self, name, partial(tell, listeners))
+        self.tell(*observers)
+
+    def tell(self, *observers: GroupObserver) -> None:
+        """Tell these from now on, and no others. The first one may call this while it is being told."""
+        self.observers = observers
+        for name, listeners in self.listeners.items():
+            usual = getattr(GroupObserver, name)
+            listeners[:] = [getattr(it, name) for it in observers if getattr(type(it), name) is not usual]
 
     def dismiss(self, observer: GroupObserver) -> None:
-        """Tell an observer nothing more, not even what the ones before it are being told."""
-        for listeners in self._lists:
-            listeners[:] = [ignore if getattr(it, "__self__", None) is observer else it for it in listeners]
-
-
-def ignore(*_news: Any) -> None:
-    """Do nothing."""
+        """Tell an observer nothing more."""
+        self.tell(*(it for it in self.observers if it is not observer))
 
 
 def tell(listeners: list[Callable[..., None]], *news: Any) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from functools import cache
 from typing import Any, Final
 
@@ -26,13 +26,13 @@ class Refused(Exception):
 class Ids:
     """Numbers from 0 on for the few values that occur in a step. Raises TooLarge."""
 
-    def __init__(self, values: Iterable[int | None]) -> None:
+    def __init__(self, values: Iterable[Any]) -> None:
         self.numbers = {value: number for number, value in enumerate(sorted({v for v in values if v is not None}))}
         if len(self.numbers) > SIZES[-1]:
             raise TooLarge
         self.bound = next(size for size in SIZES if size >= len(self.numbers))
 
-    def __getitem__(self, value: int | None) -> int:
+    def __getitem__(self, value: Hashable) -> int:
         return NONE if value is None else self.numbers[value]
 
     def or_zero(self, value: int | None) -> int:

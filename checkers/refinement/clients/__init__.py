@@ -1,0 +1,1 @@
+"""Producers and consumers in the states of their specs, which judge every step."""

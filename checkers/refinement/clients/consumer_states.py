@@ -1,0 +1,148 @@
+"""What consumers do with their positions, as a journal of steps and writes in the state of `specs.clients.consumer`.
+
+The spec only counts records. Which ones an application must get is read here from the responses, in the simplest way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence, Sized
+from functools import cache, lru_cache
+from typing import Final
+
+from logproof.checkers.refinement.oracle import Array, Oracle
+from logproof.checkers.refinement.spec_judge import Journal
+from logproof.model.client.fetcher import ConsumedRecord, FetchState, Position, PositionObserver, Query
+from logproof.model.log.records.batch import BatchHeader, records
+from logproof.model.log.validation import split_batches
+from logproof.model.protocol import (
+    EARLIEST,
+    LATEST,
+    NO_OFFSET,
+    EpochQuery,
+    Error,
+    Fetched,
+    FetchPartition,
+    FoundOffset,
+    Leader,
+)
+from logproof.specs.clients import consumer as spec
+from logproof.specs.language import NONE
+
+POSITIONS: Final = 32
+"""So many partitions a consumer may read at once."""
+STAGES: Final = {
+    FetchState.FETCHING: spec.FETCHING,
+    FetchState.AWAIT_VALIDATION: spec.AWAIT_VALIDATION,
+    FetchState.AWAIT_RESET: spec.AWAIT_RESET,
+    FetchState.STOPPED: spec.STOPPED,
+}
+
+
+@cache
+def consumer_oracle() -> Oracle:
+    """The spec, which all consumers share."""
+    return Oracle(spec.SPEC, {"positions": POSITIONS})
+
+
+@lru_cache(maxsize=256)
+def batches_in(data: bytes) -> list[tuple[BatchHeader, list[ConsumedRecord]]]:
+    """The batches of a response, with their records."""
+    return [
+        (header, [ConsumedRecord(it.offset, it.value, it.key, header.leader_epoch) for it in records(batch)])
+        for header, batch in split_batches(data)
+    ]
+
+
+def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:
+    """The records from an offset on, without markers. An aborted transaction lasts until its producer's next marker."""
+    visible, markers = list[ConsumedRecord](), dict[int, int]()
+    for header, found in batches_in(result.records):
+        producer, after = header.producer_id, markers.get(header.producer_id, -1)
+        if header.is_control:
+            markers[producer] = header.base_offset
+        elif not any(p == producer and after < first <= header.base_offset for p, first in result.aborted_transactions):
+            visible += (record for record in found if record.offset >= offset)
+    return visible
+
+
+class ConsumerStates(PositionObserver, Journal):
+    """Writes the journal of the consumers of one application."""
+
+    def __init__(self, events: Sized = ()) -> None:
+        """The consumer reads nothing yet."""
+        Journal.__init__(self, consumer_oracle(), events)
+        self.columns = [self.oracle.places["positions", p, "stage"] for p in range(POSITIONS)]
+        self.numbers: dict[int, int] = {}
+        """The number that each partition has in the spec. That of the oldest partition is used again."""
+        self.due: dict[int, list[ConsumedRecord]] = {}
+        """The records that the application must get next."""
+        self.is_at_leader: dict[int, bool] = {}
+        self.offsets: dict[int, int] = {}
+        """The offset of each partition's last fetch."""
+
+    def write(self, action: str, position: Position, *arguments: int) -> None:
+        """Append a step of a position. Its records count only if they are the right ones."""
+        partition, fetched = position.partition, position.fetched
+        if (number := self.numbers.get(partition)) is None:
+            self.stopped = "a consumer reads more partitions than its spec"
+        if number is None or self.stopped:
+            return
+        is_right = not position.buffer or position.buffer == self.due[partition]
+        self.add((
+            self.oracle.numbers[action], number, *arguments, 1, self.columns[number], 8, STAGES[position.state],
+            position.offset, position.offset_epoch, position.leader.epoch, len(position.buffer) if is_right else NONE,
+            *((NONE, NONE) if fetched is None else fetched[1:3]), position.settings.auto_offset_reset != "none",
+        ))  # fmt: skip
+
+    def assign(self, position: Position, offset: int, epoch: int) -> None:
+        """With auto.offset.reset=earliest, a consumer tries offset 0 first."""
+        numbers, partition, policy = self.numbers, position.partition, position.settings.auto_offset_reset
+        if partition not in numbers:
+            numbers[partition] = len(numbers) if len(numbers) < POSITIONS else numbers.pop(min(numbers))
+        self.due[partition] = []
+        self.write(
+            "assign", position, 0 if (offset, policy) == (NO_OFFSET, "earliest") else offset, epoch, policy != "none"
+        )
+
+    def hear_of_leader(self, position: Position, leader: Leader) -> None:
+        """The news may be old."""
+        self.write("hear_of_leader", position, leader.epoch)
+
+    def ask(self, position: Position, broker: int, query: Query) -> None:
+        """Only a fetch may go to another broker than the leader."""
+        is_at_leader = self.is_at_leader[position.partition] = broker == position.leader.broker
+        if isinstance(query, FetchPartition):
+            stage, asked, self.offsets[position.partition] = spec.FETCHING, query.fetch_offset, query.fetch_offset
+        elif isinstance(query, EpochQuery):
+            stage, asked = spec.AWAIT_VALIDATION if is_at_leader else spec.STOPPED, query.leader_epoch
+        else:
+            wanted = LATEST if position.settings.auto_offset_reset == "latest" else EARLIEST
+            stage, asked = spec.AWAIT_RESET if is_at_leader and query.timestamp == wanted else spec.STOPPED, NONE
+        self.write("ask", position, stage, asked, query.current_leader_epoch)
+
+    def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
+        """Other errors change no position, and neither does a fetch without batches."""
+        partition = position.partition
+        if result.error is Error.OFFSET_OUT_OF_RANGE:
+            self.write("take_out_of_range", position, self.is_at_leader[partition])
+        elif result.error:
+            return
+        elif isinstance(result, Fetched):
+            if result.records:
+                due = self.due[partition] = visible_records(result, self.offsets[partition])
+                last = batches_in(result.records)[-1][0]
+                self.write("take_batches", position, len(due), last.next_offset, last.leader_epoch)
+        elif isinstance(query, EpochQuery):
+            self.write("validate", position, query.current_leader_epoch, result.leader_epoch, result.offset)
+        else:
+            self.write("reset", position, result.offset)
+
+    def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
+        """The application has asked for so many records. If it has got others than are next, they count as too many."""
+        due = self.due[position.partition]
+        right, self.due[position.partition] = due[:count], due[count:]
+        end, epoch = (right[-1].offset + 1, right[-1].leader_epoch) if right else (0, NONE)
+        self.write("hand_over", position, len(right) if list(taken) == right else len(due) + 1, end, epoch)
+
+    def full_row(self, _told: Array) -> None:
+        """Each step writes the whole position."""

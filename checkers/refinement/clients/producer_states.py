@@ -1,0 +1,119 @@
+"""What an idempotent producer does, as a journal of steps and writes in the state of `specs.clients.producer`."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sized
+from functools import cache
+from typing import Final
+
+from logproof.checkers.refinement.oracle import Array, Oracle
+from logproof.checkers.refinement.spec_judge import Journal
+from logproof.model.client.producer import Producer, ProducerObserver
+from logproof.model.client.producer_batch import Outcome, ProducerBatch
+from logproof.model.protocol import Error
+from logproof.specs.clients import producer as spec
+from logproof.specs.language import NONE
+
+PARTITIONS: Final = 24
+"""So many partitions a producer may write to."""
+ERRORS: Final = {
+    Error.OUT_OF_ORDER_SEQUENCE_NUMBER: spec.OUT_OF_ORDER,
+    Error.NOT_ENOUGH_REPLICAS: spec.NOT_WRITTEN,
+    Error.INVALID_PRODUCER_EPOCH: spec.NOT_WRITTEN,
+    Error.MESSAGE_TOO_LARGE: spec.NOT_WRITTEN,
+}
+"""After all other errors, a batch may be in the log."""
+BATCH_FIELDS: Final = 5
+
+
+@cache
+def producer_oracle() -> Oracle:
+    """The spec, which all producers share."""
+    return Oracle(spec.SPEC, {"partitions": PARTITIONS})
+
+
+class ProducerStates(ProducerObserver, Journal):
+    """Writes the journal of a producer, and of those that take its place."""
+
+    def __init__(self, producer: Producer, events: Sized = ()) -> None:
+        """Observe a producer that has sent nothing."""
+        Journal.__init__(self, producer_oracle(), events)
+        self.producer, producer.observer = producer, self
+        self.columns = [self.oracle.places["partitions", p, "epoch"] for p in range(PARTITIONS)]
+        self.numbers: dict[int, int] = {}
+        """The number that each partition has in the spec."""
+        self.in_flight = defaultdict[int, list[ProducerBatch]](list)
+        """The batches of each partition that were unfinished after the last step."""
+
+    def part(self, partition: int) -> list[int]:
+        """A partition: its column, the number of values, and these. A batch has the number in its bytes."""
+        sequences, batches = self.producer.sequences[partition], list[int]()
+        unfinished = self.in_flight[partition] = sequences.unfinished[: spec.IN_FLIGHT]
+        for it in unfinished:
+            numbered = it if it.is_resequenced or it.encoded is None else it.encoded.header
+            sequence = numbered.base_sequence if numbered.producer_epoch == sequences.epoch else NONE
+            batches += sequence, len(it.records), it.request is not None, it.is_doubtful, it.is_resequenced
+        unresolved = NONE if sequences.unresolved_sequence is None else sequences.unresolved_sequence
+        return [
+            self.columns[self.numbers[partition]], 6 + BATCH_FIELDS * spec.IN_FLIGHT, sequences.epoch,
+            sequences.next_sequence, sequences.last_acked_sequence, unresolved, partition in self.producer.restarting,
+            len(sequences.unfinished), *batches, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT - len(batches)),
+        ]  # fmt: skip
+
+    def write(self, action: str, arguments: tuple[int, ...], partitions: Iterable[int]) -> None:
+        """Append a step that changes some partitions, and maybe the epoch."""
+        parts = [self.part(partition) for partition in partitions]
+        step = [self.oracle.numbers[action], *arguments, 1 + len(parts), 0, 1, self.producer.epoch]
+        for part in parts:
+            step += part
+        self.add(step)
+
+    def write_batch(self, action: str, batch: ProducerBatch, *arguments: int) -> None:
+        """Append a step of a batch that has a sequence number."""
+        known = self.in_flight[batch.partition]
+        index = known.index(batch) if batch in known else spec.IN_FLIGHT - 1
+        self.write(action, (self.numbers[batch.partition], index, *arguments), (batch.partition,))
+
+    def reopen(self, producer: Producer) -> None:
+        """Another producer takes the place."""
+        self.producer = producer
+        self.write("reopen", (), self.numbers)
+        self.numbers.clear()
+
+    def send(self, batch: ProducerBatch) -> None:
+        """A batch is sent, for the first time or again."""
+        if batch in self.in_flight[batch.partition]:
+            self.write_batch("send_again", batch)
+        elif self.numbers.setdefault(batch.partition, len(self.numbers)) < PARTITIONS:
+            self.write("send", (self.numbers[batch.partition], len(batch.records)), (batch.partition,))
+        else:
+            self.stopped, self.producer.observer = (
+                "a producer writes to more partitions than its spec",
+                ProducerObserver(),
+            )
+
+    def acknowledge(self, batch: ProducerBatch) -> None:
+        """A batch is written."""
+        self.write_batch("acknowledge", batch)
+
+    def retry(self, batch: ProducerBatch, error: Error) -> None:
+        """A batch waits to be sent again."""
+        self.write_batch("retry", batch, ERRORS.get(error, spec.UNCLEAR))
+
+    def give_up(self, batch: ProducerBatch, error: Error) -> None:
+        """A batch has ended without success."""
+        if batch in self.in_flight[batch.partition]:
+            has_failed = self.producer.deliveries[-1].outcome is Outcome.FAILED
+            self.write_batch("give_up", batch, ERRORS.get(error, spec.UNCLEAR), has_failed)
+
+    def resolve(self) -> None:
+        """The producer has dealt with its gaps."""
+        self.write("resolve", (), self.numbers)
+
+    def full_row(self, told: Array) -> Array:
+        """The state, read anew."""
+        row = told.copy()
+        for column, count, *values in map(self.part, self.numbers):
+            row[column : column + count] = values
+        return row

@@ -1,0 +1,103 @@
+"""The spec of a group follows it through a whole run.
+
+As long as it can, it follows the coordinators and the consumers together, through a journal. It cannot once a request
+about membership arrives that its consumer has given up, the group or its log is lost, or the ids of members or
+partitions are beyond its bounds. From then on it judges each step of a coordinator alone (`coordinator_judge`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence, Sized
+from functools import partial
+from typing import Final
+
+from logproof.checkers.refinement.groups.classic_oracle import GENERATIONS, INSTANCES, classic_oracle
+from logproof.checkers.refinement.groups.classic_states import ClassicGroupStates
+from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consumer_oracle
+from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates
+from logproof.checkers.refinement.groups.coordinator_judge import CoordinatorJudge
+from logproof.checkers.refinement.groups.group_states import GroupStates
+from logproof.checkers.refinement.groups.observer_list import ObserverList
+from logproof.model.client.applications import Consumer
+from logproof.model.client.fetcher import PositionObserver
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.deployment import Deployment
+from logproof.model.group.coordinator.coordinator import Group
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import GroupRequest, HeartbeatRequest, Request
+
+PARTITIONS: Final = 30
+"""The ids of the partitions in a journal are below this."""
+
+
+def journal_of(group: Settings, events: Sized) -> GroupStates:
+    """The journal of a group of either protocol."""
+    if group.protocol is Protocol.CONSUMER:
+        return ConsumerGroupStates(consumer_oracle(min(group.group_max_size, MEMBERS), PARTITIONS), events)
+    return ClassicGroupStates(classic_oracle(PARTITIONS, is_cooperative=group.protocol is Protocol.COOPERATIVE), events)
+
+
+def active_group(cluster: Cluster, group_id: str) -> Group | None:
+    """A group as the coordinator knows it that can commit something."""
+    coordinator = cluster.active_coordinator(group_id)
+    hosted = None if coordinator is None else coordinator.groups.get(group_id)
+    return None if hosted is None else hosted.group
+
+
+class GroupFollower(GroupObserver):
+    """Follows one group. The group must tell `observers`."""
+
+    def __init__(self, settings: Settings, events: Sized, others: Sequence[GroupObserver] = ()) -> None:
+        """Nothing has happened yet. The `others` are told all that the spec is."""
+        self.settings, self.events, self.others = settings, events, others
+        self.journal, self.coordinator_judge = journal_of(settings, events), CoordinatorJudge()
+        self.observers = ObserverList(self, self.journal, *others)
+        self.position_observers: dict[int, PositionObserver] = {}
+        self.journal_end: tuple[int, str] | None = None
+        """After how many events the journal has ended, and why."""
+
+    def begin(self, system: Deployment) -> None:
+        """The cluster and its clients have been created."""
+        consumers = [it for it in system.clients.values() if isinstance(it, Consumer) and it.group is not None]
+        own = [it for it in consumers if it.group and it.group.settings.group_id == self.settings.group_id]
+        self.position_observers = {it.number: it.fetcher.observer for it in own}
+        self.journal.consumers_now = lambda: [it.member for it in own if it.member is not None]
+        self.journal.group_now = partial(active_group, system.cluster, self.settings.group_id)
+
+    def end_journal(self, reason: str) -> None:
+        """Follow only the coordinators from now on. The steps that wait for their commit are still judged."""
+        if self.journal_end is None:
+            self.journal_end, self.journal.has_ended = (len(self.events), reason), True
+            self.observers.tell(self, self.coordinator_judge, *self.others)
+
+    def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:
+        """A request is about to reach a broker, or (None) has done so."""
+        coordinator = cluster.brokers[broker].groups.coordinator_of(self.settings.group_id)
+        hosted = coordinator.groups.get(self.settings.group_id) if coordinator and coordinator.is_active else None
+        self.coordinator_judge.see(None if hosted is None else hosted.group, request)
+
+    def make_room(self, consumer: GroupMember) -> None:
+        """End the journal unless its spec has room for the next member id of a consumer."""
+        is_old = len(self.journal.step_ends) > 2 * GENERATIONS
+        if consumer.spare_ids[1] >= MEMBERS or (consumer.instance or 0) >= INSTANCES or is_old:
+            self.end_journal("a group has had more members or generations than a journal can")
+
+    def start(self, consumer: GroupMember) -> None:
+        """A consumer has another member id. A new process keeps the observer of the positions of its application."""
+        consumer.fetcher.observer = self.position_observers.setdefault(consumer.client, consumer.fetcher.observer)
+        self.make_room(consumer)
+
+    def join(self, consumer: GroupMember) -> None:
+        """A consumer may be about to use another member id."""
+        self.make_room(consumer)
+
+    def remove_group(self) -> None:
+        """The generations or epochs of the group begin anew."""
+        self.end_journal("a group was removed")
+
+    def ask_in_vain(self, request: Request) -> None:
+        """The specs have no such requests. A heartbeat of the classic protocol changes nothing that they have."""
+        if not isinstance(request, HeartbeatRequest):
+            self.end_journal("a request about membership has arrived after it was given up")

@@ -1,0 +1,272 @@
+"""Rules for group coordinators: responses tell what is committed, memory is what the log says, and offsets stay.
+
+A response may leave when its log is committed up to where it ended after the request. What the response says must be
+true of the log at some committed offset from there on.
+
+Source: GRP-4 and OFF-1 to OFF-5 of `specs.guarantees`; KIP-211, KIP-447, KIP-848, KIP-1251.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from itertools import repeat
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs, ReplicaLog
+from logproof.model import protocol
+from logproof.model.cluster.partition import Partition
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import Group, HostedGroup
+from logproof.model.group.coordinator.generations import State
+from logproof.model.group.coordinator.log import decode_batch
+from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, NO_OFFSET, Error, GroupRequest, Response
+
+Values = Mapping[Key, Any]
+"""The last value of each key of a group."""
+NO_COMMIT: Final = CommittedOffset(NO_OFFSET, 0)
+ELSEWHERE: Final = frozenset(
+    {Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE}
+)
+"""These errors say nothing about a group."""
+
+
+class Groups(NamedTuple):
+    """What a partition of `__consumer_offsets` says."""
+
+    values: Mapping[str, Values] = {}
+    staged: tuple[tuple[int, str, Key, Any], ...] = ()
+    """The offsets of open transactions, with their producers and groups. A later record replaces them."""
+
+    def after(self, batch: EncodedBatch) -> Groups:
+        """The same with another batch."""
+        found, staged = decode_batch(batch.data), self.staged
+        written = [(found.group_id, key, value) for key, value in found.records]
+        if found.producer_id is not None and found.commits is None:
+            return Groups(self.values, (*staged, *((found.producer_id, *it) for it in written)))
+        if found.producer_id is None:
+            staged = tuple(it for it in staged if all(it[1:3] != other[:2] for other in written))
+        else:
+            ended = {it[1:3]: at for at, it in enumerate(staged) if it[0] == found.producer_id and found.commits}
+            written = [staged[at][1:] for at in ended.values()]
+            staged = tuple(
+                it for at, it in enumerate(staged) if it[0] != found.producer_id and at > ended.get(it[1:3], -1)
+            )
+        values = dict(self.values)
+        for group_id, key, value in written:
+            own = values[group_id] = {**values.get(group_id, {}), key: value}
+            if value is None:
+                del own[key]
+        return Groups(values, staged)
+
+    def of(self, group_id: str) -> Values:
+        """The values of a group."""
+        return self.values.get(group_id, {})
+
+
+def of_kind(values: Values, kind: Kind) -> dict[int, Any]:
+    """The values of one kind, by their members or partitions."""
+    return {key.item: value for key, value in values.items() if key.kind is kind}
+
+
+def offsets_in(values: Values, partitions: Iterable[int]) -> list[tuple[int, int, int, str]]:
+    """The offsets of some partitions, with their leader epochs and their metadata."""
+    found = ((p, values.get(Key(Kind.OFFSET, p), NO_COMMIT)) for p in partitions)
+    return [(p, it.offset, it.leader_epoch, it.metadata) for p, it in found]
+
+
+def offsets_of(message: protocol.OffsetCommitRequest | protocol.OffsetFetchResponse) -> list[tuple[int, int, int, str]]:
+    """The same for a request or a response."""
+    return [(*it, text) for it, text in zip(message.offsets, message.metadata or repeat(""), strict=False)]
+
+
+def is_in_log(group: Group, values: Values) -> bool:
+    """Whether a group in memory is what its log says. A classic one is written only between its rebalances."""
+    if isinstance(group, ConsumerGroup):
+        epochs = values.get(Key(Kind.GROUP_EPOCH), 0), values.get(Key(Kind.TARGET_EPOCH), 0)
+        members = {
+            n: (it.instance, it.topics, it.rebalance_timeout_ms) for n, it in of_kind(values, Kind.MEMBER).items()
+        }
+        assignments = {
+            n: (it.epoch, it.previous_epoch, it.assigned, it.pending_revocation, tuple(it.since.items()))
+            for n, it in group.members.items()
+        }
+        return (
+            (group.epoch, group.target_epoch) == epochs
+            and group.target == of_kind(values, Kind.TARGET)
+            and {n: (it.instance, it.topics, it.rebalance_timeout_ms) for n, it in group.members.items()} == members
+            and assignments == {n: it[:5] for n, it in of_kind(values, Kind.CURRENT).items()}
+        )
+    stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if group.state not in (State.STABLE, State.EMPTY) or stored is None:
+        return group.state is not State.STABLE and (group.state is not State.EMPTY or not group.generation)
+    return (
+        (group.generation, group.leader) == (stored.generation, stored.leader)
+        and (group.state is State.STABLE or group.empty_ms == stored.empty_ms)
+        and {n: (it.instance, it.assignment) for n, it in group.members.items()}
+        == {it.member: (it.instance, it.assignment) for it in stored.members}
+    )
+
+
+def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
+    """Whether a consumer may commit: in its generation, or for what it has had since its member epoch."""
+    if request.generation < 0 and group.is_empty:
+        return True
+    if isinstance(group, ConsumerGroup):
+        member = group.members.get(request.member_id)
+        if member is None or member.instance != request.instance_id or request.generation > member.epoch:
+            return False
+        held = member.assigned | member.pending_revocation
+        return all(held >> it[0] & 1 and member.since.get(it[0], 0) <= request.generation for it in request.offsets)
+    is_member = request.member_id in group.members and request.generation == group.generation
+    return is_member and group.state is not State.COMPLETING_REBALANCE
+
+
+def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
+    """Whether the log of a group says what a response without an error does."""
+    stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if isinstance(response, protocol.JoinGroupResponse):
+        return response.generation <= int(values.get(Key(Kind.GENERATION), 0))
+    if isinstance(request, protocol.SyncGroupRequest) and isinstance(response, protocol.SyncGroupResponse):
+        assigned = {it.member: it.assignment for it in stored.members} if stored else {}
+        return assigned.get(request.member_id) == response.assignment and stored.generation == request.generation  # type: ignore[union-attr]
+    if isinstance(request, protocol.ConsumerGroupHeartbeatRequest):
+        assert isinstance(response, protocol.ConsumerGroupHeartbeatResponse)
+        member = values.get(Key(Kind.CURRENT, request.member_id))
+        if request.member_epoch < JOINS:
+            is_away = request.member_epoch == LEAVES_FOR_A_WHILE
+            return (member and member.epoch) == (LEAVES_FOR_A_WHILE if is_away else None)
+        return member is not None and (member.epoch, member.assigned) == (response.member_epoch, response.assignment)
+    return confirms_offsets(values, request)
+
+
+def confirms_offsets(values: Values, request: GroupRequest) -> bool:
+    """Whether the log of a group has what a request has committed, and lacks what it has deleted."""
+    if isinstance(request, protocol.OffsetCommitRequest):
+        return offsets_in(values, [it.partition for it in request.offsets]) == offsets_of(request)
+    if isinstance(request, protocol.OffsetDeleteRequest):
+        return not any(request.partitions >> partition & 1 for partition in of_kind(values, Kind.OFFSET))
+    return not (values and isinstance(request, protocol.DeleteGroupRequest))
+
+
+class GroupRules:
+    """Follows the requests for group coordinators."""
+
+    def __init__(self, logs: Logs, complain: Complain) -> None:
+        """Nothing has happened yet."""
+        self.logs, self.complain, self.groups = logs, complain, Fold(Groups(), Groups.after)
+        self.compared: dict[tuple[int, str], tuple[int, int]] = {}
+        """The leader epoch and the end of the log when the memory of each broker was last compared."""
+        self.confirmed: dict[tuple[int, int, int], int] = {}
+        """Up to where responses have told that a log is committed, by broker, partition and leader epoch."""
+        self.handling: Call[GroupRequest] | None = None
+        self.may_commit = False
+        """Whether the commit that is being handled may be accepted."""
+
+    def hosted(self, broker: int, group_id: str) -> HostedGroup | None:
+        """A group as an active coordinator has it."""
+        coordinator = self.logs.cluster.brokers[broker].groups.coordinator_of(group_id)
+        return coordinator.groups.get(group_id) if coordinator and coordinator.is_active else None
+
+    def begin(self, call: Call[GroupRequest]) -> None:
+        """A request arrives."""
+        self.handling, request = call, call.request
+        self.compare_memory(call)
+        if type(request) is protocol.OffsetCommitRequest:
+            hosted = self.hosted(call.broker, request.group_id)
+            self.may_commit = request.generation < 0 if hosted is None else may_commit(hosted.group, request)
+
+    def finish(self, call: Call[GroupRequest]) -> None:
+        """A commit is written if it may be, and nothing else with it."""
+        request = call.request
+        self.compare_memory(call)
+        if type(request) is protocol.OffsetCommitRequest and call.end > call.end_before:
+            keys = [record.key for batch in call.written for record in decode_batch(batch.data).records]
+            if not self.may_commit:
+                self.complain("OFF-1", "commits_are_fenced", "a commit of a fenced member is written")
+            elif keys != [Key(Kind.OFFSET, it[0]) for it in request.offsets]:
+                self.complain("OFF-1", "commits_change_nothing_else", "a commit writes other keys than it names")
+
+    def compare_memory(self, call: Call[GroupRequest]) -> None:
+        """A coordinator that has loaded or written its log must have what that says."""
+        log, group_id = call.log, call.request.group_id
+        assert log is not None
+        version = log.replica.state.leader_epoch, log.replica.log.end_offset
+        if self.compared.get((call.broker, group_id)) == version or not (hosted := self.hosted(call.broker, group_id)):
+            return
+        self.compared[call.broker, group_id] = version
+        values = self.groups.at(log, version[1]).of(group_id)
+        if hosted.offsets.latest != of_kind(values, Kind.OFFSET):
+            self.complain("OFF-1", "memory_is_the_log", "a group coordinator has other offsets than its log")
+        elif not is_in_log(hosted.group, values):
+            self.complain("GRP-4", "memory_is_the_log", "a group coordinator has another group than its log")
+
+    def respond(self, call: Call[GroupRequest], response: Response) -> None:
+        """A response leaves. Markers in the log are the business of transactions, and no response waits for them."""
+        log, request = call.log, call.request
+        if log is None or response.error in ELSEWHERE:
+            return
+        replica, end = log.replica, call.end
+        coordinator = call.broker, replica.partition, replica.state.leader_epoch
+        if isinstance(request, protocol.OffsetFetchRequest) and isinstance(response, protocol.OffsetFetchResponse):
+            self.tell_offsets(log, request, response, self.confirmed.get(coordinator, replica.epoch_start_offset))
+            return
+        if isinstance(request, protocol.TxnOffsetCommitRequest):
+            self.stage_offsets(log, request, response, call.end_before)
+            return
+        while (last := log.batch_at(end - 1)) is not None and last.header.is_control:
+            end = last.header.base_offset
+        states = self.groups.committed_since(log, end)
+        if not any(response.error or confirms(it.of(request.group_id), request, response) for it in states):
+            guarantee = "OFF-1" if isinstance(response, protocol.OffsetCommitResponse) else "GRP-4"
+            problem = f"a {type(response).__name__} says what the log of its group has not committed"
+            self.complain(guarantee, "responses_follow_commits", problem)
+        self.confirmed[coordinator] = max(end, self.confirmed.get(coordinator, replica.epoch_start_offset))
+
+    def tell_offsets(
+        self, log: ReplicaLog, request: protocol.OffsetFetchRequest, response: protocol.OffsetFetchResponse, since: int
+    ) -> None:
+        """Offsets are those of a committed state that is not before an earlier response. Stable ones are final."""
+        if response.error:
+            return
+        partitions = [p for p in range(request.partitions.bit_length()) if request.partitions >> p & 1]
+        told = offsets_of(response)
+        for state in self.groups.committed_since(log, since):
+            is_staged = any(it[1] == request.group_id and it[2].item in partitions for it in state.staged)
+            if offsets_in(state.of(request.group_id), partitions) == told and not (
+                request.require_stable and is_staged
+            ):
+                return
+        self.complain(
+            "OFF-1", "fetched_offsets_are_committed", "a coordinator tells offsets that are not the committed ones"
+        )
+
+    def stage_offsets(
+        self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, since: int
+    ) -> None:
+        """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
+        wanted = {(request.producer[0], request.group_id, it[0], it[1]) for it in request.offsets}
+        staged = (it.staged for it in self.groups.committed_since(log, since))
+        if not response.error and not any(wanted <= {(p, g, k.item, v.offset) for p, g, k, v in it} for it in staged):
+            self.complain("TXN-4", "responses_follow_commits", "staged offsets are confirmed before they are committed")
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """An offset is removed with its partition, or from an empty group: on request, or when it is old."""
+        log = self.logs.of_leader(partition, batch)
+        if log is None or batch.header.is_transactional:
+            return
+        found, broker = decode_batch(batch.data), self.logs.cluster.brokers[log.replica.number]
+        removed = [key for key, value in found.records if key.kind is Kind.OFFSET and value is None]
+        hosted, request = self.hosted(broker.number, found.group_id), self.handling and self.handling.request
+        for key in (key for key in removed if not broker.metadata.is_deleted(key.item)):
+            assert hosted is not None
+            old = self.groups.at(log, batch.header.base_offset).of(found.group_id).get(key)
+            if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
+                is_due = isinstance(request, protocol.DeleteGroupRequest) or bool(request.partitions >> key.item & 1)
+            else:
+                is_due = (
+                    old is None or batch.header.max_timestamp - old.committed_ms > hosted.settings.offsets_retention_ms
+                )
+            if not (is_due and hosted.group.is_empty):
+                self.complain("OFF-3", "offsets_stay", "a coordinator removes an offset that must stay")

@@ -1,0 +1,123 @@
+"""The logs behind the services, as their rules read them: whole, as the spec of replication has judged them."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Generic, NamedTuple, TypeVar
+
+from logproof.checkers.refinement.cluster_states import PartitionStates
+from logproof.checkers.refinement.whole_log import WholeLog
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.replicated_log import partition_of_key
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import PartitionId
+
+T = TypeVar("T")
+Complain = Callable[[str, str, str], None]
+"""Takes the id of the guarantee that is broken, the name of the rule, and what is wrong."""
+
+
+class ReplicaLog(NamedTuple):
+    """A replica, its log with all that was removed from it, and all batches of its partition by their numbers."""
+
+    replica: Replica
+    whole: WholeLog
+    batches: list[EncodedBatch]
+
+    def batch_at(self, offset: int) -> EncodedBatch | None:
+        """The batch with an offset, as it was appended."""
+        at = bisect_right(self.whole.ends, offset)
+        return self.batches[self.whole.entries[2 * at]] if offset >= 0 and at < len(self.whole.ends) else None
+
+    def batches_from(self, offset: int) -> list[EncodedBatch]:
+        """The batches that end after an offset, as they were appended."""
+        return [self.batches[number] for number in self.whole.entries[2 * bisect_right(self.whole.ends, offset) :: 2]]
+
+
+class Logs:
+    """The logs of a cluster."""
+
+    cluster: Cluster
+
+    def __init__(self) -> None:
+        """The cluster is set once it exists."""
+        self.journals: dict[PartitionId, PartitionStates] = {}
+
+    def at(self, broker: int, partition: PartitionId | None) -> ReplicaLog | None:
+        """The log of a broker. None if it has none, if its disk has failed, or if no spec follows the partition."""
+        journal = None if partition is None else self.journals.get(partition)
+        if journal is None or journal.partition.observer is not journal:
+            return None
+        replica = self.cluster.brokers[broker].replicas.get(journal.partition.id)
+        if replica is None or replica.log.failure is not None:
+            return None
+        return ReplicaLog(replica, journal.whole[broker], journal.batches)
+
+    def of_key(self, broker: int, topic: str, key: str) -> ReplicaLog | None:
+        """The log of the partition of an internal topic that has a key, if the broker believes that it leads that."""
+        log = self.at(broker, partition_of_key(self.cluster.brokers[broker].metadata, topic, key))
+        return log if log is not None and log.replica.leads else None
+
+    def of_leader(self, partition: Partition, batch: EncodedBatch) -> ReplicaLog | None:
+        """The log to which a batch is being appended. `whole` does not have it yet."""
+        leader = partition.leader_in(batch.header.leader_epoch)
+        return None if leader is None else self.at(leader.number, partition.id)
+
+
+class Fold(Generic[T]):
+    """What the batches of a log add up to. A batch has the same ones before it in every log, so it is read once."""
+
+    def __init__(self, empty: T, after: Callable[[T, EncodedBatch], T]) -> None:
+        """`after` must leave its argument as it is."""
+        self.empty, self.after = empty, after
+        self.known: dict[tuple[PartitionId, int], T] = {}
+
+    def at(self, log: ReplicaLog, offset: int) -> T:
+        """The state after the batches that end by an offset."""
+        return self.after_batches(log, bisect_right(log.whole.ends, offset))
+
+    def after_batches(self, log: ReplicaLog, count: int) -> T:
+        """The state after the first batches."""
+        partition, entries, known, first = log.replica.partition, log.whole.entries, self.known, count
+        while first and (partition, entries[2 * first - 2]) not in known:
+            first -= 1
+        state = known[partition, entries[2 * first - 2]] if first else self.empty
+        for number in entries[2 * first : 2 * count : 2]:
+            state = known[partition, number] = self.after(state, log.batches[number])
+        return state
+
+    def committed_since(self, log: ReplicaLog, offset: int) -> Iterator[T]:
+        """The states from the high watermark back to an offset. There is none if that offset is not committed."""
+        ends = log.whole.ends
+        for count in range(bisect_right(ends, log.replica.high_watermark), bisect_right(ends, offset) - 1, -1):
+            yield self.after_batches(log, count)
+
+
+@dataclass(slots=True)
+class Call(Generic[T]):
+    """A request at a broker. If it is for a coordinator, `log` is the log of that."""
+
+    broker: int
+    request: T
+    now: int
+    log: ReplicaLog | None = None
+    end_before: int = 0
+    """The end of that log when the request arrived."""
+    end_after: int | None = None
+    """Its end when the broker had handled the request. None until then."""
+
+    @property
+    def end(self) -> int:
+        """The offset after the records that the request has written or read."""
+        assert self.log is not None
+        return self.log.replica.log.end_offset if self.end_after is None else self.end_after
+
+    @property
+    def written(self) -> list[EncodedBatch]:
+        """The batches that the broker has appended while it handled the request."""
+        assert self.log is not None
+        return [batch for batch in self.log.batches_from(self.end_before) if batch.header.base_offset < self.end]

@@ -1,0 +1,287 @@
+"""Rules for Produce, Fetch, ListOffsets and OffsetForLeaderEpoch, and for what retention and compaction remove.
+
+A replica that has fetched across a gap may never have seen some batches of a producer. What it knows of producers is
+not judged.
+
+Source: KIP-98, KIP-207, KIP-279, KIP-320, KIP-392.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs, ReplicaLog
+from logproof.model import protocol
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.batch import BatchHeader, records
+from logproof.model.log.records.control import ControlType, EndTransaction, decode_control
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import ACKS_ALL, NO_EPOCH, OFFSETS_TOPIC, Error, Fetched, FoundOffset, Produced
+
+SEQUENCES: Final = 1 << 31
+REMEMBERED: Final = 5
+CRC_AT: Final = 17
+"""From this byte on, a batch is in the log as its producer has sent it."""
+
+
+class Producers(NamedTuple):
+    """What a log says of producers."""
+
+    latest: Mapping[int, tuple[BatchHeader, ...]] = {}
+    """The last batches of each producer in its last epoch. A marker that begins an epoch is the first of them."""
+    open: Mapping[int, int] = {}
+    """The first offset of each producer's open transaction."""
+    aborted: tuple[tuple[int, int, int], ...] = ()
+    """The producer, the first offset and the offset of the marker of each aborted transaction."""
+
+    def after(self, batch: EncodedBatch) -> Producers:
+        """The same with another batch."""
+        header, (latest, begun, aborted) = batch.header, self
+        if (producer := header.producer_id) < 0:
+            return self
+        earlier = tuple(it for it in latest.get(producer, ()) if it.producer_epoch == header.producer_epoch)
+        if not (header.is_control and earlier):
+            latest = {**latest, producer: (*earlier[1 - REMEMBERED :], header)}
+        if header.is_control and producer in begun:
+            aborted += () if commits(batch) else ((producer, begun[producer], header.base_offset),)
+            begun = {other: first for other, first in begun.items() if other != producer}
+        elif header.is_transactional and not header.is_control and producer not in begun:
+            begun = {**begun, producer: header.base_offset}
+        return Producers(latest, begun, aborted)
+
+    def verdict_on(self, header: BatchHeader) -> Error:
+        """Whether a batch is the next one of its producer, a retry, or neither."""
+        latest = self.latest.get(header.producer_id, ())
+        if latest and header.producer_epoch < latest[-1].producer_epoch:
+            return Error.INVALID_PRODUCER_EPOCH
+        sent = [it for it in latest if it.producer_epoch == header.producer_epoch and not it.is_control]
+        if any((it.base_sequence, it.record_count) == (header.base_sequence, header.record_count) for it in sent):
+            return Error.DUPLICATE_SEQUENCE_NUMBER
+        following = (sent[-1].base_sequence + sent[-1].record_count) % SEQUENCES if sent else 0
+        return Error.NONE if header.base_sequence == following else Error.OUT_OF_ORDER_SEQUENCE_NUMBER
+
+    def is_aborted(self, header: BatchHeader) -> bool:
+        """Whether a batch has records of an aborted transaction."""
+        return any(p == header.producer_id and first <= header.base_offset < last for p, first, last in self.aborted)
+
+
+def commits(marker: EncodedBatch) -> bool:
+    """Whether a marker commits its transaction."""
+    end = decode_control(records(marker.data)[0])
+    return isinstance(end, EndTransaction) and end.type is ControlType.COMMIT
+
+
+class RecordRules:
+    """Follows the requests about records."""
+
+    def __init__(self, logs: Logs, complain: Complain) -> None:
+        """Nothing has happened yet."""
+        self.logs, self.complain = logs, complain
+        self.producers = Fold(Producers(), Producers.after)
+
+    # -- producers
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A batch must be the next one of its producer. Markers and offsets have no sequence numbers."""
+        header = batch.header
+        log = self.logs.of_leader(partition, batch) if header.producer_id >= 0 else None
+        if log is None or log.whole.has_missed_batches:
+            return
+        verdict = self.producers.at(log, header.base_offset).verdict_on(header)
+        if verdict is Error.INVALID_PRODUCER_EPOCH:
+            self.complain(
+                "TXN-2", "fenced_producers_write_nothing", "a leader has appended a batch of a fenced producer"
+            )
+        elif verdict and not header.is_control and partition.state.topic.name != OFFSETS_TOPIC:
+            what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
+            self.complain("TXN-1", "batches_are_appended_in_sequence", f"a leader has appended {what}")
+
+    def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
+        """The result for one of several partitions may be old by now. It is judged if the broker still leads."""
+        for (partition, data), result in zip(call.request.batches, response.partitions, strict=True):
+            log = self.logs.at(call.broker, partition)
+            if log is not None and (len(response.partitions) == 1 or (log.replica.leads and not result.error)):
+                self.check_result(log, data, result, is_replicated=call.request.acks == ACKS_ALL)
+
+    def produce_in_transaction(
+        self, call: Call[protocol.TransactionalProduceRequest], response: protocol.ProduceResponse
+    ) -> None:
+        """As any other batch with acks=all."""
+        if (log := self.logs.at(call.broker, call.request.partition)) is not None:
+            self.check_result(log, call.request.batch, response.partitions[0], is_replicated=True)
+
+    def write_marker(self, call: Call[protocol.WriteTxnMarkerRequest], response: protocol.ProduceResponse) -> None:
+        """A marker that is confirmed must be the one that was asked for, and be committed."""
+        request, result = call.request, response.partitions[0]
+        if not result.error and (log := self.logs.at(call.broker, request.partition)) is not None:
+            batch = log.batch_at(result.base_offset)
+            found = batch and batch.header.is_control and (batch.header.producer_id, batch.header.producer_epoch)
+            if batch is None or (found, commits(batch)) != (request.producer, request.committed):
+                self.complain("TXN-3", "confirmed_markers_are_written", "a leader confirms a marker that it lacks")
+            else:
+                self.check_result(log, batch.data, result, is_replicated=True)
+
+    def check_result(self, log: ReplicaLog, data: bytes, result: Produced, *, is_replicated: bool) -> None:
+        """A batch that is acknowledged must be where the response says. The next batch of a producer is not refused."""
+        replica = log.replica
+        if result.error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and not log.whole.has_missed_batches:
+            verdict = self.producers.at(log, replica.log.end_offset).verdict_on(EncodedBatch.of(data).header)
+            if verdict is not result.error:
+                what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
+                self.complain("TXN-1", "only_gaps_are_refused", f"a leader refuses {what} that leaves no gap")
+        if result.error:
+            return
+        batch = log.batch_at(result.base_offset)
+        if batch is None or batch.header.base_offset != result.base_offset or batch.data[CRC_AT:] != data[CRC_AT:]:
+            self.complain("LOG-1", "acknowledged_offsets_are_right", "a batch is not at its acknowledged offset")
+        elif is_replicated and not (replica.leads and batch.header.next_offset <= replica.high_watermark):
+            self.complain("REP-1", "responses_follow_commits", "a batch is acknowledged before it is committed")
+        elif is_replicated and len(replica.state.isr) < replica.state.topic.min_insync_replicas:
+            self.complain("REP-6", "enough_replicas_acknowledge", "a batch is acknowledged below min.insync.replicas")
+
+    # -- consumers
+
+    def log_for(self, broker: int, partition: int, leader_epoch: int, error: Error) -> ReplicaLog | None:
+        """The log that a request without an error has read. The client must know the broker's leader epoch, or none."""
+        log = None if error else self.logs.at(broker, partition)
+        if log is not None and leader_epoch not in (NO_EPOCH, log.replica.state.leader_epoch):
+            self.complain("REP-5", "other_leader_epochs_are_refused", "a broker serves a client of another epoch")
+        return log
+
+    def fetch(self, call: Call[protocol.FetchRequest], response: protocol.FetchResponse) -> None:
+        """A consumer gets the next batches that it may see, or the replica that has them."""
+        for part, result in zip(call.request.partitions, response.partitions, strict=True):
+            is_outside = result.error is Error.OFFSET_OUT_OF_RANGE
+            error = Error.NONE if is_outside else result.error
+            if (log := self.log_for(call.broker, part.partition, part.current_leader_epoch, error)) is None:
+                continue
+            replica, other = log.replica, result.preferred_read_replica
+            told = result.high_watermark, result.log_start_offset, not is_outside
+            start, end = replica.log.start_offset, replica.log.end_offset
+            if told != (replica.high_watermark, start, start <= part.fetch_offset <= end):
+                self.complain("REP-2", "fetches_tell_the_range", "a fetch response misstates the range of the log")
+            elif other is not None and (other != call.request.rack_id or other not in replica.state.isr):
+                self.complain("LOG-9", "read_replicas_are_in_sync", "a leader names a replica that is not in sync")
+            elif other is None and not is_outside:
+                self.check_batches(log, part, result, is_read_committed=call.request.is_read_committed)
+
+    def check_batches(
+        self, log: ReplicaLog, part: protocol.FetchPartition, result: Fetched, *, is_read_committed: bool
+    ) -> None:
+        """Behind a gap, a replica may know only a later start of an open transaction."""
+        replica, end = log.replica, log.replica.high_watermark
+        held, first = replica.log.batches, bisect_right(replica.log.ends, part.fetch_offset)
+        producers = self.producers.at(log, end) if is_read_committed else Producers()
+        safe_end = min((end, *producers.open.values()))
+        if log.whole.gap_end and producers.open:
+            undecided = (it.header for it in held if it.header.record_count)
+            end = next(
+                (it.base_offset for it in undecided if it.base_offset >= producers.open.get(it.producer_id, end)), end
+            )
+        else:
+            end = safe_end
+        last, data = first, result.records
+        while data and last < len(held) and data.startswith(held[last].data):
+            data, last = data[len(held[last].data) :], last + 1
+        if data or (last == first < len(held) and held[first].header.next_offset <= safe_end):
+            self.complain("OFF-4", "fetches_return_the_next_batches", "a fetch does not return the next batches")
+        elif last > first and held[last - 1].header.next_offset > end:
+            guarantee = "TXN-3" if held[last - 1].header.next_offset <= replica.high_watermark else "REP-2"
+            self.complain(guarantee, "fetches_return_what_is_decided", "a fetch returns a batch that may yet be lost")
+        elif last > first + 1 and len(result.records) > part.partition_max_bytes:
+            self.complain("CLI-3", "fetches_keep_their_limit", "a fetch returns more bytes than were asked for")
+        elif is_read_committed and last > first:
+            self.check_aborted(producers, [it.header for it in held[first:last]], result.aborted_transactions)
+
+    def check_aborted(
+        self, producers: Producers, headers: Sequence[BatchHeader], told: Sequence[tuple[int, int]]
+    ) -> None:
+        """Each aborted batch must have its entry, and each entry be of an aborted transaction that has not ended."""
+        due = [it for it in producers.aborted if it[2] >= headers[0].base_offset]
+        named = {it: at for it in due for p, at in told if p == it[0] and it[1] <= at < it[2]}
+        hidden = (
+            named.get(it, header.next_offset) <= header.base_offset
+            for header in headers
+            for it in due
+            if header.record_count and header.producer_id == it[0] and it[1] <= header.base_offset < it[2]
+        )
+        if len(named) != len(told) or not all(hidden):
+            self.complain("TXN-3", "fetches_name_aborted_transactions", "a fetch names other aborted transactions")
+
+    def find_offsets(
+        self,
+        call: Call[protocol.ListOffsetsRequest | protocol.OffsetForLeaderEpochRequest],
+        response: protocol.OffsetsResponse,
+    ) -> None:
+        """Only a leader tells offsets."""
+        queries: Sequence[protocol.OffsetQuery | protocol.EpochQuery] = call.request.partitions
+        for query, found in zip(queries, response.partitions, strict=True):
+            if (log := self.log_for(call.broker, query.partition, query.current_leader_epoch, found.error)) is None:
+                continue
+            if isinstance(query, protocol.OffsetQuery):
+                if not log.replica.leads or found.offset != offset_for_time(log.replica, query.timestamp):
+                    self.complain("LOG-9", "offsets_are_current", "a broker lists another offset than its log has")
+            elif not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, found):
+                self.complain("OFF-4", "epochs_end_where_told", "a broker misstates where a leader epoch ends")
+
+    # -- retention and compaction
+
+    def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
+        """Only committed batches change. Retention removes old ones."""
+        log, topic = self.logs.at(replica.number, replica.partition), replica.state.topic
+        left = {batch.header.base_offset: batch for batch in replica.log.batches}
+        changed = [it for it in before if left.get(it.header.base_offset) != it]
+        if log is None or not changed:
+            return
+        expired = [it.header for it in changed if it.header.next_offset <= replica.log.start_offset]
+        if changed[-1].header.next_offset > replica.high_watermark:
+            self.complain("LOG-7", "only_committed_records_are_removed", "an uncommitted record was removed")
+        elif any(topic.retention_ms is None or now - it.max_timestamp <= topic.retention_ms for it in expired):
+            self.complain("LOG-7", "only_old_records_expire", "retention has removed a record too early")
+        elif len(changed) > len(expired):
+            self.compact(log, changed[len(expired) :], left)
+
+    def compact(self, log: ReplicaLog, changed: Sequence[EncodedBatch], left: Mapping[int, EncodedBatch]) -> None:
+        """Compaction removes what is aborted or replaced by a decided record, and maybe tombstones and markers."""
+        topic, end = log.replica.state.topic, log.replica.high_watermark
+        producers, latest = self.producers.at(log, end), dict[bytes | None, int]({None: end})
+        for batch in log.batches_from(changed[0].header.base_offset):
+            header = batch.header
+            is_decided = header.next_offset <= producers.open.get(header.producer_id, end)
+            if is_decided and not header.is_control and not producers.is_aborted(header):
+                latest.update((record.key, record.offset) for record in records(batch.data) if record.key is not None)
+        for header, data in ((it.header, it.data) for it in changed if not producers.is_aborted(it.header)):
+            kept = records(left[header.base_offset].data) if header.base_offset in left else ()
+            for record in (it for it in records(data) if it not in kept):
+                may_expire = topic.delete_retention_ms is not None and (header.is_control or record.value is None)
+                is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
+                if not topic.is_compacted or not (may_expire or is_replaced):
+                    self.complain("LOG-6", "last_values_survive", "compaction has removed the last value of a key")
+
+
+def offset_for_time(leader: Replica, timestamp: int) -> int | None:
+    """The right answer to ListOffsets. None while a new leader does not know what is committed."""
+    log = leader.log
+    if timestamp == protocol.EARLIEST:
+        return log.start_offset
+    if leader.high_watermark < leader.epoch_start_offset:
+        return None
+    if timestamp == protocol.LATEST:
+        return leader.high_watermark
+    stored = (record for batch in log.batches for record in records(batch.data) if record.timestamp >= timestamp)
+    return next(
+        (it.offset for it in stored if log.start_offset <= it.offset < leader.high_watermark), protocol.NO_OFFSET
+    )
+
+
+def is_end_of_epoch(log: ReplicaLog, epoch: int, found: FoundOffset) -> bool:
+    """Whether an answer names the last epoch up to the one that was asked for, and its end. In a gap, any may."""
+    whole = log.whole
+    count = bisect_right(whole.entries[1::2], epoch)
+    right = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
+    if whole.is_in_former_gap(right[1]):
+        return found.leader_epoch <= epoch and whole.is_in_former_gap(found.offset)
+    return (found.leader_epoch, found.offset) == right

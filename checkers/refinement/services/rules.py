@@ -1,0 +1,109 @@
+"""Hands each request and response of the brokers to the rules of its service."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple, get_args
+
+from logproof.checkers.refinement.services.groups import GroupRules
+from logproof.checkers.refinement.services.logs import Call, Complain, Logs
+from logproof.checkers.refinement.services.records import RecordRules
+from logproof.checkers.refinement.services.share_groups import ShareRules
+from logproof.checkers.refinement.services.topics import TopicRules
+from logproof.checkers.refinement.services.transactions import TransactionRules
+from logproof.model import protocol
+from logproof.model.cluster.partition import Partition
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, Request, RequestId, Response
+from logproof.model.share.coordinator import key_of
+
+
+class Service(NamedTuple):
+    """The rules for one type of request: when it arrives, when it is handled, and when its response leaves.
+
+    A request for a coordinator has an internal topic and a key. Where the broker does not lead the partition of that,
+    only the response is judged.
+    """
+
+    respond: Callable[[Call[Any], Any], None]
+    begin: Callable[[Call[Any]], None] | None = None
+    finish: Callable[[Call[Any]], None] | None = None
+    topic: str = ""
+    key: Callable[[Any], str] = str
+
+
+class ServiceRules:
+    """The rules of all services. The methods are those of the cluster's observer."""
+
+    def __init__(self, logs: Logs, complain: Complain) -> None:
+        """The cluster is about to be created."""
+        self.logs, self.calls = logs, dict[tuple[int, RequestId], tuple[Service, Call[Any]]]()
+        self.handling: tuple[Service, Call[Any]] | None = None
+        """The request for a coordinator that is being handled."""
+        records = self.records = RecordRules(logs, complain)
+        groups, transactions = self.groups, self.transactions = (
+            GroupRules(logs, complain),
+            TransactionRules(logs, complain),
+        )
+        topics, shares = self.topics, self.shares = (
+            TopicRules(logs, complain),
+            ShareRules(logs, records.producers, complain),
+        )
+        of_groups = Service(groups.respond, groups.begin, groups.finish, OFFSETS_TOPIC, lambda it: it.group_id)
+        of_ids = Service(
+            transactions.respond, transactions.begin, None, TRANSACTIONS_TOPIC, lambda it: it.transactional_id
+        )
+        self.services: Mapping[type, Service] = {
+            protocol.ProduceRequest: Service(records.produce),
+            protocol.TransactionalProduceRequest: Service(records.produce_in_transaction),
+            protocol.WriteTxnMarkerRequest: Service(records.write_marker, transactions.send_marker),
+            protocol.FetchRequest: Service(records.fetch),
+            protocol.ListOffsetsRequest: Service(records.find_offsets),
+            protocol.OffsetForLeaderEpochRequest: Service(records.find_offsets),
+            protocol.MetadataRequest: Service(topics.describe),
+            protocol.InitProducerIdRequest: Service(topics.give_producer_id),
+            **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, topics.begin)),
+            protocol.ShareFetchRequest: Service(shares.acquire),
+            protocol.ShareAcknowledgeRequest: Service(shares.acknowledge, shares.begin_acknowledgement),
+            protocol.ShareGroupStateRequest: Service(shares.tell_state, None, shares.store, SHARE_STATE_TOPIC, key_of),
+            **dict.fromkeys((*protocol.GROUP_RESPONSES, protocol.TxnOffsetCommitRequest), of_groups),
+            **dict.fromkeys(protocol.TransactionRequest.__subclasses__(), of_ids),
+        }
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Note the request, and the end of the log behind it."""
+        if (service := self.services.get(type(request))) is None:
+            return
+        call = Call(broker, request, now)
+        self.calls[broker, request_id] = service, call
+        if service.topic:
+            call.log = self.logs.of_key(broker, service.topic, service.key(request))
+            if call.log is None:
+                return
+            call.end_before, self.handling = call.log.replica.log.end_offset, (service, call)
+        if service.begin is not None:
+            service.begin(call)
+
+    def finish_request(self) -> None:
+        """Note what the last request has written."""
+        if self.handling is not None:
+            (service, call), self.handling, self.groups.handling = self.handling, None, None
+            call.end_after = call.end if call.log is not None else 0
+            if service.finish and call.log is not None and self.logs.at(call.broker, call.log.replica.partition):
+                service.finish(call)
+
+    def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
+        """Judge a response. The log behind it may have failed or been deleted meanwhile."""
+        if (found := self.calls.pop((broker, request_id), None)) is not None:
+            service, call = found
+            if call.log is not None:
+                call.log = self.logs.at(broker, call.log.replica.partition)
+            service.respond(call, response)
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Judge a batch that a leader appends."""
+        self.records.append(partition, batch)
+        if partition.state.topic.name == OFFSETS_TOPIC:
+            self.groups.append(partition, batch)
+        elif partition.state.topic.name == TRANSACTIONS_TOPIC:
+            self.transactions.append(partition, batch)

@@ -1,0 +1,124 @@
+"""Rules for transaction coordinators: responses and markers follow committed records, and memory is what the log says.
+
+`transaction_coordinator` judges what a coordinator decides. These rules judge when it acts on that.
+
+Source: KIP-98, KIP-890.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs
+from logproof.checkers.refinement.services.records import commits
+from logproof.model import protocol
+from logproof.model.cluster.partition import Partition
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import TRANSACTIONS_TOPIC, TransactionRequest, TransactionResponse
+from logproof.model.transactions.coordinator import decode_records
+from logproof.model.transactions.metadata import DEAD, State, TransactionMetadata
+
+Transactions = Mapping[str, TransactionMetadata]
+Outcome = tuple[int, int, bool]
+"""A producer id, its epoch, and whether its transaction commits."""
+COMMITS = {
+    State.PREPARE_COMMIT: True,
+    State.COMPLETE_COMMIT: True,
+    State.PREPARE_ABORT: False,
+    State.COMPLETE_ABORT: False,
+}
+
+
+def after(before: Transactions, batch: EncodedBatch) -> Transactions:
+    """What a partition of `__transaction_state` says with another batch."""
+    return {**before, **dict(decode_records(batch.data))}
+
+
+def confirms(stored: TransactionMetadata, request: TransactionRequest, response: TransactionResponse) -> bool:
+    """Whether a record says what a response without an error does."""
+    if isinstance(request, protocol.EndTxnRequest):
+        return COMMITS.get(stored.state) is request.committed
+    if isinstance(request, protocol.InitTransactionsRequest):
+        return stored.producer == (response.producer_id, response.producer_epoch)
+    is_added = not isinstance(request, protocol.AddPartitionsToTxnRequest) or stored.partitions >> request.partition & 1
+    return stored.state is State.ONGOING and stored.producer == request.producer and bool(is_added)
+
+
+class TransactionRules:
+    """Follows the requests for transaction coordinators, and their markers."""
+
+    def __init__(self, logs: Logs, complain: Complain) -> None:
+        """Nothing has happened yet."""
+        self.logs, self.complain, self.transactions = logs, complain, Fold[Transactions]({}, after)
+        self.unmarked: dict[Outcome, int] = {}
+        """The outcomes that are committed, each with the partitions that have not committed its marker since."""
+        self.committed = set[tuple[int, int, int]]()
+        """The batches that `commit` has seen, by partition, offset and leader epoch."""
+
+    def begin(self, call: Call[TransactionRequest]) -> None:
+        """A coordinator acts on committed records, and knows of the one that it has written since."""
+        log, name = call.log, call.request.transactional_id
+        service = self.logs.cluster.brokers[call.broker].transactions
+        assert log is not None
+        coordinator = None if service is None else service.coordinators.get(log.replica.state.index)
+        if coordinator is None or not coordinator.is_active:
+            return
+        entry, last = coordinator.entries.get(name), self.transactions.at(log, call.end_before).get(name, DEAD)
+        current = DEAD if entry is None else entry.current
+        if entry is not None and entry.pending is not None:
+            is_right = entry.pending.record == last
+        else:
+            is_right = current == last == self.transactions.at(log, log.replica.high_watermark).get(name, DEAD)
+        if not is_right:
+            self.complain("TXN-2", "memory_is_the_log", "a transaction coordinator has another state than its log")
+
+    def respond(self, call: Call[TransactionRequest], response: TransactionResponse) -> None:
+        """A success must be true of a committed state from the request's record on, if it has one."""
+        log, request = call.log, call.request
+        if log is None or response.error:
+            return
+        has_written = any(
+            name == request.transactional_id for it in call.written for name, _ in decode_records(it.data)
+        )
+        states = self.transactions.committed_since(log, call.end if has_written else log.replica.epoch_start_offset)
+        if not any(confirms(it.get(request.transactional_id, DEAD), request, response) for it in states):
+            problem = f"a coordinator confirms a {type(request).__name__} that its log has not committed"
+            self.complain("TXN-3", "responses_follow_commits", problem)
+
+    def send_marker(self, call: Call[protocol.WriteTxnMarkerRequest]) -> None:
+        """A marker arrives only after its outcome is committed."""
+        if (*call.request.producer, call.request.committed) not in self.unmarked:
+            self.complain("TXN-3", "markers_follow_commits", "a marker is sent before its outcome is committed")
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Note outcomes and markers when they are first committed."""
+        header = batch.header
+        if not header.is_control and partition.state.topic.name != TRANSACTIONS_TOPIC:
+            return
+        if (key := (partition.id, header.base_offset, header.leader_epoch)) in self.committed:
+            return
+        self.committed.add(key)
+        if not header.is_control:
+            ending = (stored for _, stored in decode_records(batch.data) if stored.is_ending)
+            self.unmarked.update(((it.producer_id, it.epoch, COMMITS[it.state]), it.partitions) for it in ending)
+        elif header.record_count:
+            outcome = header.producer_id, header.producer_epoch, commits(batch)
+            self.unmarked[outcome] = self.unmarked.get(outcome, 0) & ~(1 << partition.id)
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A transaction is complete only when all of its partitions that exist have committed its marker.
+
+        A former coordinator may complete a transaction after the next one has ended with the same epoch.
+        """
+        log = self.logs.of_leader(partition, batch)
+        if log is None or batch.header.leader_epoch < partition.committed_epoch:
+            return
+        before, metadata = self.transactions.at(log, batch.header.base_offset), self.logs.cluster.metadata
+        for old in (before.get(name, DEAD) for name, _ in decode_records(batch.data)):
+            left = (
+                self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)
+                if old.is_ending
+                else 0
+            )
+            if any(left >> number & 1 for number in metadata.partitions):
+                self.complain("TXN-5", "completion_follows_markers", "a transaction is complete before its markers are")
