@@ -12,8 +12,12 @@ from logproof.checkers.evidence.check import Check, Evidence
 from logproof.checkers.evidence.trial import TrialResult, bug_checks, run_seeds, trial_checks
 from logproof.checkers.refinement.clients.walks import ConsumerWalk, ProducerWalk, run_walks
 from logproof.checkers.refinement.idempotent_writes import walk_in_step
-from logproof.checkers.runs.experiments.producer_rules import wrong_backpressure, wrong_batches, wrong_retries
-from logproof.checkers.runs.random_runs import simulate
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.scenarios.experiments.producer_rules import (
+    wrong_backpressure,
+    wrong_batches,
+    wrong_retries,
+)
 from logproof.model.client import fetcher
 from logproof.model.client.producer import Producer
 from logproof.model.client.sequences import Sequences
@@ -143,5 +147,5 @@ def checks() -> Iterator[Check]:
     yield from trial_checks("OFF-4", "S", SUBJECT, consumers_move_positions_as_their_spec, aborted_records_are_shown)
     evidence = tuple(Evidence(guarantee, "S", SUBJECT, PROPERTY, MUTANTS) for guarantee in GUARANTEES)
     command = f"logproof simulate cluster --seeds {len(SEEDS)}"
-    yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, partial(run_seeds, simulate, SEEDS))
+    yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, partial(run_seeds, RunOptions(), SEEDS))
     yield from bug_checks(SUBJECT, evidence, "cluster")

@@ -3,16 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.evidence.trial import bug_checks, run_seeds
-from logproof.checkers.refinement.spec_judge import Wrong
-from logproof.checkers.runs.coverage import Coverage, total_coverage
-from logproof.checkers.runs.judged_run import Result
-from logproof.checkers.runs.known_switches import mutants_of
-from logproof.checkers.runs.random_runs import Order, simulate
-from logproof.checkers.runs.schedules.client_judgement import check_clients
+from logproof.checkers.evidence.trial import add_runs, bug_checks, outcome_of
+from logproof.checkers.simulator.bugs import bug_names
+from logproof.checkers.simulator.options import RunOptions
 
 SUBJECT = "cluster"
 PROPERTY = "every_step_is_one_of_the_spec"
@@ -23,26 +18,16 @@ GUARANTEES = (
 runs converge."""
 RARE = "deposed_controller_refuses"
 """A bug that random runs hardly ever show. See tests/model/cluster/test_controller_quorum.py."""
-MUTANTS = tuple(name for name in mutants_of("replication") if name != RARE)
+MUTANTS = tuple(name for name in bug_names("replication") if name != RARE)
 QUORUM_MUTANT = "fetch_before_flush"
 """A bug of the controllers, which their own spec must find while they serve brokers."""
 SEEDS = range(40)
-CLIENT_SEEDS = range(10)
 
 
 def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
     """Run the cluster as it should be; its clients' histories are checked, too."""
-    coverage = list[Coverage]()
-
-    def simulate_seed(seed: int) -> Result:
-        result = simulate(seed, Order("replication"))
-        coverage.append(result.coverage)
-        complaint = check_clients(result.plan) if seed in CLIENT_SEEDS else None
-        wrong = result.wrong or (complaint and Wrong("clients", len(result.plan), "", f"the clients saw {complaint}"))
-        return replace(result, wrong=wrong or None)
-
-    outcome = run_seeds(simulate_seed, seeds)
-    never_taken = total_coverage(coverage).steps_never_taken
+    total, seed = add_runs(RunOptions("replication"), seeds)
+    outcome, never_taken = outcome_of(total, seed), total.coverage.steps_never_taken
     if outcome.verdict == "holds" and never_taken:
         return Outcome("unknown", "", f"the runs never took these steps of the spec: {', '.join(never_taken)}")
     return outcome

@@ -7,7 +7,7 @@ from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.trial import bug_checks, run_seeds
-from logproof.checkers.runs.quorum import simulate
+from logproof.checkers.simulator.options import RunOptions
 
 SUBJECT: Final = "controllers"
 PROPERTY: Final = "every_step_is_one_of_the_spec"
@@ -35,7 +35,7 @@ CATCHES: Final[Mapping[str, tuple[str, ...]]] = {
 
 def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
     """Run the quorum as it should be."""
-    return run_seeds(simulate, seeds)
+    return run_seeds(RunOptions("controllers"), seeds)
 
 
 def checks() -> Iterator[Check]:

@@ -8,7 +8,7 @@ from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence
 from logproof.checkers.evidence.trial import bug_checks, run_seeds
-from logproof.checkers.runs.random_runs import Order, simulate
+from logproof.checkers.simulator.options import RunOptions
 
 SUBJECT: Final = "groups"
 PROPERTY: Final = "every_step_is_one_of_the_spec"
@@ -41,6 +41,6 @@ def checks() -> Iterator[Check]:
         SUBJECT,
         command,
         tuple(evidence.values()),
-        partial(run_seeds, partial(simulate, order=Order(SUBJECT)), SEEDS),
+        partial(run_seeds, RunOptions("groups"), SEEDS),
     )
     yield from bug_checks(SUBJECT, evidence.values())

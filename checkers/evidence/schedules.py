@@ -15,8 +15,8 @@ from logproof.checkers.evidence.cluster import GUARANTEES, MUTANTS, SUBJECT
 from logproof.checkers.evidence.model_checking import ExpectedViolation, compiled_group, expected_violations
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.runs.schedules.counterexamples import follow
-from logproof.checkers.runs.schedules.state_cover import explore_and_cover
+from logproof.checkers.simulator.scenarios.schedules.counterexamples import follow
+from logproof.checkers.simulator.scenarios.schedules.state_cover import explore_and_cover
 from logproof.checkers.verdict import Violated
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.specs.kraft_replication import protocol
@@ -33,8 +33,8 @@ def take_every_step() -> Outcome:
     """Lead the cluster through every step of a state graph."""
     cover = explore_and_cover(at(protocol.SPEC, **BOUNDS))
     result = cover.run()
-    if result.wrong is not None:
-        return Outcome("violated", "", f"{result.wrong.step} {result.wrong.problem}")
+    if result.violation is not None:
+        return Outcome("violated", "", f"{result.violation.step} {result.violation}")
     return Outcome("holds", f"holds for {cover.graph.edges:,} steps of a state graph, and {result.refused:,} refusals")
 
 
@@ -47,11 +47,11 @@ def follow_counterexample(expected: ExpectedViolation) -> Outcome:
     with_bug, without_bug = (
         follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{mutant: True}), NO_BUGS)
     )
-    if without_bug.wrong is not None:
-        return Outcome("violated", "", f"without {mutant}: {without_bug.wrong.step} {without_bug.wrong.problem}")
-    if with_bug.wrong is None or with_bug.wrong.events != with_bug.refused_step:
+    if without_bug.violation is not None:
+        return Outcome("violated", "", f"without {mutant}: {without_bug.violation}")
+    if with_bug.violation is None or with_bug.violation.event != with_bug.refused_step:
         return Outcome("holds", "", f"{mutant} must be caught at step {with_bug.refused_step}", caught=mutant)
-    return Outcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.wrong.step}", caught=mutant)
+    return Outcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=mutant)
 
 
 def checks() -> Iterator[Check]:

@@ -8,24 +8,21 @@ from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence
 from logproof.checkers.evidence.trial import bug_checks, run_seeds
-from logproof.checkers.runs.known_switches import mutants_of
-from logproof.checkers.runs.random_runs import Order, Shape
-from logproof.checkers.runs.share_groups import PRESET, simulate
+from logproof.checkers.simulator.bugs import bug_names
+from logproof.checkers.simulator.options import RunOptions, Size
 
 SUBJECT: Final = "share_members"
 PROPERTY: Final = "each_record_is_delivered_until_it_is_acknowledged"
 SEEDS: Final = range(20)
 RARE: Final = "leader_epoch_not_persisted"
 """A bug that random runs hardly ever show. See tests/model/cluster/test_share_service.py."""
-MUTANTS: Final = tuple(name for name in mutants_of(PRESET) if name != RARE)
+MUTANTS: Final = tuple(name for name in bug_names("share_groups") if name != RARE)
 
 
 def checks() -> Iterator[Check]:
     """The checks of this module."""
     evidence = (Evidence("GRP-6", "S", SUBJECT, PROPERTY, MUTANTS),)
     command = f"logproof simulate cluster --set share_groups=1 --seeds {len(SEEDS)}"
-    order = Order(PRESET, shape=Shape(groups=1))
-    yield Check(
-        f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, partial(run_seeds, partial(simulate, order=order), SEEDS)
-    )
+    options = RunOptions(size=Size(share_groups=1))
+    yield Check(f"{SUBJECT}-{PROPERTY}", SUBJECT, command, evidence, partial(run_seeds, options, SEEDS))
     yield from bug_checks(SUBJECT, evidence, "cluster")

@@ -8,8 +8,7 @@ from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence
 from logproof.checkers.evidence.trial import bug_checks, run_seeds
-from logproof.checkers.runs.random_runs import Order
-from logproof.checkers.runs.transactions import simulate
+from logproof.checkers.simulator.options import RunOptions, Size
 
 SUBJECT: Final = "processors"
 PROPERTY: Final = "each_input_is_processed_once"
@@ -38,6 +37,6 @@ def checks() -> Iterator[Check]:
             SUBJECT,
             f"logproof simulate cluster --set transactions={version} --seeds {len(SEEDS)}",
             evidence,
-            partial(run_seeds, partial(simulate, order=Order(f"transactions={version}")), SEEDS),
+            partial(run_seeds, RunOptions(size=Size(transactions=version)), SEEDS),
         )
     yield from bug_checks(SUBJECT, evidence, "cluster")

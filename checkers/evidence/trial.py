@@ -10,8 +10,10 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.runs.judged_run import Result
-from logproof.checkers.runs.known_runs import replay_known
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import simulate
+from logproof.checkers.simulator.result import Result
+from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.verdict import VerdictName
 from logproof.specs.guarantees import Kind
 
@@ -67,27 +69,39 @@ def run_planted_bug(trial: Trial) -> Outcome:
 
 # ------------------------------------------------------------------------------------------- runs of simulated systems
 
-Simulate = Callable[[int], Result]
-"""The run of a seed."""
 
-
-def run_seeds(simulate: Simulate, seeds: Sequence[int]) -> Outcome:
-    """Run a system as it should be. The outcome says how much of it was judged."""
-    steps = converged = 0
+def add_runs(options: RunOptions, seeds: Sequence[int]) -> tuple[Result, int]:
+    """The sum of the runs of some seeds up to the first violation, and the last seed."""
+    total, seed = Result(), 0
     for seed in seeds:
-        result = simulate(seed)
-        if result.wrong is not None:
-            return Outcome("violated", "", f"seed {seed}: {result.wrong.step} {result.wrong.problem}")
-        steps, converged = steps + result.steps, converged + (not result.excuse)
-    return Outcome("holds", f"holds for {steps:,} steps of {len(seeds):,} runs, of which {converged} converged")
+        total += simulate(seed, options).result
+        if total.violation is not None:
+            break
+    return total, seed
+
+
+def outcome_of(total: Result, seed: int) -> Outcome:
+    """The outcome of runs of a system as it should be. It says how much of them was checked."""
+    if total.violation is not None:
+        return Outcome("violated", "", f"seed {seed}: {total.violation}", guarantee=total.violation.guarantee)
+    if total.verdict == "unknown":
+        return Outcome("unknown", "", " ".join(total.scope.sentences()))
+    converged = total.runs - total.stalled_runs
+    return Outcome("holds", f"holds for {total.steps:,} steps of {total.runs:,} runs, of which {converged} converged")
+
+
+def run_seeds(options: RunOptions, seeds: Sequence[int]) -> Outcome:
+    """Run a system as it should be."""
+    return outcome_of(*add_runs(options, seeds))
 
 
 def find_bug(mutant: str) -> Outcome:
-    """Repeat the run that is kept of a known bug, in which a judge must find it."""
-    wrong = replay_known(mutant)
-    if wrong is None:
+    """Repeat the run that is kept of a known bug, in which a check must find it."""
+    saved = known_run(mutant)
+    failure = saved and saved.replay()
+    if not failure:
         return Outcome("holds", "", f"{mutant} must be found in its saved run", caught=mutant)
-    return Outcome("violated", f"caught: {wrong.step or wrong.problem}", caught=mutant)
+    return Outcome("violated", f"caught: {failure.violation}", caught=mutant)
 
 
 def bug_checks(subject: str, evidence: Iterable[Evidence], command: str = "") -> Iterator[Check]:

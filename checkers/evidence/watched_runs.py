@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Final
 from unittest.mock import patch
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
-from logproof.checkers.runs.disks import storage_of
-from logproof.checkers.runs.known_switches import bugs_of
-from logproof.checkers.runs.random_runs import Order, Shape, draw_system
-from logproof.checkers.runs.users import ClusterUsers
-from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulation.world.faults import draw_faults
-from logproof.checkers.simulation.world.world import World
-from logproof.model.client.events import DeleteTopic
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.checks.check import Check as RunCheck
+from logproof.checkers.simulator.options import RunOptions, Size
+from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.workload import DeleteTopic, Write
 from logproof.model.client.group_member import GroupMember
-from logproof.model.cluster.observer import GroupObserver, Observer
+from logproof.model.cluster.observer import GroupObserver
 from logproof.model.controller.metadata import Metadata
-from logproof.model.deployment import Deployment
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
@@ -37,13 +36,10 @@ CONTROL_SEEDS: Final = range(300)
 EVENTS: Final = 1500
 
 
-def begin(seed: int, order: Order, observer: Observer | None = None) -> tuple[Deployment, World]:
-    """The system of a seed, in a world with faults."""
-    choices = choices_from_seed(seed)
-    drawn = draw_system(seed, choices, order)
-    system = Deployment(drawn, observer, storage_of(drawn.cluster.disk))
-    users = ClusterUsers(system, choices, drawn.cluster.brokers - (order.preset == "groups"))
-    return system, World(system, users, draw_faults(choices), choices)
+def begin(seed: int, options: RunOptions, *checks: type[RunCheck]) -> Simulation:
+    """The scenario of a seed, in which no topic changes, and only these checks watch."""
+    scenario = draw_scenario(seed, options, checks)
+    return Simulation(replace(scenario, workload=[it for it in scenario.workload if isinstance(it, Write)]), seed)
 
 
 def over_seeds(watch: Callable[[int], tuple[int, str]], what: str, seeds: range) -> TrialResult:
@@ -64,10 +60,10 @@ def isr_has_what_leaders_expose(mutant: str | None = None) -> TrialResult:
     """After every event, each member of the true ISR has all below the high watermark of any presumed leader."""
 
     def watch(seed: int) -> tuple[int, str]:
-        system, world = begin(seed, Order("replication", bugs_of(mutant)))
+        system = begin(seed, RunOptions("replication", bugs_of(mutant)))
         partition, cases = system.cluster.partitions[0], 0
-        while len(world.plan) < EVENTS and not partition.state.topic.unclean_leader_election_enable:
-            world.run(len(world.plan) + 1)
+        while len(system.events) < EVENTS and not partition.state.topic.unclean_leader_election_enable:
+            system.run_events(1)
             for leader in (it for it in partition.replicas.values() if it.leads and it.high_watermark):
                 exposed, cases = leader.log.read(0, len(leader.log.batches), leader.high_watermark), cases + 1
                 for member in sorted(partition.state.isr):
@@ -120,10 +116,11 @@ class Revocations(GroupObserver):
                 self.problem = self.problem or "a member gives up a partition that does not move"
 
 
-class GroupWatcher(Observer):
+class GroupWatcher(RunCheck):
     """Has one observer for all groups."""
 
-    def __init__(self) -> None:
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
         self.revocations = Revocations()
 
     def observe_group(self, group_id: str) -> GroupObserver:
@@ -136,8 +133,9 @@ def members_revoke_all_or_what_moves(mutant: str | None = None) -> TrialResult:
     """Eager members give up everything before they join, and others only what is assigned elsewhere."""
 
     def watch(seed: int) -> tuple[int, str]:
-        watcher = GroupWatcher()
-        begin(seed, Order("groups", bugs_of(mutant)), watcher)[1].run(EVENTS)
+        simulation = begin(seed, RunOptions("groups", bugs_of(mutant)), GroupWatcher)
+        simulation.run_events(EVENTS)
+        watcher = simulation.check(GroupWatcher)
         return watcher.revocations.cases, watcher.revocations.problem
 
     return over_seeds(watch, "joins and revocations", CONTROL_SEEDS if mutant else SEEDS)
@@ -155,19 +153,19 @@ def offsets_go_with_their_topic() -> TrialResult:
     """A topic with committed offsets is deleted amid faults. Once these have ended, its coordinator has none."""
 
     def watch(seed: int) -> tuple[int, str]:
-        system, world = begin(seed, Order("groups", shape=Shape(topics=2)))
+        system = begin(seed, RunOptions("groups", size=Size(topics=2)))
         cluster, old = system.cluster, set(system.cluster.metadata.topics["t"])
 
         def offsets() -> set[int]:
             coordinator = cluster.active_coordinator("g")
             return set() if coordinator is None else old & coordinator.groups["g"].offsets.latest.keys()
 
-        world.run(EVENTS)
+        system.run_events(EVENTS)
         before = offsets()
-        world.perform(DeleteTopic(system.operator, "t"))
-        world.run(len(world.plan) + EVENTS // 5)
-        world.calm_down()
-        world.run(len(world.plan) + EVENTS)
+        system.apply(DeleteTopic("t"))
+        system.run_events(EVENTS // 5)
+        system.heal()
+        system.run_events(EVENTS // 5)
         if "t" in cluster.metadata.topics or cluster.active_coordinator("g") is None:
             return 0, ""
         return len(before), "a deleted topic still has a committed offset" if offsets() else ""

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence, Sized
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping, Sequence, Sized
+from dataclasses import replace
+from itertools import islice
 
+from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.oracle import (
     FAULT,
     NOT_ALLOWED,
@@ -20,23 +22,14 @@ from logproof.checkers.refinement.oracle import (
     Oracle,
     WrongStep,
 )
+from logproof.checkers.refinement.step_guarantees import guarantee_of
 from logproof.checkers.verdict import Trace, TraceStep
-from logproof.specs.language.schema import show_path
+from logproof.checkers.violation import NOWHERE, Place, Violation
+from logproof.specs.language.schema import Path, Scalar, Shape, Struct, Vector, show_path
 
-
-@dataclass(frozen=True, slots=True)
-class Wrong:
-    """What a judge found: after how many events, by which step of the spec, and what is wrong with it.
-
-    If a system does not converge, these are the events before its faults ended.
-    """
-
-    judge: str
-    events: int
-    step: str
-    problem: str
-    missing: tuple[int, ...] = ()
-    """The nodes without which a system does not converge."""
+ALLOWED = "each step is one that the spec allows, and has the spec's result"
+FOUND = {NOT_ALLOWED: "the spec does not allow this step here", FAULT: "the spec meets a fault"}
+DIFFERENCES_MAX = 6
 
 
 class Journal(ABC):
@@ -79,9 +72,11 @@ class Journal(ABC):
 class SpecJudge:
     """The journal of a system, and the spec that judges it."""
 
-    def __init__(self, system: str, states: Journal, readings_once_in: int = 10) -> None:
+    def __init__(self, system: str, states: Journal, readings_once_in: int = 10, place: Place = NOWHERE) -> None:
         """Explanations call the system by this name. Its whole state is read once in so many judgements."""
-        self.system, self.states, self.oracle = system, states, states.oracle
+        self.system, self.states, self.oracle, self.place = system, states, states.oracle, place
+        self.ids: Mapping[str, Sequence[object]] = {}
+        """What the system calls the ids of each kind, which the spec counts from 0."""
         self.judgement, self.judged = Judgement(self.oracle), 0
         self.judgement.expected.columns[:] = self.judgement.told.columns[:] = states.initial
         self.readings_once_in, self.judgements = readings_once_in, 0
@@ -110,31 +105,38 @@ class SpecJudge:
             return len(states.events)
         return states.earlier[bisect_right(states.step_ends, found.position)] + 1
 
-    def bucket_of(self, found: WrongStep) -> tuple[str, int, int]:
-        """Who finds what with which action. Runs with the same bucket most likely show the same bug."""
-        action = -1 if found.reason == UNTOLD_CHANGE else self.states.journal[found.position]
-        return self.system, found.reason, action
-
-    def describe(self, found: WrongStep) -> Wrong:
-        """A wrong step in words, with what plain Python says of it."""
-        event = self.event_of(found)
+    def violation_of(self, found: WrongStep) -> Violation:
+        """A wrong step, without the details that take long to find."""
+        spec, event = self.oracle.instance.spec.name, self.event_of(found)
         if found.reason == UNTOLD_CHANGE:
             row = self.states.full_row(self.judgement.told.columns)
             assert row is not None
-            problem = "; ".join(self.differences(self.judgement.told.columns, row))
-            return Wrong("journal", event, "", f"the {self.system} did not tell of a change: {problem}")
-        oracle = self.oracle
+            what = (
+                f"the {self.system} did not tell of a change: {self.list_differences(self.judgement.told.columns, row)}"
+            )
+            expected = "each change is a step of the spec"
+            return Violation(guarantee_of(spec, ""), "changes_are_steps", self.place, expected, what, "journal", event)
+        action = self.oracle.instance.actions[self.states.journal[found.position]].name
+        what = FOUND.get(found.reason, "the result differs")
+        return Violation(guarantee_of(spec, action), action, self.place, ALLOWED, what, "spec", event)
+
+    def describe(self, found: WrongStep) -> Violation:
+        """A wrong step, with what plain Python says of it."""
+        violation, oracle = self.violation_of(found), self.oracle
+        if found.reason == UNTOLD_CHANGE:
+            return violation
         step, row = self.step_at(found.position)
+        pairs = zip(step.action.parameters, step.binding, strict=True)
+        arguments = ", ".join(f"{name}={self.show(shape, value)}" for (name, shape), value in pairs)
+        violation = replace(violation, step=f"{step.action.name}({arguments})")
         if found.reason == NOT_ALLOWED:
-            problem = "the spec does not allow this step here"
-        elif found.reason == FAULT:
-            problem = "the spec meets a fault"
-        else:
-            right = oracle.instance.fire(oracle.state(row), step.action, step.binding)
-            assert right is not None
-            step.apply(row)
-            problem = f"the result differs: {'; '.join(self.differences(row, oracle.row_of(right)))}"
-        return Wrong("spec", event, str(oracle.instance.step(step.action, step.binding)), problem)
+            return replace(violation, guard=find_guard(oracle.instance, oracle.state(row), step.action, step.binding))
+        if found.reason == FAULT:
+            return violation
+        right = oracle.instance.fire(oracle.state(row), step.action, step.binding)
+        assert right is not None
+        step.apply(row)
+        return replace(violation, found=f"the result differs: {self.list_differences(row, oracle.row_of(right))}")
 
     def step_at(self, position: int) -> tuple[JournalStep, Array]:
         """The step at a position of the journal, and the state before it."""
@@ -156,6 +158,33 @@ class SpecJudge:
     def differences(self, row: Array, right: Array) -> Iterator[str]:
         """The fields of a row that are not as they should be."""
         leaves = self.oracle.instance.struct.leaves()
-        for (path, shape), there, wanted in zip(leaves, row, right, strict=False):  # one may lack the history
-            if there != wanted:
-                yield f"{show_path(path)} is {shape.show(int(there))}, where {shape.show(int(wanted))} would be right"
+        for (path, shape), there, wanted in zip(leaves, row.tolist(), right.tolist(), strict=False):
+            if there != wanted:  # one of the rows may lack the history
+                values = self.show(shape, there), self.show(shape, wanted)
+                yield "{} is {}, where {} would be right".format(self.show_path(path), *values)
+
+    def list_differences(self, row: Array, right: Array) -> str:
+        """The first few of them."""
+        return "; ".join(islice(self.differences(row, right), DIFFERENCES_MAX))
+
+    def show(self, shape: Scalar, value: int) -> str:
+        """A value, with the system's names for ids."""
+        if shape.element is not None and shape.element.kind in self.ids:
+            members = (self.show(shape.element, it) for it in range(value.bit_length()) if value >> it & 1)
+            return f"{{{','.join(members)}}}"
+        names = self.ids.get(shape.kind, ())
+        return str(names[value]) if 0 <= value < len(names) else shape.show(value)
+
+    def show_path(self, path: Path) -> str:
+        """The place of a field, with the system's names for ids."""
+        shape: Shape = self.oracle.instance.struct
+        text = ""
+        for step in path:
+            if isinstance(shape, Vector) and isinstance(step, int):
+                names = self.ids.get(shape.index or "", ())
+                shape, text = shape.element, f"{text}[{names[step] if step < len(names) else step}]"
+            elif isinstance(shape, Struct) and isinstance(step, str):
+                shape, text = shape.by_name[step], f"{text}.{step}"
+            else:
+                return show_path(path)
+        return text.removeprefix(".")

@@ -10,8 +10,8 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from textwrap import wrap
 
-from logproof.checkers.runs.scenarios.questions import QUESTIONS
-from logproof.checkers.simulation.world.recipes import RECIPES as FAULTS
+from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.scenarios.questions import QUESTIONS
 from logproof.cli.group_settings import possible_settings
 from logproof.cli.known_names import refuse_unknown
 from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe, missing_parts
@@ -42,7 +42,7 @@ def run(arguments: Namespace) -> int:
             print("\n".join(describe(arguments.name, recipe)))
             print("\n".join(f"  --set {name}={value}" for name, value in recipe.settings.items()))
     elif arguments.json:
-        simulated = {name: list(faults.kinds()) for name, faults in FAULTS.items()}
+        simulated = {name: [faults] for name, faults in FAULT_RECIPES.items()}
         recorded = [as_json(name, recipe) for name, recipe in RECIPES.items()]
         print(json.dumps({"record": recorded, "groups": list(map(drawn_as_json, QUESTIONS)), "simulate": simulated}))
     else:
@@ -100,11 +100,9 @@ def describe_faults() -> Iterator[str]:
     """The recipes of `logproof simulate cluster`, which have no question: the specs judge every step."""
     yield "The specs judge every step of the simulated cluster with one kind of fault:"
     yield "    logproof simulate cluster --seeds 20 --recipe NAME"
-    indent = " " * (max(map(len, FAULTS)) + 4)
-    for name, faults in FAULTS.items():
-        yield from wrap(
-            "; ".join(faults.kinds()), WIDTH, initial_indent=f"  {name:<{len(indent) - 2}}", subsequent_indent=indent
-        )
+    indent = " " * (max(map(len, FAULT_RECIPES)) + 4)
+    for name, faults in FAULT_RECIPES.items():
+        yield from wrap(faults, WIDTH, initial_indent=f"  {name:<{len(indent) - 2}}", subsequent_indent=indent)
 
 
 def as_json(name: str, recipe: Recipe) -> dict[str, object]:

@@ -15,6 +15,7 @@ from logproof.checkers.counterexample.replay import Stale, replay
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.files.json_input import read_json
 from logproof.checkers.load_spec import relative_subject
+from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.checkers.verdict import UserError, Violated
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery import FOLDER
@@ -26,13 +27,14 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "file",
         type=Path,
-        help="a counterexample that `--save` wrote, or the name of one in the gallery",
+        help="a counterexample that `--save` wrote, the name of one in the gallery, or that of a known bug",
     )
     parser.add_argument("--spec", metavar="FILE:SPEC", help="where the spec's own file is now, if it was moved")
     parser.add_argument("--html", type=Path, metavar="FILE", help="also draw it as a page, to be read step by step")
     parser.add_argument("--svg", type=Path, metavar="FILE", help="also draw it as an image, for documents")
     parser.add_argument("--itf", type=Path, metavar="FILE", help="also write it as ITF, the format of trace viewers")
     parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
+    parser.add_argument("--json", action="store_true", help="print JSON")
     runs = parser.add_argument_group("saved runs of the reference cluster")
     runs.add_argument("--evidence", action="store_true", help="judge the saved trace or history, and run no cluster")
     runs.add_argument("--save", type=Path, metavar="FILE", help="save the run again, in the newest format")
@@ -42,8 +44,8 @@ def run(arguments: Namespace) -> int:
     """Replay a counterexample. Returns 1 if it still violates the property, and 2 if it no longer applies."""
     for path in (arguments.html, arguments.svg, arguments.itf, arguments.save):
         refuse_unwritable(path)
-    committed = FOLDER / f"{arguments.file}.json"
-    node = read_json(committed if committed.is_file() else arguments.file)
+    committed = (folder / f"{arguments.file}.json" for folder in (FOLDER, KNOWN_RUNS))
+    node = read_json(next((path for path in committed if path.is_file()), arguments.file))
     if isinstance(node.value, dict) and node.value.get("kind") == "cluster":
         from logproof.cli.replay_run import replay_run  # noqa: PLC0415 - specs replay without the cluster
 
@@ -55,7 +57,8 @@ def run(arguments: Namespace) -> int:
         counterexample = replace(counterexample, subject=relative_subject(arguments.file.parent, arguments.spec))
     result = replay(counterexample)
     if isinstance(result, Stale):
-        print(f"{arguments.file}: no longer applies: {result}")
+        reason = f"{arguments.file}: no longer applies: {result}"
+        print(json.dumps({"verdict": "unknown", "reason": reason}) if arguments.json else reason)
         return 2
     show(result.instance, result.violated, arguments)
     return 1
@@ -63,7 +66,13 @@ def run(arguments: Namespace) -> int:
 
 def show(instance: Instance, violated: Violated, arguments: Namespace) -> None:
     """Draw a counterexample, and write the files that the user asks for."""
-    print(draw(instance, violated, terminal_look(full=arguments.full)), end="")
+    if arguments.json:
+        steps = [str(entry.step) for entry in violated.trace.steps]
+        print(
+            json.dumps({"verdict": "violated", "property": violated.broken, "found": violated.detail, "steps": steps})
+        )
+    else:
+        print(draw(instance, violated, terminal_look(full=arguments.full)), end="")
     if arguments.itf is not None:
         write_atomically(arguments.itf, json.dumps(to_itf(instance, violated), indent=1).encode())
     if arguments.svg is not None:

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from argparse import Namespace
 from collections.abc import Callable
+from shlex import quote
 
-from logproof.checkers.files.atomic_write import refuse_unwritable
-from logproof.checkers.files.json_input import Node
+from logproof.checkers.files.json_input import Node, parse_json
+from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs.saved import saved_run
-from logproof.checkers.runs.saved.saved_evidence import judge_history, judge_trace
-from logproof.checkers.runs.saved.saved_run import CLUSTER_VERSION, Header
-from logproof.checkers.runs.shrinking import repeat as repeat_plan
+from logproof.checkers.simulator.saved.evidence import judge_history, judge_trace
+from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, SavedRun, read_run, save, to_json
+from logproof.checkers.simulator.story import tell_story
 from logproof.checkers.verdict import UserError, Violated
+from logproof.cli.simulate.run_report import TOLD_MAX, write_drawings
+from logproof.reports.run_story import describe_violation, story_as_json, story_lines
 from logproof.specs.language.instance import Instance
 
 Show = Callable[[Instance, Violated], None]
@@ -21,61 +24,73 @@ Show = Callable[[Instance, Violated], None]
 
 def replay_run(node: Node, arguments: Namespace, show: Show) -> int:
     """Returns 1 if the run still goes wrong in the same way, and otherwise 2."""
-    header = saved_run.read_header(node)
-    is_other = header.cluster_version not in (1, CLUSTER_VERSION)
+    saved = read_run(node)
+    is_other = saved.cluster_version not in (1, CLUSTER_VERSION)
     if not (is_other or arguments.evidence):
-        return repeat(header, arguments, show)
+        return repeat(saved, arguments)
     if arguments.save is not None:
         raise UserError(f"--save {arguments.save}: only a run that is repeated on the cluster can be saved again")
-    if "trace" not in header.fields or header.fields["trace"].value is None:
-        raise UserError(f"{node.file}: this run has no evidence; `replay {node.file} --save NEW` adds it")
     if is_other:
-        versions = f"version {header.cluster_version} of the cluster, and this is version {CLUSTER_VERSION}"
+        versions = f"version {saved.cluster_version} of the cluster, and this is version {CLUSTER_VERSION}"
         print(f"{node.file}: the events are for {versions}; only the evidence is judged", file=sys.stderr)
-    return judge_evidence(header, show)
+    elif "trace" not in saved.fields and (failure := saved.replay()):
+        print(f"{node.file}: it has no evidence, so that is taken from a repetition of the run", file=sys.stderr)
+        saved = read_run(parse_json(to_json(failure).encode(), node.file))
+    return judge_evidence(saved, arguments, show)
 
 
-def repeat(header: Header, arguments: Namespace, show: Show) -> int:
-    """Perform the events again."""
-    refuse_unwritable(arguments.save)
-    saved = saved_run.read_run(header)
-    wrong = saved_run.replay(saved)
-    seen = "" if wrong is None else wrong.step or wrong.problem
-    if wrong is None or seen != saved.broken:
-        return report_stale(header, seen)
-    print(f"violated: {saved.broken}, after {quantity(len(saved.plan), 'event')}")
-    if not wrong.step:
-        print("\n".join(str(event) for event, _ in saved.plan.events))
+def repeat(saved: SavedRun, arguments: Namespace) -> int:
+    """Perform the events again, and tell their story."""
+    if (failure := saved.replay()) is None:
+        return report_unknown(saved, arguments, f"no longer applies: the run does not violate {saved.broken}")
+    story = tell_story(failure)
+    if arguments.json:
+        found = {"property": saved.broken, "violation": story.violation.as_json(), "story": story_as_json(story)}
+        print(json.dumps({"verdict": "violated", **found}))
     else:
-        instance, trace = repeat_plan(saved.plan).explain()
-        show(instance, Violated(wrong.step, trace, wrong.problem))
+        lines = story_lines(story, None if arguments.full else TOLD_MAX)
+        print(*describe_violation(story.violation), "", *lines, sep="\n")
+    write_drawings(failure, story, arguments, f"logproof replay {quote(str(arguments.file))}")
     if arguments.save is not None:
-        saved_run.save(saved, arguments.save)
+        save(failure, arguments.save, saved.origin)
     return 1
 
 
-def judge_evidence(header: Header, show: Show) -> int:
-    """Judge the history if the clients found the violation, and otherwise the trace."""
-    if header.judge == "clients":
-        history = header.fields["history"]
-        if (seen := judge_history(history)) != header.broken:
-            return report_stale(header, seen)
-        print(f"violated: {header.broken}, in the saved history of {quantity(len(history.items()), 'event')}")
+def judge_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
+    """Judge the history if the violation is in what clients saw, and otherwise the trace."""
+    history, trace = (it if it and it.value is not None else None for it in map(saved.fields.get, ("history", "trace")))
+    count, found = judge_history(history) if history else (0, [])
+    if violation := next((it for it in found if it.property == saved.broken), None):
+        refuse_drawings(arguments, "the evidence is a history")
+        lines = (*describe_violation(violation), f"  in the saved history of {quantity(count, 'event')}")
+        as_json = {"verdict": "violated", "property": saved.broken, "violation": violation.as_json()}
+        print(json.dumps(as_json) if arguments.json else "\n".join(lines))
         return 1
-    judged = judge_trace(header.fields["trace"])
-    if header.judge not in ("spec", "quorum") and not judged.problem:
-        print(f"unknown: a trace can't show this ({header.broken}); these were its steps:")
-        print("\n".join(str(entry.step) for entry in judged.trace.steps))
-        return 2
-    if (seen := judged.problem and judged.violated.broken) != header.broken or not seen:
-        return report_stale(header, seen)
-    print(f"violated: {header.broken}, after {quantity(judged.trace.depth, 'step')} of the saved trace")
-    show(judged.instance, judged.violated)
-    return 1
+    judged = judge_trace(trace) if trace else None
+    if judged and judged.problem and judged.trace.steps[-1].step.action == saved.broken:
+        if not arguments.json:
+            steps, guard = quantity(judged.trace.depth, "step"), f"; refused by {judged.guard}" * bool(judged.guard)
+            print(f"violated: {judged.violated.broken}, after {steps} of the saved trace{guard}")
+        show(judged.instance, judged.violated)
+        return 1
+    if saved.judge in ("spec", "quorum") or (history and saved.fields["version"].integer() > 2):
+        return report_unknown(saved, arguments, f"no longer applies: the evidence does not violate {saved.broken}")
+    if not arguments.json:
+        print(*(printable(json.dumps(event.value)) for event in saved.fields["events"].items()), sep="\n")
+    return report_unknown(
+        saved, arguments, f"unknown: only a run can show a violation of {saved.broken}, and no trace or history"
+    )
 
 
-def report_stale(header: Header, seen: str) -> int:
-    """Say what the judge finds instead of what the file claims. Returns 2."""
-    file = header.fields["judge"].file
-    print(f"{file}: no longer applies: the {header.judge} finds {seen or 'nothing wrong'}, not {header.broken}")
+def refuse_drawings(arguments: Namespace, reason: str) -> None:
+    """Raise UserError if a file is asked for that can't be written."""
+    for name in ("html", "svg", "itf"):
+        if (path := getattr(arguments, name)) is not None:
+            raise UserError(f"--{name} {path}: {reason}, which has no drawing; leave out --evidence")
+
+
+def report_unknown(saved: SavedRun, arguments: Namespace, reason: str) -> int:
+    """Say why there is no verdict. Returns 2."""
+    text = f"{saved.fields['judge'].file}: {reason}"
+    print(json.dumps({"verdict": "unknown", "reason": text}) if arguments.json else printable(text))
     return 2

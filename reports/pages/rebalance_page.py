@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs.scenarios.course import Course, Window, cost_of, window_of
-from logproof.checkers.runs.scenarios.questions import SECOND, Scenario, name_of
-from logproof.checkers.runs.scenarios.readers import Stretch
+from logproof.checkers.simulator.scenarios.course import Course, Window, cost_of, window_of
+from logproof.checkers.simulator.scenarios.questions import SECOND, Question, name_of
+from logproof.checkers.simulator.scenarios.readers import Stretch
 from logproof.model.events import CLIENT
 from logproof.reports.pages.page import render_page
 
@@ -49,7 +49,7 @@ class Figure:
     """Each partition with the time for which nobody read it, and its boxes."""
 
 
-def rebalance_page(scenario: Scenario, courses: Sequence[Course], command: str, costs: Sequence[Sequence[str]]) -> str:
+def rebalance_page(scenario: Question, courses: Sequence[Course], command: str, costs: Sequence[Sequence[str]]) -> str:
     """Render the page of a recipe. `costs` is a table of texts, and `command` makes the page again."""
     window = window_of(courses)
     return render_page(
@@ -70,14 +70,14 @@ def figure_of(course: Course, window: Window) -> Figure:
     """Lay out what happens in a group."""
     events = [
         Box(
-            place_of(window, happening.at_ms),
-            width_of(window, happening.at_ms, happening.at_ms + happening.duration_ms),
+            place_of(window, disturbance.at_ms),
+            width_of(window, disturbance.at_ms, disturbance.at_ms + disturbance.duration_ms),
             "event",
             0,
             str(number),
-            f"at {seconds(happening.at_ms - window.zero)}: {happening.text}",
+            f"at {seconds(disturbance.at_ms - window.zero)}: {disturbance.text}",
         )
-        for number, happening in enumerate(course.happenings, 1)
+        for number, disturbance in enumerate(course.disturbances, 1)
     ]
     partitions = []
     for partition in range(course.settings.partitions):

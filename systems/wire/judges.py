@@ -78,7 +78,7 @@ class Judges(Observer):
             assert isinstance(states, PartitionStates)
             if (is_last or len(states.journal) > judge.judged) and (step := judge.find_wrong_step(is_last=is_last)):
                 wrong = judge.describe(step)
-                self.wrong.append(f"{name}: {wrong.step}: {wrong.problem}")
+                self.wrong.append(f"{name}: {wrong.step}: {wrong.found}")
                 states.stop("the spec has refused a step")
             elif len(states.journal) > JOURNAL_MAX and not states.stopped:
                 states.stop("its journal is full")

@@ -173,7 +173,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
 def find_recipe(name: str) -> Recipe:
     """Find a recipe by name. Raises UserError, with the names that there are."""
     if name not in RECIPES:
-        from logproof.checkers.runs.scenarios.questions import QUESTIONS  # noqa: PLC0415 - only for this text
+        from logproof.checkers.simulator.scenarios.questions import QUESTIONS  # noqa: PLC0415 - only for this text
 
         if name in QUESTIONS:
             raise UserError(f"--recipe {name}: is for `logproof simulate cluster`; see `logproof recipes {name}`")

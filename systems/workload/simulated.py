@@ -9,17 +9,25 @@ refused. With transactions, producers write inputs, and processors turn each int
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from typing import Final
+from functools import partial
+from operator import attrgetter
+from typing import Final, NamedTuple
 
-from logproof.checkers.runs.known_switches import bugs_of
-from logproof.checkers.runs.random_runs import names_of
-from logproof.checkers.runs.scenarios.group_recording import KINDS as GROUP_FAULTS
-from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
-from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
-from logproof.checkers.runs.scenarios.questions import Settings
-from logproof.checkers.runs.scenarios.recording import ClientRecording, Scenario, record_scenario
-from logproof.checkers.runs.scenarios.transaction_recording import Mishaps, record_transactions
+from logproof.checkers.simulator.actions import Action, AnyOf, Coordinator, Every, Leader, OnRequest, When
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.checks.transactions import Transactions
+from logproof.checkers.simulator.faults.clients import AbortTransaction, TakeOver
+from logproof.checkers.simulator.faults.network import Network
+from logproof.checkers.simulator.faults.nodes import Kill
+from logproof.checkers.simulator.profiles.systems import names_of
+from logproof.checkers.simulator.run import Role, Run
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.scenarios.questions import Settings
+from logproof.checkers.simulator.scenarios.rebalances import system_of
+from logproof.checkers.simulator.scenarios.recording import FAULTS, OutliveTransaction, RecordedGroup, Recording, record
+from logproof.checkers.simulator.workload import Send, Write
 from logproof.checkers.verdict import UserError
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
@@ -36,49 +44,111 @@ from logproof.systems.workload.settings import Workload, check_acks
 
 ACKS: Final = {"0": 0, "1": 1, "all": ACKS_ALL}
 FETCH_SIZE: Final = 1000
+NETWORK: Final = Network(timeout_ms=1000)
+KEYS: Final = range(1 << 16)
+GROUP_FAULTS: Final = "kill", "pause"
+"""The faults of the broker that coordinates a group."""
+HANGING_MS: Final = 60_000
+"""For so long after the last input, everybody may try to finish although a transaction hangs."""
 
 
-def record_workload(workload: Workload, seed: int, mutant: str | None = None) -> ClientRecording | GroupRecording:
+class PlannedFault(NamedTuple):
+    """A fault by its name in `FAULTS`. It begins after so many sends, or in a group after so many polls."""
+
+    kind: str
+    after: int
+    duration_ms: int
+
+
+def plan_faults(
+    faults: Sequence[PlannedFault], target: object, count: Callable[[Run], int], end: int
+) -> Iterator[Action]:
+    """Faults that begin when a count has got far enough, unless it has reached its end."""
+    for kind, after, duration_ms in faults:
+        yield FAULTS[kind](target, duration_ms, when=When(partial(is_between, count, after, end), is_alone=True))
+
+
+def is_between(count: Callable[[Run], int], least: int, end: int, run: Run) -> bool:
+    """Whether a count has got far enough, and not to its end."""
+    return least <= count(run) < end
+
+
+def faults_of(workload: Workload, share: float) -> list[PlannedFault]:
+    """The faults of a workload, of whose operations a share is counted."""
+    return [
+        PlannedFault(it.kind, round(it.after_operations * share), round(it.seconds * 1000))
+        for it in draw_plan(workload).faults
+    ]
+
+
+def record_workload(workload: Workload, seed: int, mutant: str | None = None) -> Recording:
     """Record the history of a workload. Raises UserError if the simulated cluster lacks something for it."""
     missing = missing_parts(workload.as_json())
     if missing:
         raise UserError(f"the simulated cluster has no {missing[0]} yet; use Apache Kafka: logproof record kafka")
+    if workload.subscribe_share and not workload.transactional_share:
+        return record_group_workload(workload, seed)
+    sends, scenario = max(round(workload.operations * (1 - workload.poll_share)), 1), scenario_of(workload)
+    faults = plan_faults(faults_of(workload, 1 - workload.poll_share), Leader("t"), lambda run: run.sends, sends)
+    scenario = replace(scenario, faults=(NETWORK, *faults))
     if workload.transactional_share:
-        shares = workload.abort_share, workload.crash_share, workload.takeover_share
-        mishaps = Mishaps(*shares, delays_a_record=mutant is not None)
-        return record_transactions(add_processors(scenario_of(workload), mutant), mishaps, seed)
-    if workload.subscribe_share:
-        return record_group(group_workload_of(workload), seed)
-    return record_scenario(scenario_of(workload), seed)
+        scenario = add_processors(scenario, workload, mutant)
+    return record(scenario, seed, lambda simulation: simulation.state.sends >= sends, HANGING_MS if mutant else 0)
 
 
-def add_processors(scenario: Scenario, mutant: str | None) -> Scenario:
+def add_processors(scenario: Scenario, workload: Workload, mutant: str | None) -> Scenario:
     """The same with two transactional ids in place of the consumers. With a bug, transactions have version 1."""
+    assert isinstance(scenario.system, System)
     cluster, (topic,) = scenario.system.cluster, scenario.system.cluster.topics
-    if topic.unclean_leader_election_enable:
-        raise UserError("--set unclean_elections=true: the simulated cluster has no transactions with them")
     group = GroupSettings(
         Protocol.CONSUMER, "server-uniform", "processors", session_timeout_ms=6000, heartbeat_interval_ms=500
     )
     transactions = TransactionSettings(
         version=2 if mutant is None else 1,
-        topic=replace(topic, name=TRANSACTIONS_TOPIC, partitions=1),
+        topic=replace(topic, name=TRANSACTIONS_TOPIC, partitions=1, unclean_leader_election_enable=False),
         output_topic=replace(topic, name=OUTPUT_TOPIC),
         group=replace(group, enable_auto_commit=False, max_poll_records=4),
         transaction_timeout_ms=10_000,
         request_timeout_ms=2000,
         switches=bugs_of(mutant).transactions,
     )
-    offsets = replace(topic, name=OFFSETS_TOPIC, partitions=1)
+    offsets = replace(topic, name=OFFSETS_TOPIC, partitions=1, unclean_leader_election_enable=False)
     cluster = replace(
         cluster, topics=transactions.topics_beside(topic, offsets), offsets_topic=offsets, transactions=transactions
     )
-    return replace(scenario, system=System(cluster, scenario.system.producers, processors=("a", "b", "a", "b")))
+    pause_ms = max(workload.pause_milliseconds_max, 1)
+    shares: tuple[tuple[float, Action], ...] = (
+        (workload.abort_share, AbortTransaction()),
+        (workload.takeover_share, TakeOver()),
+        (workload.crash_share, Kill(AnyOf(Role.MEMBERS), 1)),
+    )
+    faults = [replace(fault, when=Every(round(pause_ms / 2 / share))) for share, fault in shares if share]
+    faults += [OutliveTransaction(when=OnRequest("Produce", times=1))] * (mutant is not None)
+    system = System(cluster, scenario.system.producers, processors=("a", "b", "a", "b"))
+    return Scenario(system, scenario.workload, (*scenario.faults, *faults), () if mutant else (Transactions,))
 
 
-def group_workload_of(workload: Workload) -> GroupWorkload:
-    """The run of a simulated consumer group that corresponds to a workload."""
-    faults = draw_plan(workload).faults
+def record_group(
+    settings: Settings,
+    seed: int,
+    counts: tuple[int, int],
+    faults: Sequence[PlannedFault],
+    brokers: ClusterSettings = KAFKA,
+) -> Recording:
+    """The history of a group. `counts` are those of the polls that return records, and of the consumers that die."""
+    (polls, crashes), interval_ms = counts, max(settings.processing_ms // settings.partitions, 1)
+    count = attrgetter("polls")
+    planned = plan_faults(faults, Coordinator(settings.group_id), count, polls)
+    moments = (When(partial(is_between, count, polls * n // (crashes + 1), polls)) for n in range(1, crashes + 1))
+    deaths = [Kill(AnyOf(Role.MEMBERS), range(100, 2001), when=moment) for moment in moments]
+    workload = (Write(Leader("t", None), 1, None, when=Every(interval_ms)),)
+    scenario = Scenario(system_of(settings, brokers), workload, (NETWORK, *planned, *deaths), (RecordedGroup,))
+    return record(scenario, seed, lambda simulation: simulation.state.polls >= polls)
+
+
+def record_group_workload(workload: Workload, seed: int) -> Recording:
+    """The history of a simulated consumer group that corresponds to a workload."""
+    faults = faults_of(workload, workload.poll_share)
     for fault in faults:
         if fault.kind not in GROUP_FAULTS:
             raise UserError(f"--set fault_kinds={fault.kind}: simulated groups have only {', '.join(GROUP_FAULTS)}")
@@ -92,23 +162,14 @@ def group_workload_of(workload: Workload) -> GroupWorkload:
         auto_commit_interval_ms=1000,
         max_poll_records=workload.poll_records_max,
     )
-    return GroupWorkload(
-        settings,
-        polls=max(round(workload.operations * workload.poll_share), 1),
-        crashes=round(workload.operations * workload.crash_share),
-        faults=tuple(
-            PlannedFault(fault.kind, round(fault.after_operations * workload.poll_share), round(fault.seconds * 1000))
-            for fault in faults
-        ),
-        brokers=brokers,
-    )
+    counts = max(round(workload.operations * workload.poll_share), 1), round(workload.operations * workload.crash_share)
+    return record_group(settings, seed, counts, faults, brokers)
 
 
 def scenario_of(workload: Workload) -> Scenario:
-    """The run of the simulated cluster that corresponds to a workload without a group."""
+    """The run of the simulated cluster that corresponds to a workload without a group, but for its faults."""
     consumers = min(max(round(workload.clients * workload.poll_share), 1), workload.clients - 1)
     producers = workload.clients - consumers
-    sending = 1 - workload.poll_share
     check_acks(workload)
     producer = ProducerSettings(acks=ACKS[workload.acks], enable_idempotence=workload.idempotent)
     if workload.retries:
@@ -128,13 +189,7 @@ def scenario_of(workload: Workload) -> Scenario:
         broker_heartbeat_interval_ms=500,
         broker_session_timeout_ms=6000,
     )
-    return Scenario(
-        System(cluster, (producer,) * producers, (ConsumerSettings("earliest", topics=tuple(names)),) * consumers),
-        tuple(
-            PlannedFault(fault.kind, round(fault.after_operations * sending), round(fault.seconds * 1000))
-            for fault in draw_plan(workload).faults
-        ),
-        sends=max(round(workload.operations * sending), 1),
-        records_at_once_max=workload.micro_operations_max,
-        send_interval_ms=max(workload.pause_milliseconds_max // 2 // producers, 1),
-    )
+    system = System(cluster, (producer,) * producers, (ConsumerSettings("earliest", topics=tuple(names)),) * consumers)
+    every = Every(len(names) * max(workload.pause_milliseconds_max // 2 // producers, 1))
+    records, key = range(1, workload.micro_operations_max + 1), KEYS if workload.partitions > 1 else None
+    return Scenario(system, [Send(name, records, key, when=every) for name in names], checks=())

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.runs.known_runs import known_run
-from logproof.checkers.runs.known_switches import PARTS
-from logproof.checkers.simulation.world.faults import EVENTS
+from logproof.checkers.simulator.bugs import PARTS
+from logproof.checkers.simulator.options import EVENTS
+from logproof.checkers.simulator.saved.file import known_run
 from logproof.cli.simulate import mutants
 from logproof.cli.simulate.arguments import GROUP_MUTANTS
 from logproof.cli.simulate.mutants import Found, sources
@@ -27,7 +27,7 @@ def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() ->
 
 @pytest.mark.slow
 def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mutants, "mutants_of", lambda _: (EASY,))
+    monkeypatch.setattr(mutants, "bug_names", lambda _: (EASY,))
     code, measured = logproof_json("simulate", "groups", "--mutant", "all", "--seeds", RUNS)
     (found,) = (Found(**one) for one in measured["found"])
     assert (code, measured["missed"]) == (0, [])
@@ -37,7 +37,7 @@ def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_bugs_that_no_run_shows_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mutants, "mutants_of", lambda _: (EASY,))
+    monkeypatch.setattr(mutants, "bug_names", lambda _: (EASY,))
     code, lines = logproof("simulate", "groups", "--mutant", "all", "--events", 1)
     assert (code, lines[-1]) == (1, f"nothing is wrong in 1 run with {EASY}")
 

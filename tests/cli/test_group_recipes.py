@@ -64,7 +64,6 @@ REFUSED = [
     ),
     (("--recipe", "rebalances"), "--recipe rebalances: did you mean rebalance?"),
     (("--set", "members=3"), "--set members=3: must be NAME=VALUE, with one of these names: topics"),
-    (("--recipe", "crashes", "--html", "page.html"), "--html: only recipes about consumer groups have this option"),
     (("--recipe", "protocols", "--html", "page.html"), "--html: the recipe `protocols` has no page"),
     (("--recipe", "rebalance", "--save", "run.json"), "--save: only specs, runs of the cluster"),
     (("--recipe", "rebalances", "--seeds", "3"), "--recipe rebalances: did you mean rebalance?"),

@@ -44,7 +44,7 @@ def test_recipes_are_listed_with_their_commands() -> None:
     code, found = logproof_json("recipes")
     assert code == 0
     assert {"acks-1", "acks-all", "unclean-election"} <= {recipe["name"] for recipe in found["record"]}
-    assert "messages take 1 to 10 ms" in found["simulate"]["none"]
+    assert "messages take 1 to 10 ms" in found["simulate"]["none"][0]
     _, lines = logproof("recipes", "acks-all")
     assert lines[0] == "acks-all: Does acks=all keep them?"
     assert "  --set acks=all" in lines

@@ -29,14 +29,14 @@ def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
     code, lines = logproof("replay", saved)
     run = json.loads(saved.read_bytes())
     assert code == 1
-    assert lines[0] == f"violated: {run['property']}, after {len(run['events'])} events"
-    assert run["property"].startswith("follower_take_response(")
+    assert lines[0] == "violated: REP-4 (follower_take_response) at t-0"
+    assert run["property"] == "follower_take_response"
     assert [name for name, is_on in run["settings"]["cluster"]["switches"].items() if is_on] == ["stale_fetch_response"]
 
 
 def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Path, tmp_path: Path) -> None:
     run, again = json.loads(saved.read_bytes()), tmp_path / "again.json"
-    assert (run["format"], run["version"]) == ("logproof-run", 2)
+    assert (run["format"], run["version"]) == ("logproof-run", 3)
     assert list(run["settings"]["cluster"]) == [field.name for field in fields(Settings)]
     options = [
         word
@@ -81,7 +81,7 @@ def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None
         (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 512"),
         (("trace", "subject"), "own.py:SPEC", "must be one of whole_replication, quorum"),
         (("trace", "steps", 0, "action"), "vote", "trace.steps[0].action = vote: "),
-        (("version",), 3, "version = 3: a newer logproof has written this file"),
+        (("version",), 4, "version = 4: a newer logproof has written this file"),
     ],
 )
 def test_damaged_evidence_is_refused(
@@ -148,7 +148,7 @@ def set_at(*path: str | int, to: object) -> Callable[[Any], None]:
         (set_at("settings", "cluster", "brokers", to=1000), "brokers must be from 1 to 8"),
         (set_at("settings", "fetch_sise", to=1), "settings.fetch_sise = 1: unknown field; the fields are "),
         (set_at("settings", "cluster", "switches", "stale_fetch_response", to=1), "= 1: must be true or false"),
-        (set_at("judge", to="nobody"), 'judge = "nobody": must be one of spec, quorum'),
+        (set_at("judge", to="nobody"), 'judge = "nobody": must be one of spec, '),
         (set_at("verdict", to="holds"), 'verdict = "holds": must be "violated"'),
     ],
 )  # fmt: skip

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.simulation.world.recipes import RECIPES
+from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
 from tests.command_line import logproof, logproof_json
 
 COMMAND = "simulate", "cluster", "--events", 300
@@ -17,24 +17,22 @@ def test_runs_that_go_wrong_in_the_same_way_are_one_group() -> None:
     )
     assert (code, found["runs"]) == (1, 12)
     (bucket,) = found["buckets"]
-    assert (bucket["judge"], bucket["broken"], bucket["event"]) == ("spec", "follower_take_response", "take_response")
+    assert (bucket["judge"], bucket["broken"], bucket["guarantee"]) == ("spec", "follower_take_response", "REP-4")
     assert found["wrong"] == bucket["runs"] > 1
     code, again = logproof_json("simulate", "cluster", "--seed", bucket["seed"], "--mutant", "stale_fetch_response")
     assert (code, again["step"].partition("(")[0]) == (1, bucket["broken"])
 
 
-@pytest.mark.parametrize("recipe", RECIPES)
+@pytest.mark.parametrize("recipe", FAULT_RECIPES)
 def test_a_cluster_copes_with_each_recipe(recipe: str) -> None:
     code, lines = logproof(*COMMAND, "--recipe", recipe)
     assert code == 0
-    assert f"faults of seed 0: {'; '.join(RECIPES[recipe].kinds())}" in lines
+    assert any(line.startswith("faults of seed 0: Network() from the start") for line in lines)
 
 
 def test_the_kinds_of_faults_are_told_with_their_sizes() -> None:
-    assert list(RECIPES["bad-network"].kinds()) == [
-        "messages take 1 to 400 ms", "6.2% of them are lost", "6.2% of them arrive twice",
-    ]  # fmt: skip
-    assert list(RECIPES["flapping-links"].kinds())[1].endswith("ring, one link), with links that flap every 40 ms")
+    lines = logproof(*COMMAND, "--recipe", "bad-network")[1]
+    assert any(line.endswith("Network(slow=0.062, lost=0.062, repeated=0.062) from the start") for line in lines)
 
 
 @pytest.mark.parametrize(

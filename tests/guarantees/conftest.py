@@ -9,21 +9,20 @@ from hypothesis.stateful import run_state_machine_as_test
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.evidence.model_checking import search_violation
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.runs.judged_run import Result
-from logproof.checkers.runs.known_runs import known_run
-from logproof.checkers.runs.known_switches import bugs_of
-from logproof.checkers.runs.saved import saved_run
-from logproof.checkers.runs.shrinking import shrink
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.saved import file as saved_run
+from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.story import tell_story
 from logproof.checkers.verdict import Violated
-from logproof.cli.simulate.run_report import explain
 from logproof.reports.counterexample import draw
+from logproof.reports.run_story import describe_violation, story_lines
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language.instance import at
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.message import message_look
 from logproof.testing.pytest_plugin import kept_file
 from logproof.testing.spec_assertion import explore_everything
-from tests.guarantees.machines import Violation
+from tests.guarantees.machines import Violated as RunViolated
 from tests.guarantees.mutants import find_mutant
 from tests.guarantees.plugin import SUPPORTS
 
@@ -71,8 +70,9 @@ def drive(request, mutant):
 
     def fail(small):
         file = kept_file(request, ".json")
-        saved_run.save(saved_run.saved_run_of(small), file)
-        story = "\n".join((small.wrong.problem, *explain(small, full=False)))
+        saved_run.save(small, file)
+        told = tell_story(small)
+        story = "\n".join((*describe_violation(told.violation), *story_lines(told, 200)))
         pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
 
     def run(machine):
@@ -84,12 +84,13 @@ def drive(request, mutant):
         bug, found = mutant and mutant.switch_of(machine), None
         try:
             run_state_machine_as_test(type(machine.__name__, (machine,), {"bugs": bugs_of(bug)}), settings=limits)
-        except Violation as violation:
+        except RunViolated as violation:
             found = violation.result
         if found is not None:
-            fail(shrink(found, effort=100_000))
-        if bug and (kept := known_run(bug)) and (wrong := saved_run.replay(kept)):
-            fail(Result(kept.plan, 0, wrong))
+            small = shrink(found.plan, found.violation, 100_000)
+            fail(small) if small else pytest.fail(str(found.violation), pytrace=False)
+        if bug and (kept := saved_run.known_run(bug)) and (failure := kept.replay()):
+            fail(failure)
         request.node.user_properties.append((SUPPORTS, True))
 
     return run

@@ -10,33 +10,25 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from logproof.checkers.runs import random_runs, transactions
-from logproof.checkers.runs.cluster import ClusterRun
-from logproof.checkers.runs.judged_run import live
-from logproof.checkers.runs.known_switches import NO_BUGS
-from logproof.checkers.runs.random_runs import Order, Shape
-from logproof.checkers.runs.users import Nobody
-from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulation.world.faults import FATES, Faults
-from logproof.checkers.simulation.world.links import NO_LINKS, both_ways
-from logproof.checkers.simulation.world.world import World
+from logproof.checkers.simulator.bugs import NO_BUGS
+from logproof.checkers.simulator.options import RunOptions, Size
+from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.model.client import events as clients
 from logproof.model.cluster import events
+from logproof.simulator import Isolate, Network, Pause, Role, Scenario, Simulation, Stop
 
 BROKERS = 3
-NETWORK = Faults(tuple(1 + fate % 5 for fate in range(FATES)), timeout_ms=40)
-EVENTS_AT_ONCE = 20
 brokers = st.integers(0, BROKERS - 1)
 durations_ms = st.sampled_from((20, 100, 400))
 choice = st.integers(0, 11)
 """Picks one of up to four things."""
 
 
-class Violation(AssertionError):
-    """A judge refuses a run."""
+class Violated(AssertionError):
+    """A check refuses a run."""
 
     def __init__(self, result):
-        super().__init__(result.wrong.problem)
+        super().__init__(str(result.violation))
         self.result = result
 
 
@@ -52,37 +44,35 @@ def pick(things, number):
 class ClusterMachine(RuleBasedStateMachine):
     """Producers and consumers on three brokers, which crash, pause, are cut off, and lead in turn."""
 
-    shape = Shape(topics=1, partitions=2, groups=0, brokers=BROKERS)
-    presets = ("cluster",)
+    size = Size(1, 2, 0, BROKERS, 0, 0)
+    profiles = ("cluster",)
     """The known bugs of these kinds of runs concern it."""
     bugs = NO_BUGS
     run = None
 
-    def draw_system(self, seed, choices):
-        return random_runs.draw_system(seed, choices, Order("cluster", self.bugs, shape=self.shape))
+    def draw_system(self, seed):
+        return draw_scenario(seed, RunOptions("cluster", self.bugs, size=self.size)).system
 
     @initialize(seed=st.integers(0, 999))
     def start(self, seed):
         """The seed draws the configuration."""
-        choices = choices_from_seed(seed)
-        self.run = ClusterRun(self.draw_system(seed, choices))
-        self.system, self.world = self.run.system, World(self.run, Nobody(), NETWORK, choices)
+        self.run = Simulation(Scenario(self.draw_system(seed), faults=[Network(5, timeout_ms=40)]), seed)
+        self.system = self.run.deployment
         self.let_time_pass(200)
 
-    def require_right(self, wrong):
-        if wrong is not None:
+    def require_right(self):
+        if self.run.violations:
             run, self.run = self.run, None
-            raise Violation(run.result(wrong))
+            raise Violated(run.result)
 
     def happen(self, event, duration_ms=10):
-        self.world.after(0, lambda: self.world.perform(event))
+        self.run.perform(event)
         self.let_time_pass(duration_ms)
 
     @rule(duration_ms=durations_ms)
     def let_time_pass(self, duration_ms):
-        end_ms = self.world.now + duration_ms
-        while self.world.now < end_ms:
-            self.require_right(live(self.run, self.world, EVENTS_AT_ONCE))
+        self.run.run_for(duration_ms)
+        self.require_right()
 
     @rule(producer=choice, count=st.integers(1, 6), key=st.integers(0, 5), duration_ms=st.sampled_from((5, 40)))
     def produce(self, producer, count, key, duration_ms):
@@ -92,54 +82,48 @@ class ClusterMachine(RuleBasedStateMachine):
     def elect(self, partition, leader):
         self.happen(events.Elect(pick(sorted(self.run.cluster.partitions), partition), leader))
 
-    @precondition(lambda self: self.run and self.world.now >= self.away_until_ms)
-    @rule(broker=brokers, duration_ms=durations_ms, is_pause=st.booleans())
-    def crash_or_pause(self, broker, duration_ms, is_pause):
-        self.take_away(broker, duration_ms, self.world.pause_node if is_pause else self.world.crash_node)
-
-    away_until_ms = 0
-
-    def take_away(self, node, duration_ms, fault):
-        """One node at a time. A broker comes back only once it is fenced."""
-        self.world.after(0, lambda: fault(node, duration_ms))
-        self.away_until_ms = self.world.now + duration_ms + 2 * self.run.settings.cluster.broker_session_timeout_ms
+    @precondition(lambda self: self.run and all(map(self.run.scheduler.is_running, range(BROKERS))))
+    @rule(broker=brokers, duration_ms=durations_ms, fault=st.sampled_from((Stop, Pause)))
+    def stop_or_pause(self, broker, duration_ms, fault):
+        self.run.apply(fault(broker, duration_ms))
         self.let_time_pass(10)
 
-    @rule(broker=brokers, from_clients=st.booleans())
-    def cut(self, broker, from_clients):
-        others = self.system.clients if from_clients else (*range(BROKERS), 100, 101, 102)
-        self.world.cut = both_ways((broker, other) for other in others if other != broker)
+    @rule(broker=brokers, others=st.sampled_from((Role.CLIENTS, (Role.BROKERS, Role.CONTROLLERS))))
+    def cut(self, broker, others):
+        self.run.end_faults()
+        self.run.apply(Isolate(broker, from_=others))
 
-    @precondition(lambda self: self.run and self.world.cut)
+    @precondition(lambda self: self.run and self.run.scheduler.cut)
     @rule()
-    def heal(self):
-        self.world.cut = NO_LINKS
+    def connect(self):
+        self.run.end_faults()
 
     def teardown(self):
         if self.run is not None:
-            self.require_right(self.run.finish(self.world)[0])
+            self.run.heal(loses_members=True)
+            self.require_right()
 
 
 class Replication(ClusterMachine):
     """One partition, so that each fault meets it. A broker may lose what it has not flushed."""
 
-    shape = Shape(topics=1, partitions=1, groups=0, brokers=BROKERS)
-    presets = ("replication", "controllers")
+    size = Size(1, 1, 0, BROKERS, 0, 0)
+    profiles = ("replication", "controllers")
 
     @rule(broker=brokers, loss=st.integers(1, 3))
     def restart_uncleanly(self, broker, loss):
-        self.world.perform(events.Fence(broker))
+        self.run.perform(events.Fence(broker))
         self.happen(events.Restart(broker, loss))
 
 
 class Offsets(ClusterMachine):
     """A group whose members commit with each poll."""
 
-    shape = Shape(topics=1, partitions=2, groups=1, brokers=BROKERS)
-    presets = ()
+    size = Size(1, 2, 1, BROKERS, 0, 0)
+    profiles = ()
 
-    def draw_system(self, seed, choices):
-        system = super().draw_system(seed, choices)
+    def draw_system(self, seed):
+        system = super().draw_system(seed)
         groups = tuple(replace(group, auto_commit_interval_ms=1) for group in system.cluster.groups)
         return replace(system, cluster=replace(system.cluster, groups=groups))
 
@@ -158,7 +142,7 @@ class Offsets(ClusterMachine):
 class Rebalancing(Offsets):
     """Members also leave, join, and take too long."""
 
-    presets = ("groups",)
+    profiles = ("groups",)
 
     @rule(member=choice, duration_ms=st.sampled_from((100, 400)))
     def leave_and_join(self, member, duration_ms):
@@ -172,10 +156,10 @@ class Rebalancing(Offsets):
 class Transactions(ClusterMachine):
     """Applications that consume, transform and produce, in either version."""
 
-    presets = ("transactions",)
+    profiles = ("transactions",)
 
-    def draw_system(self, seed, choices):
-        return transactions.draw_system(seed, choices, Order("transactions", self.bugs, shape=self.shape))
+    def draw_system(self, seed):
+        return draw_scenario(seed, RunOptions("transactions", self.bugs, size=Size(1, 2, 0, BROKERS, None, 0))).system
 
     @rule(processor=choice, event=st.sampled_from((clients.AbortTransaction, clients.RestartClient, clients.TakeOver)))
     def abort_crash_or_replace(self, processor, event):

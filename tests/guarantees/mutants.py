@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 
 from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations
-from logproof.checkers.runs.known_switches import PRESETS
+from logproof.checkers.simulator.bugs import PROFILES
 from logproof.specs.catalogue import all_specs, find_spec
 from logproof.specs.known_bugs import KNOWN_BUGS
 
@@ -21,7 +21,7 @@ class Mutant:
 
     def switch_of(self, machine):
         """The switch that a state machine would meet, or None."""
-        return next((name for name in self.switches if PRESETS[name] in machine.presets), None)
+        return next((name for name in self.switches if PROFILES[name] in machine.profiles), None)
 
     def violations_of(self, check):
         """Those that a check of a fixed spec would meet."""
@@ -48,9 +48,9 @@ def find_mutant(name):
         raise pytest.UsageError(f"--mutant {name}: no test shows it. {bug.reason_not_shown}")
     found = [one for one in every if ((one.spec, one.variant) in bug.demonstrated_by if bug else one.variant == name)]
     names = [shown for _, shown in (*bug.demonstrated_by, *bug.simulated_by)] if bug else [name]
-    switches = tuple(name for name in names if name in PRESETS)
+    switches = tuple(name for name in names if name in PROFILES)
     if not found and not switches:
-        near = get_close_matches(name, sorted({one.variant for one in every} | set(PRESETS)))
+        near = get_close_matches(name, sorted({one.variant for one in every} | set(PROFILES)))
         hint = f"did you mean {', '.join(near)}?" if near else "`logproof bugs` lists their ids"
         raise pytest.UsageError(f"--mutant {name}: there is no such known bug; {hint}")
     return Mutant(tuple(found), switches)

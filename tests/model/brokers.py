@@ -2,10 +2,8 @@
 
 from itertools import count
 
-from logproof.checkers.runs.users import Nobody
 from logproof.checkers.simulation.choices import first_alternatives
-from logproof.checkers.simulation.world.faults import without_faults
-from logproof.checkers.simulation.world.world import World
+from logproof.checkers.simulator.scheduler import Scheduler
 from logproof.model.cluster.events import Elect
 from logproof.model.cluster.settings import Settings
 from logproof.model.deployment import OUTSIDE, Deployment, System
@@ -25,16 +23,16 @@ class Brokers:
         described = System(Settings(replica_fetch_wait_max_ms=20, fetch_size=8, **patient | settings))
         self.system = Deployment(described, None, *filter(None, [storage]))
         self.cluster, self.numbers = self.system.cluster, count()
-        self.world = World(self.system, Nobody(), without_faults(), first_alternatives())
+        self.scheduler = Scheduler(first_alternatives())
+        self.scheduler.shell = self.system
         self.wait(60)
 
     def wait(self, duration_ms):
-        until = self.world.now + duration_ms
-        while self.world.now < until:
-            self.world.run(len(self.world.plan) + 1)
+        self.scheduler.schedule_effects()
+        self.scheduler.run(until_ms=self.scheduler.now + duration_ms)
 
     def happen(self, event):
-        assert self.world.perform(event), event
+        assert self.scheduler.perform(event), event
         self.wait(60)
 
     def elect(self, partition, leader):
@@ -42,14 +40,14 @@ class Brokers:
 
     def cut(self, *links):
         """Lose all messages from some senders to some receivers, and no others."""
-        self.world.cut = frozenset(links)
+        self.scheduler.cut = frozenset(links)
 
     def send(self, request, broker=0):
         """Returns a function that gives the response, or None while there is none."""
         request_id = RequestId(OUTSIDE, next(self.numbers))
-        self.cluster.handle(broker, request_id, request, self.world.now)
+        self.cluster.handle(broker, request_id, request, self.scheduler.now)
         self.system.send_answers()
-        self.world.schedule_effects()
+        self.scheduler.schedule_effects()
         return lambda: next((it.response for it in self.system.answers if it.request_id == request_id), None)
 
     def ask(self, request, broker=0):
@@ -59,7 +57,7 @@ class Brokers:
         return response()
 
     def batch(self, records=1, **fields):
-        return encode(Batch(0, [Record(n, self.world.now, b"k", b"v") for n in range(records)], **fields))
+        return encode(Batch(0, [Record(n, self.scheduler.now, b"k", b"v") for n in range(records)], **fields))
 
     def produce(self, records=1, broker=0, **fields):
         """The result of a batch with acks=all for the first partition, or None."""

@@ -15,7 +15,7 @@ from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
-from logproof.checkers.runs.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Configuration, cut_off
+from logproof.checkers.simulator.scenarios.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Configuration, cut_off
 from logproof.model.theory.cap import Operation, Replicas, Run, every_run, steps
 
 STATES, VALUES = range(2), range(2)

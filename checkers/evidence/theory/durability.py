@@ -11,7 +11,7 @@ from scipy.stats import t as student
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
-from logproof.checkers.runs.experiments.failing_brokers import observe
+from logproof.checkers.simulator.scenarios.experiments.failing_brokers import observe
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast
 

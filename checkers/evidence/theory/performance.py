@@ -10,13 +10,13 @@ import numpy as np
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
-from logproof.checkers.runs.experiments.timing import (
+from logproof.checkers.simulation.choices import Choices, choices_from_seed
+from logproof.checkers.simulator.scenarios.experiments.timing import (
     measure_consumer,
     measure_latencies,
     measure_producer,
     producer_settings,
 )
-from logproof.checkers.simulation.choices import Choices, choices_from_seed
 from logproof.model.protocol import ACKS_ALL
 from logproof.model.theory.performance import (
     Hardware,

@@ -15,14 +15,11 @@ from scipy.stats import t as student
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
-from logproof.checkers.runs.known_switches import NO_BUGS
-from logproof.checkers.runs.random_runs import draw_clients
-from logproof.checkers.runs.users import ClusterUsers
 from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulation.world.faults import NEVER, draw_faults
-from logproof.checkers.simulation.world.world import World
+from logproof.checkers.simulator.faults.nodes import JumpClock
+from logproof.checkers.simulator.profiles import draw_recording
+from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.applications import Delivered, Sent
-from logproof.model.cluster.settings import Settings
 from logproof.model.deployment import Deployment
 from logproof.model.theory.queueing import Queue, Visit, customer_time, md1, mg1, mm1k, mmc, serve, tandem, time_spent
 
@@ -97,16 +94,16 @@ def little_law_holds_in_the_cluster() -> TrialResult:
     """
     records = 0
     for seed in range(RUNS):
-        choices = choices_from_seed(seed)
-        cluster = Deployment(draw_clients(choices, Settings(), NO_BUGS, acks=-1))
-        faults = replace(draw_faults(choices), jump_interval_ms=NEVER)
-        world = World(cluster, ClusterUsers(cluster, choices), faults, choices)
-        area = before = 0
-        while len(world.plan) < EVENTS:
+        scenario = draw_recording(seed)
+        simulation = Simulation(
+            replace(scenario, faults=[it for it in scenario.faults if not isinstance(it, JumpClock)]), seed
+        )
+        cluster, area, before = simulation.deployment, 0, 0
+        while len(simulation.events) < EVENTS:
             pending = sum(node.pending for node in cluster.senders)
-            world.run(len(world.plan) + 1)
-            area, before = area + pending * (world.now - before), world.now
-        spent = waiting_time(cluster, world.now)
+            simulation.run_events(1)
+            area, before = area + pending * (simulation.now - before), simulation.now
+        spent = waiting_time(cluster, simulation.now)
         if area != spent:
             return TrialResult("", f"seed {seed}: {area} records times ms, but {spent} ms were spent")
         records += cluster.applications.tickets

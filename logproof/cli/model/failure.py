@@ -5,28 +5,25 @@ from __future__ import annotations
 import json
 from argparse import Namespace
 
-from logproof.checkers.audit.settings.failures import SCRIPTS, Outcome, Run
 from logproof.checkers.audit.settings.risks import Producer, Setup
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.history.formats.json_lines_writer import line_of
-from logproof.checkers.runs.judges.client_history import events_of
+from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureRun, Outcome
 from logproof.checkers.verdict import EXIT_CODES, UserError, VerdictName
 from logproof.reports.settings_audit import describe_producer
 
-REPLICAS_MAX, SHOWN, NANOSECONDS_PER_MS = 100, 8, 1_000_000
+REPLICAS_MAX, SHOWN = 100, 8
 
 
 def run(arguments: Namespace) -> int:
     """Returns 1 if acknowledged messages were lost, repeated or reordered."""
     refuse_unwritable(arguments.out)
     setup = setup_of(arguments)
-    cluster = Run(setup)
+    cluster = FailureRun(setup)
     SCRIPTS[arguments.name](cluster)
     outcome = cluster.finish()
     verdict: VerdictName = "violated" if any(outcome.harmed.values()) else "holds"
     if arguments.out is not None:
-        events = enumerate(events_of(cluster.system.seen))
-        write_atomically(arguments.out, b"".join(line_of(it, n, ms * NANOSECONDS_PER_MS) for n, (ms, it) in events))
+        write_atomically(arguments.out, cluster.simulation.recorder.as_lines())
     if arguments.json:
         story = [{"ms": ms, "text": text} for ms, text in cluster.story]
         print(json.dumps({"verdict": verdict, "acknowledged": outcome.acknowledged, **outcome.harmed, "story": story}))

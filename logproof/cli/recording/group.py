@@ -9,12 +9,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.runs.known_switches import PARTS, bugs_of
-from logproof.checkers.runs.scenarios.group_recording import GroupRecording, GroupWorkload, record_group
-from logproof.checkers.runs.scenarios.planned_faults import PlannedFault
-from logproof.checkers.runs.scenarios.questions import PROTOCOLS, Settings
+from logproof.checkers.simulator.bugs import PARTS, bugs_of
+from logproof.checkers.simulator.scenarios.questions import PROTOCOLS, Settings
+from logproof.checkers.simulator.scenarios.recording import Recording
 from logproof.checkers.verdict import UserError
 from logproof.cli.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
+from logproof.systems.workload.simulated import PlannedFault, record_group
 
 GROUP_MUTANTS: Final = tuple(name for name, part in PARTS.items() if part == "group")
 POLLS_PER_CRASH: Final = 50
@@ -27,7 +27,7 @@ def asks_for_group(given: Mapping[str, str]) -> bool:
     return not given.keys().isdisjoint(NAMES) or given.get("mutant") in GROUP_MUTANTS
 
 
-def record_requested_group(given: Mapping[str, str], operations: int, seed: int) -> GroupRecording:
+def record_requested_group(given: Mapping[str, str], operations: int, seed: int) -> Recording:
     """Record the history of a group in which so many polls return records. Raises UserError for a wrong setting."""
     texts = [f"{name}={value}" for name, value in given.items() if name != "mutant"]
     if PROTOCOL not in given and STRATEGY not in given:
@@ -38,10 +38,12 @@ def record_requested_group(given: Mapping[str, str], operations: int, seed: int)
             raise UserError(f"--set mutant={given['mutant']}: for a group, choose from {', '.join(GROUP_MUTANTS)}")
         settings = replace(settings, switches=bugs_of(given["mutant"]).group)
     faults = PlannedFault("kill", operations // 3, FAULT_MS), PlannedFault("pause", 2 * operations // 3, FAULT_MS)
-    return record_group(GroupWorkload(settings, operations, operations // POLLS_PER_CRASH, faults), seed)
+    return record_group(settings, seed, (operations, operations // POLLS_PER_CRASH), faults)
 
 
-def describe_group(settings: Settings) -> Iterator[str]:
+def describe_group(recorded: Recording) -> Iterator[str]:
     """What the group is like."""
+    (settings,) = recorded.system.cluster.groups
+    assert isinstance(settings, Settings)
     yield f"  a consumer group: {PROTOCOLS[settings.protocol]}, assignor={settings.assignor.removeprefix('server-')}"
     yield f"  members={settings.members}, partitions={settings.partitions}"

@@ -9,19 +9,19 @@ from __future__ import annotations
 
 from argparse import Namespace
 from collections import Counter
-from collections.abc import Iterator, Mapping
-from dataclasses import fields, replace
+from collections.abc import Mapping
+from dataclasses import fields
 from typing import Final, cast
 
 from logproof.checkers.clock import now
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.history.formats.json_lines_writer import Event, line_of
+from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
-from logproof.checkers.runs.known_switches import Bugs, bugs_of, mutants_of
-from logproof.checkers.runs.scenarios.group_recording import GroupRecording
-from logproof.checkers.runs.scenarios.planned_faults import KINDS
-from logproof.checkers.runs.scenarios.recording import ClientRecording, record_clients
+from logproof.checkers.simulator.bugs import Bugs, bug_names, bugs_of
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.profiles import draw_recording
+from logproof.checkers.simulator.scenarios import recording
 from logproof.checkers.verdict import UserError
 from logproof.cli.group_settings import NAMES
 from logproof.cli.recording import SIMULATION
@@ -37,7 +37,6 @@ from logproof.systems.workload.settings import draw_workload
 from logproof.systems.workload.simulated import record_workload
 
 ACKS: Final = {"0": 0, "1": 1, "all": ACKS_ALL}
-NANOSECONDS_PER_MS: Final = 1_000_000
 WORKLOAD: Final = "workload"
 NO_CLIENTS: Final = (FAULTS, WORKLOAD)
 """The processes that only note something."""
@@ -53,15 +52,19 @@ def record_simulation(arguments: Namespace, given: dict[str, str]) -> tuple[Reco
     if asks_for_group(given):
         started = now()
         group = record_requested_group(given, arguments.operations, arguments.seed)
-        write_atomically(arguments.out, b"".join(lines_of(group)))
-        return figures_of(group, now() - started), list(describe_group(group.settings))
+        write_atomically(arguments.out, group.recorder.as_lines())
+        return figures_of(group, now() - started), list(describe_group(group))
     unknown = sorted(set(given) - {"acks", "mutant"})
     if unknown:
         names = f"acks and mutant, and for a consumer group {', '.join(NAMES)}"
         raise UserError(f"--set {unknown[0]}={given[unknown[0]]}: the simulated cluster has only {names}")
     bugs, acks, started = requested_bugs(given), requested_acks(given), now()
-    recorded = record_clients(arguments.seed, arguments.operations, bugs, acks)
-    write_atomically(arguments.out, b"".join(lines_of(recorded)))
+    recorded = recording.record(
+        draw_recording(arguments.seed, bugs, acks),
+        arguments.seed,
+        lambda run: recording.count_operations(run) >= arguments.operations,
+    )
+    write_atomically(arguments.out, recorded.recorder.as_lines())
     return figures_of(recorded, now() - started), configuration_of(recorded)
 
 
@@ -75,23 +78,23 @@ def record_recipe(arguments: Namespace, given: Mapping[str, object]) -> Recordin
     """Record the workload of a recipe, and print the faults. `given` are its settings."""
     refuse_options(arguments)
     refuse_unwritable(arguments.out)
-    workload, started = draw_workload(arguments.seed, arguments.operations, given, tuple(KINDS)), now()
+    workload, started = draw_workload(arguments.seed, arguments.operations, given, tuple(recording.FAULTS)), now()
     recorded = record_workload(workload, arguments.seed, find_recipe(arguments.recipe).mutant)
     if not arguments.json:
-        for now_ms, event in recorded.events:
+        for now_ms, event in recorded.recorder.events():
             if event.process == FAULTS and event.function != FAULT_BEGINS:
                 print(f"after {now_ms / 1000:.1f} s: {event.value}")
     settings = cast("Json", {"system": SIMULATION} | workload.as_json())
-    events = ((0, Event("info", WORKLOAD, WORKLOAD, settings)), *recorded.events)
-    write_atomically(arguments.out, b"".join(lines_of(replace(recorded, events=events))))
+    header = -1, 0, Event("info", WORKLOAD, WORKLOAD, settings)
+    write_atomically(arguments.out, Recorder((header, *recorded.recorder.entries)).as_lines())
     return figures_of(recorded, now() - started)
 
 
 def requested_bugs(given: dict[str, str]) -> Bugs:
     """The bug that --set mutant=NAME gives the cluster."""
-    if given.get("mutant") not in (None, *mutants_of("cluster")):
+    if given.get("mutant") not in (None, *bug_names("cluster")):
         raise UserError(
-            f"--set mutant={given['mutant']}: choose from {', '.join((*mutants_of('cluster'), *GROUP_MUTANTS))}"
+            f"--set mutant={given['mutant']}: choose from {', '.join((*bug_names('cluster'), *GROUP_MUTANTS))}"
         )
     return bugs_of(given.get("mutant"))
 
@@ -104,14 +107,9 @@ def requested_acks(given: dict[str, str]) -> int:
     return ACKS[acks]
 
 
-def lines_of(recorded: ClientRecording | GroupRecording) -> Iterator[bytes]:
-    """The events as lines of JSON."""
-    return (line_of(event, index, now_ms * NANOSECONDS_PER_MS) for index, (now_ms, event) in enumerate(recorded.events))
-
-
-def figures_of(recorded: ClientRecording | GroupRecording, seconds: float) -> Recording:
+def figures_of(recorded: recording.Recording, seconds: float) -> Recording:
     """The figures of a recording, as for other systems."""
-    events = [event for _, event in recorded.events]
+    events = [event for _, event in recorded.recorder.events()]
     noted = [event for event in events if event.process == FAULTS]
     return Recording(
         events=len(events),
@@ -125,7 +123,7 @@ def figures_of(recorded: ClientRecording | GroupRecording, seconds: float) -> Re
     )
 
 
-def configuration_of(recorded: ClientRecording) -> list[str]:
+def configuration_of(recorded: recording.Recording) -> list[str]:
     """What was drawn from the seed."""
     clients = recorded.system
     parts: dict[str, Settings | ProducerSettings | ConsumerSettings] = {

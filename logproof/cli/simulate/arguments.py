@@ -8,14 +8,14 @@ from __future__ import annotations
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
-from logproof.checkers.runs.known_switches import mutants_of
-from logproof.checkers.simulation.world.faults import EVENTS
-from logproof.checkers.simulation.world.recipes import RECIPES
+from logproof.checkers.simulator.bugs import bug_names
+from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.options import EVENTS, SHRINK_BUDGET
 from logproof.checkers.verdict import UserError
 
-GROUP_MUTANTS = mutants_of("groups")
-CONTROLLER_MUTANTS = mutants_of("controllers")
-MUTANTS = mutants_of("replication", "cluster", "controllers", "transactions", "share_groups")
+GROUP_MUTANTS = bug_names("groups")
+CONTROLLER_MUTANTS = bug_names("controllers")
+MUTANTS = bug_names("replication", "cluster", "controllers", "transactions", "share_groups")
 ALL = "all"
 """In place of a bug: compare what the judges find of each bug of the replication."""
 
@@ -28,12 +28,16 @@ def add_cluster(parser: ArgumentParser) -> None:
     group.add_argument(
         "--recipe", metavar="NAME",
         help="answer a question about consumer groups, such as member-pauses (see `logproof recipes`); or, instead "
-        f"of the faults that each seed draws, have one kind: {', '.join(RECIPES)}",
+        f"of the faults that each seed draws, have one kind: {', '.join(FAULT_RECIPES)}",
     )  # fmt: skip
-    group.add_argument("--html", type=Path, metavar="FILE", help="also draw a recipe about consumer groups as a page")
+    group.add_argument("--html", type=Path, metavar="FILE", help="also draw a failing run or a recipe as a page")
     group.add_argument("--workers", type=int, default=1, metavar="N", help="share the seeds out to N processes (1)")
     group.add_argument("--executor", metavar="dask://HOST:PORT", help="share the seeds out to a Dask cluster")
     group.add_argument("--events", type=int, default=EVENTS, metavar="N", help=f"events of a run ({EVENTS})")
+    group.add_argument(
+        "--shrink-budget", type=int, default=SHRINK_BUDGET, metavar="N",
+        help=f"perform about N events to shrink a failing run; 0 leaves it as it is ({SHRINK_BUDGET})",
+    )  # fmt: skip
     group.add_argument(
         "--mutant", metavar="NAME",
         help=f"give the cluster a known bug, or compare the judges with {ALL}: {', '.join(MUTANTS)}; "

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final
 
-from logproof.checkers.runs.scenarios.course import Course, Window, cost_of
-from logproof.checkers.runs.scenarios.questions import SECOND, name_of
-from logproof.checkers.runs.scenarios.readers import Stretch
+from logproof.checkers.simulator.scenarios.course import Course, Window, cost_of
+from logproof.checkers.simulator.scenarios.questions import SECOND, name_of
+from logproof.checkers.simulator.scenarios.readers import Stretch
 from logproof.model.events import CLIENT
 from logproof.reports.counterexample import Look
 
@@ -75,8 +75,8 @@ def axis(course: Course, window: Window, columns: int) -> Iterator[str]:
         return min(int((at_ms - window.start) / per_column), columns - 1)
 
     marks, labels = [" "] * columns, [" "] * (columns + TICK_ROOM)
-    for number, happening in enumerate(course.happenings, 1):
-        marks[column_of(happening.at_ms)] = str(number % 10)
+    for number, disturbance in enumerate(course.disturbances, 1):
+        marks[column_of(disturbance.at_ms)] = str(number % 10)
     for at_ms in window.ticks(columns // TICK_ROOM):
         text = f"{(at_ms - window.zero) // SECOND} s"
         labels[column_of(at_ms) : column_of(at_ms) + len(text)] = text
@@ -84,10 +84,10 @@ def axis(course: Course, window: Window, columns: int) -> Iterator[str]:
     yield "".join(labels).rstrip()
 
 
-def happenings_of(course: Course) -> Iterator[str]:
+def disturbances_of(course: Course) -> Iterator[str]:
     """What happens when, with the numbers that the drawings have."""
-    for number, happening in enumerate(course.happenings, 1):
-        yield f"  {number}  at {(happening.at_ms - course.start_ms) // SECOND} s: {happening.text}"
+    for number, disturbance in enumerate(course.disturbances, 1):
+        yield f"  {number}  at {(disturbance.at_ms - course.start_ms) // SECOND} s: {disturbance.text}"
 
 
 def legend() -> Iterator[str]:

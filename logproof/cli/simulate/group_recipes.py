@@ -15,12 +15,19 @@ from textwrap import wrap
 from typing import Final
 
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.runs.scenarios.course import Cost, Course, cost_of, window_of
-from logproof.checkers.runs.scenarios.questions import COMPARISON, PROTOCOLS, QUESTIONS, SCENARIOS, SECOND, Scenario
-from logproof.checkers.runs.scenarios.rebalances import play
+from logproof.checkers.simulator.scenarios.course import Cost, Course, cost_of, window_of
+from logproof.checkers.simulator.scenarios.questions import (
+    COMPARISON,
+    PROTOCOLS,
+    QUESTIONS,
+    SCENARIOS,
+    SECOND,
+    Question,
+)
+from logproof.checkers.simulator.scenarios.rebalances import play
 from logproof.checkers.verdict import UserError
 from logproof.cli.group_settings import settings_of
-from logproof.cli.simulate.group_drawing import LETTERS, draw, happenings_of, legend
+from logproof.cli.simulate.group_drawing import LETTERS, disturbances_of, draw, legend
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
 from logproof.reports.text_table import Row, lines_of, widths_of
@@ -54,10 +61,10 @@ def run(arguments: Namespace) -> int:
     return 0
 
 
-def lines(scenario: Scenario, courses: Sequence[Course], rows: Sequence[Sequence[str]]) -> Iterator[str]:
+def lines(scenario: Question, courses: Sequence[Course], rows: Sequence[Sequence[str]]) -> Iterator[str]:
     """What the command prints for people."""
     look, window = terminal_look(), window_of(courses)
-    yield from (scenario.question, *wrap(scenario.answer, look.width), "", *happenings_of(courses[0]), "")
+    yield from (scenario.question, *wrap(scenario.answer, look.width), "", *disturbances_of(courses[0]), "")
     if courses[0].settings.members <= LETTERS:
         for course in courses:
             yield from (f"{course.protocol} ({course.assignor})", *draw(course, window, look), "")

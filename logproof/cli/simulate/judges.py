@@ -10,8 +10,8 @@ from argparse import Namespace
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs.known_switches import mutants_of
-from logproof.checkers.runs.schedules.judges import compare_judges
+from logproof.checkers.simulator.bugs import bug_names
+from logproof.checkers.simulator.scenarios.schedules.judges import compare_judges
 from logproof.cli.simulate.schedules import WIDTH, judge_counterexamples
 from logproof.model.cluster.switches import Switches
 from logproof.reports.text_table import Row, lines_of, widths_of
@@ -22,7 +22,7 @@ NOTHING = "nothing"
 def run(arguments: Namespace) -> int:
     """Print the table. Returns 1 if some bug is found by neither judge."""
     seeds = range(arguments.seed, arguments.seed + arguments.seeds)
-    rows = [judge_mutant(mutant, seeds) for mutant in mutants_of("replication")]
+    rows = [judge_mutant(mutant, seeds) for mutant in bug_names("replication")]
     if arguments.json:
         print(json.dumps([dict(zip(("mutant", "spec", "clients"), row, strict=True)) for row in rows]))
     else:

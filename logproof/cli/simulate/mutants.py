@@ -16,9 +16,10 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs.known_switches import NO_BUGS, PARTS, PRESETS, bugs_of, mutants_of
-from logproof.checkers.runs.random_runs import Order, simulate
-from logproof.checkers.runs.shrinking import shrink
+from logproof.checkers.simulator.bugs import NO_BUGS, PARTS, PROFILES, bug_names, bugs_of
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import simulate
+from logproof.checkers.simulator.shrink import shrink
 from logproof.cli.simulate.shared_seeds import share_out
 from logproof.reports.text_table import Row, lines_of
 
@@ -52,8 +53,13 @@ class Found(NamedTuple):
 
 def run(arguments: Namespace) -> int:
     """Print a row for each bug as soon as it is found. Returns 1 if some bug is not found."""
-    look = partial(find, seeds=range(arguments.seed, arguments.seed + arguments.seeds), events=arguments.events)
-    mutants = mutants_of(arguments.subject)
+    look = partial(
+        find,
+        seeds=range(arguments.seed, arguments.seed + arguments.seeds),
+        events=arguments.events,
+        budget=arguments.shrink_budget,
+    )
+    mutants = bug_names(arguments.subject)
     known, missed = list[Found](), list[str]()
     if not arguments.json:
         print(*lines_for(), sep="\n", flush=True)
@@ -77,17 +83,14 @@ def lines_for(*cells: object) -> list[str]:
     return lines_of(rows, WIDTHS, [str] * len(HEADINGS))[2 if cells else 0 :]
 
 
-def find(mutant: str, seeds: Sequence[int], events: int) -> Found | None:
+def find(mutant: str, seeds: Sequence[int], events: int, budget: int) -> Found | None:
     """Run a system with a known bug until a judge finds something. None if all runs are right."""
     for number, seed in enumerate(seeds, 1):
-        result = simulate(seed, Order(PRESETS[mutant], bugs_of(mutant), events))
-        if result.wrong is not None:
-            small = shrink(result)
-            wrong = small.wrong or result.wrong
-            what = wrong.step.partition("(")[0] or wrong.problem.partition(",")[0].partition(":")[0]
-            return Found(
-                mutant, sources(PARTS[mutant]).get(mutant, ""), JUDGES[wrong.judge], number, len(small.plan), what
-            )
+        result = simulate(seed, RunOptions(PROFILES[mutant], bugs_of(mutant), events)).result
+        if (violation := result.violation) is not None and result.plan is not None:
+            small = shrink(result.plan, violation, budget)
+            published, count = sources(PARTS[mutant]).get(mutant, ""), len(result.plan if small is None else small.plan)
+            return Found(mutant, published, JUDGES[violation.check], number, count, violation.property)
     return None
 
 

@@ -1,91 +1,70 @@
-"""What the commands print about runs of a simulated system: how much was judged, and what is wrong."""
+"""What the commands print and write about a failing run: the verdict at once, and then the story of the shrunk run."""
 
 from __future__ import annotations
 
 import json
+import sys
 from argparse import Namespace
-from collections import Counter
-from collections.abc import Iterator, Sequence
 
+from logproof.checkers.counterexample.itf import to_itf
+from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs.judged_run import Result
-from logproof.checkers.runs.judges.convergence import IDLE
-from logproof.checkers.runs.saved.saved_events import event_as_json
-from logproof.checkers.runs.shrinking import repeat
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.reproduce import Failure
+from logproof.checkers.simulator.saved.file import Origin, save
+from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.story import Story, tell_story
 from logproof.checkers.verdict import UserError, Violated
-from logproof.model.events import TimedEvent
+from logproof.checkers.violation import Violation
 from logproof.reports.counterexample import draw, terminal_look
+from logproof.reports.progress import text_progress
+from logproof.reports.run_story import describe_violation, lay_out_story, story_lines
+
+TOLD_MAX = 200
+"""Of a longer run, only so many of the last events are printed, unless all are asked for."""
 
 
-def totals(results: Sequence[Result], system: str, judges: str, seconds: float) -> Iterator[str]:
-    """How much was run and judged, in two lines."""
-    events, steps = sum(len(result.plan) for result in results), sum(result.steps for result in results)
-    counts = f"{quantity(events, 'event')}, {quantity(steps, 'step')} of the spec"
-    yield f"{quantity(len(results), 'run')} of {system}, {counts}"
-    yield f"{seconds:.2f} s, {events / max(seconds, 1e-9):,.0f} events/s, judged by {judges}"
+def report_violation(plan: Plan, violation: Violation, arguments: Namespace, origin: Origin | None = None) -> Plan:
+    """Print a violation, shrink its run, and tell and save that. Returns the shrunk plan."""
+    if not arguments.json:
+        print(*describe_violation(violation), f"  after {quantity(violation.event, 'event')}", sep="\n", flush=True)
+    with text_progress() as (tell, _):
+        small = shrink(
+            plan, violation, arguments.shrink_budget,
+            lambda steps, used: tell(f"shrinking: {quantity(steps, 'event')} left, {used:.0%} of --shrink-budget used"),
+        )  # fmt: skip
+    if small is None:
+        print("its events alone do not show it, so there is no story and nothing is saved", file=sys.stderr)
+        return plan
+    story = tell_story(small)
+    if not arguments.json:
+        print("", *story_lines(story, None if arguments.full else TOLD_MAX), sep="\n")
+        print(*describe_violation(story.violation, is_brief=True), sep="\n")
+    if arguments.save is not None:
+        save(small, arguments.save, origin)
+        print(f"saved; to replay it: logproof replay {arguments.save}", file=sys.stderr)
+    command = f"logproof simulate {arguments.subject} --seed {origin.seed}" if origin else "logproof replay FILE"
+    write_drawings(small, story, arguments, f"logproof replay {arguments.save}" if arguments.save else command)
+    return small.plan
 
 
-def so_far(arguments: Namespace, results: Sequence[Result], seconds: float) -> str:
-    """What is known when Ctrl-C ends the command."""
-    if arguments.json:
-        events, steps = sum(len(result.plan) for result in results), sum(result.steps for result in results)
-        return json.dumps({"verdict": "unknown", "runs": len(results), "events": events, "steps": steps})
-    wrong = sum(result.wrong is not None for result in results)
-    done = f"{quantity(len(results), 'run')} of {arguments.seeds:,} in {seconds:.0f} s, from seed {arguments.seed} on"
-    return f"interrupted: {done}; {wrong or 'none'} of them went wrong"
+def write_drawings(failure: Failure, story: Story, arguments: Namespace, command: str) -> None:
+    """Write the files that the user asks for. With --full, also print the trace of the spec that refuses a step."""
+    judge, asked = failure.simulation.judge_of(failure.violation), vars(arguments)
+    if arguments.html or asked.get("svg"):
+        from logproof.reports.pages.run_page import run_page, title_of  # noqa: PLC0415 - few need pages
+        from logproof.reports.pages.space_time_svg import as_svg  # noqa: PLC0415
 
-
-def refuse_idle(arguments: Namespace, results: Sequence[Result]) -> None:
-    """Raise UserError if nothing has happened that a spec could judge. Such runs say nothing."""
-    if not any(result.wrong or (result.steps and result.excuse != IDLE) for result in results):
-        raise UserError(f"--events {arguments.events}: too few, since {IDLE}; try 1000")
-
-
-def excuses(results: Sequence[Result]) -> Iterator[str]:
-    """Why some runs could not converge, or were not judged by specs to their end."""
-    for excuse, count in Counter(result.excuse for result in results if result.excuse).items():
-        yield f"{quantity(count, 'run')} could not converge: {excuse}"
-    for reason, count in Counter(reason for result in results for reason in result.unjudged).items():
-        yield f"in {quantity(count, 'run')}, a part was not judged by its spec from here on: {reason}"
-
-
-def enough(events: Sequence[TimedEvent]) -> str:
-    """The events that suffice for a failure."""
-    verb = "suffices" if len(events) == 1 else "suffice"
-    return f"{quantity(len(events), 'event')} {verb}: {'; '.join(map(describe, events))}"
-
-
-def explain(small: Result, *, full: bool) -> Iterator[str]:
-    """The events of a shrunk run, and a drawing of it as a trace of the spec that judges it."""
-    wrong = small.wrong
-    assert wrong is not None
-    yield enough(small.plan.events)
-    if wrong.step:
-        instance, trace = repeat(small.plan).explain()
-        yield ""
-        yield draw(instance, Violated(wrong.step, trace, wrong.problem), terminal_look(full=full))
-
-
-def describe(event: TimedEvent) -> str:
-    """An event as people read it."""
-    return str(event[0])
-
-
-def as_json(arguments: Namespace, results: Sequence[Result], small: Result | None) -> dict[str, object]:
-    """The object that --json prints."""
-    last = results[-1]
-    wrong = last.wrong
-    return {
-        "verdict": "violated" if wrong else "holds",
-        "seeds": [arguments.seed, arguments.seed + len(results) - 1],
-        "events": sum(len(result.plan) for result in results),
-        "steps": sum(result.steps for result in results),
-        "mutant": arguments.mutant,
-        "judge": wrong.judge if wrong else None,
-        "step": wrong.step if wrong else None,
-        "problem": wrong.problem if wrong else None,
-        "event": wrong.events if wrong else None,
-        "shrunk": [event_as_json(*event) for event in small.plan.events] if small else None,
-        "not_judged_to_the_end": sum(bool(result.unjudged) for result in results),
-        "not_converged": sum(bool(result.excuse) for result in results),
-    }
+        if arguments.html:
+            write_atomically(arguments.html, run_page(story, command).encode())
+        if asked.get("svg"):
+            write_atomically(arguments.svg, as_svg(lay_out_story(story), title_of(story)).encode())
+    if asked.get("itf") and judge is None:
+        raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
+    if judge is not None and (asked.get("itf") or arguments.full):
+        violated = Violated(story.violation.step or story.violation.property, judge.trace(), story.violation.found)
+        if arguments.full and not arguments.json:
+            print("\nThe same run as a trace of the spec, which counts its nodes from 0:")
+            print(draw(judge.oracle.instance, violated, terminal_look(full=True)), end="")
+        if asked.get("itf"):
+            write_atomically(arguments.itf, json.dumps(to_itf(judge.oracle.instance, violated), indent=1).encode())

@@ -1,7 +1,7 @@
 """`logproof simulate cluster`, `controllers` and `groups`: random runs of the reference cluster, under faults.
 
-The subject says how the system is drawn; see `checkers.runs.random_runs`. With a bug of the replication or of the
-controllers, a cluster has no clients, so that fewer events show the bug.
+The subject names the profile that draws the runs; see `checkers.simulator.profiles`. With a known bug, the profile is
+the one that shows it soonest.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import json
 import sys
 from argparse import Namespace
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from functools import cache, partial
 from importlib import import_module
 from typing import Final
@@ -19,27 +19,21 @@ from typing import Final
 from logproof.checkers.clock import now
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.quantity import quantity
-from logproof.checkers.runs import share_groups, transactions
-from logproof.checkers.runs.coverage import total_coverage
-from logproof.checkers.runs.judged_run import Result
-from logproof.checkers.runs.known_switches import PARTS, PRESETS, bugs_of, mutants_of
-from logproof.checkers.runs.quorum import LINK
-from logproof.checkers.runs.random_runs import Order, Shape, simulate
-from logproof.checkers.runs.saved.saved_run import Origin, save, saved_run_of
-from logproof.checkers.runs.scenarios.questions import QUESTIONS
-from logproof.checkers.runs.shrinking import shrink
-from logproof.checkers.simulation.world.faults import EVENTS
-from logproof.checkers.simulation.world.recipes import RECIPES
-from logproof.checkers.verdict import UserError
+from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
+from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.options import EVENTS, RunOptions, Size
+from logproof.checkers.simulator.profiles import draw_scenario, simulate
+from logproof.checkers.simulator.result import IDLE, Result
+from logproof.checkers.simulator.saved.events import step_as_json
+from logproof.checkers.simulator.saved.file import Origin
+from logproof.checkers.simulator.scenarios.questions import QUESTIONS
+from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.known_names import refuse_unknown
-from logproof.cli.simulate.arguments import ALL, MUTANTS, refuse_below_one
-from logproof.cli.simulate.buckets import Bucket, bucket_of, fill_buckets
-from logproof.cli.simulate.buckets import describe as describe_buckets
-from logproof.cli.simulate.run_report import as_json, excuses, explain, refuse_idle, so_far, totals
+from logproof.cli.simulate.arguments import ALL, refuse_below_one
+from logproof.cli.simulate.run_report import report_violation
 from logproof.cli.simulate.shared_seeds import share_out
 from logproof.model.cluster.switches import Switches
-from logproof.model.deployment import System
 from logproof.systems.workload.recipes import RECIPES as RECORDED
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {
@@ -47,58 +41,92 @@ SIZES: Final[Mapping[str, tuple[int, int]]] = {
     "partitions": (1, 200),
     "groups": (0, 10),
     "brokers": (1, 7),
-    "transactions": (1, 2),
-    "share_groups": (1, 10),
+    "transactions": (0, 2),
+    "share_groups": (0, 10),
 }
 """What --set can name, with the smallest and the largest value."""
-SIMULATORS: Final = {share_groups.PRESET: share_groups.simulate} | dict.fromkeys(
-    transactions.PRESETS, transactions.simulate
-)
-"""What runs the presets that `random_runs` does not have."""
-SYSTEMS: Final[Mapping[str, tuple[str, str, str]]] = {
-    "cluster": ("the reference cluster", "its specs", "the spec allows every step, and the clients saw nothing wrong"),
-    "controllers": (
-        "the controller quorum",
-        "quorum",
-        "the spec allows every step, and everything converged once the faults had ended",
-    ),
-    "groups": (
-        "a consumer group",
-        "classic_group or consumer_group, and the history checkers",
-        "the specs allow every step, and no record was skipped",
-    ),
+TRANSACTION_PARTITIONS_MAX: Final = 40
+SYSTEMS: Final = {
+    "cluster": "the reference cluster",
+    "controllers": "the controller quorum",
+    "groups": "a consumer group",
 }
-"""What each subject is called, who judges it, and what it means if nothing is wrong."""
+
+
+class Progress:
+    """The runs so far. Of the failing ones, it keeps the first and counts the others."""
+
+    def __init__(self, arguments: Namespace) -> None:
+        self.arguments, self.started, self.total = arguments, now(), Result()
+        self.counts, self.first_seeds = Counter[tuple[str, str, str]](), dict[tuple[str, str, str], int]()
+        """The failing runs by guarantee, property and kind of check, and the first seed of each."""
+
+    @property
+    def seed(self) -> int:
+        """That of the last run."""
+        return int(self.arguments.seed + self.total.runs - 1)
+
+    def add(self, result: Result) -> None:
+        """Count a run."""
+        self.total += result
+        if (violation := result.violation) is not None:
+            self.counts[key := (violation.guarantee, violation.property, violation.check)] += 1
+            self.first_seeds.setdefault(key, self.seed)
+
+    def so_far(self) -> str:
+        """What is known when Ctrl-C ends the command."""
+        arguments, total = self.arguments, self.total
+        if arguments.json:
+            return json.dumps(self.as_json() | {"verdict": "violated" if self.counts else "unknown"})
+        done = f"{quantity(total.runs, 'run')} of {arguments.seeds:,} in {now() - self.started:.0f} s"
+        return f"interrupted: {done}, from seed {arguments.seed} on; {self.counts.total() or 'none'} of them went wrong"
+
+    def as_json(self) -> dict[str, object]:
+        """The object that --json prints."""
+        total, violation = self.total, self.total.violation
+        found = {"judge": "check", "step": "step", "problem": "found", "event": "event"}
+        return {
+            "verdict": total.verdict, "runs": total.runs, "seeds": [self.arguments.seed, self.seed],
+            "events": total.events, "steps": total.steps, "batches": total.batches, "mutant": self.arguments.mutant,
+            **{key: violation and getattr(violation, name) for key, name in found.items()},
+            "violation": violation and violation.as_json(), "shrunk": None, "followed_share": total.followed_share,
+            "not_judged_to_the_end": total.stopped_runs, "not_converged": total.stalled_runs, **total.scope.as_json(),
+        }  # fmt: skip
 
 
 def run(arguments: Namespace) -> int:
-    """Run all seeds, up to the first that is wrong: 0 if none is, 1 if one is."""
+    """Run all seeds, up to the first that is wrong. Returns the exit code of the verdict."""
     refuse_bad_options(arguments)
     if (other := other_command(arguments)) is not None:
         more = (switches_of(arguments.mutant),) if other == "schedules" else ()
         code: int = import_module(f"{__package__}.{other}").run(arguments, *more)
         return code
-    refuse_unwritable(arguments.save)
-    started, results = now(), list[Result]()
-    on_interrupt(lambda: so_far(arguments, results, now() - started))
-    seeds = range(arguments.seed, arguments.seed + arguments.seeds)
-    for result in share_out(partial(run_seed, order=order_of(arguments)), seeds, arguments):
-        results.append(result)
-        if result.wrong and not arguments.keep_going:
+    progress, options = Progress(arguments), options_of(arguments)
+    on_interrupt(progress.so_far)
+    for result in share_out(
+        partial(run_seed, options=options), range(arguments.seed, arguments.seed + arguments.seeds), arguments
+    ):
+        progress.add(result)
+        if result.violation and not arguments.keep_going:
             break
-    refuse_idle(arguments, results)
-    seconds, last = now() - started, results[-1]
-    if arguments.keep_going and any(result.wrong for result in results):
-        return print_buckets(arguments, list(map(bucket_of, results)), seconds)
-    small = None if last.wrong is None else shrink(last)
-    print(
-        json.dumps(as_json(arguments, results, small))
-        if arguments.json
-        else "\n".join(lines(arguments, results, seconds, small))
-    )
-    if arguments.save is not None:
-        save_failure(arguments, seeds[len(results) - 1], small)
-    return 0 if last.wrong is None else 1
+    total, found = progress.total, progress.as_json()
+    if not total.violation and total.idle_runs == total.runs:
+        raise UserError(f"--events {arguments.events}: too few, since {IDLE}; try 1000")
+    if arguments.keep_going and total.violation:
+        return print_buckets(progress)
+    if not arguments.json:
+        print(*describe_runs(progress, options), sep="\n")
+    if total.violation and total.plan is not None:
+        origin = Origin(
+            progress.seed, arguments.events, arguments.mutant, arguments.recipe, arguments.subject, tuple(arguments.set)
+        )
+        small = report_violation(total.plan, total.violation, arguments, origin)
+        found["shrunk"] = list(map(step_as_json, small.steps))
+    elif arguments.save or arguments.html:
+        print("nothing saved: no violation", file=sys.stderr)
+    if arguments.json:
+        print(json.dumps(found))
+    return EXIT_CODES[total.verdict]
 
 
 def other_command(arguments: Namespace) -> str | None:
@@ -115,19 +143,21 @@ def other_command(arguments: Namespace) -> str | None:
 def refuse_bad_options(arguments: Namespace) -> None:
     """Raise UserError if the command can't do what it is asked for."""
     refuse_below_one(arguments, "seeds", "events", "workers")
-    has_groups = any(text.startswith("groups=") for text in arguments.set)
-    of_cluster = tuple(PARTS) if has_groups else MUTANTS
+    if arguments.shrink_budget < 0:
+        raise UserError(f"--shrink-budget {arguments.shrink_budget}: must be 0 or more")
     refuse_unknown(
-        arguments.mutant, (ALL, *(of_cluster if arguments.subject == "cluster" else mutants_of(arguments.subject)))
+        arguments.mutant, (ALL, *(PARTS if arguments.subject == "cluster" else bug_names(arguments.subject)))
     )
+    for path in (arguments.save, arguments.html):
+        refuse_unwritable(path)
     if arguments.recipe in RECORDED:
         raise UserError(
             f"--recipe {arguments.recipe}: is for `logproof record`; see `logproof recipes {arguments.recipe}`"
         )
-    refuse_unknown(arguments.recipe, (*QUESTIONS, *RECIPES), "--recipe")
+    refuse_unknown(arguments.recipe, (*QUESTIONS, *FAULT_RECIPES), "--recipe")
 
 
-def order_of(arguments: Namespace) -> Order:
+def options_of(arguments: Namespace) -> RunOptions:
     """What is asked of each run. Raises UserError for a wrong size."""
     sizes = dict[str, int]()
     for text in arguments.set:
@@ -138,68 +168,50 @@ def order_of(arguments: Namespace) -> Order:
         if not (value.isascii() and value.isdecimal() and len(value) < 9 and least <= int(value) <= most):
             raise UserError(f"--set {text}: must be a number from {least} to {most}")
         sizes[name] = int(value)
-    is_bare = arguments.subject == "cluster" and PRESETS.get(arguments.mutant) in ("replication", "controllers")
-    faults = None if arguments.recipe is None else RECIPES[arguments.recipe]
-    if "share_groups" in sizes or PRESETS.get(arguments.mutant) == share_groups.PRESET:
-        if arguments.subject != "cluster" or sizes.keys() & {"topics", "groups", "transactions"}:
-            raise UserError(
-                "share groups are for `simulate cluster`, with one topic, no other group and no transactions"
-            )
-        shape = Shape(None, sizes.get("partitions"), sizes.get("share_groups"), sizes.get("brokers"))
-        return Order(share_groups.PRESET, bugs_of(arguments.mutant), arguments.events, faults, shape)
-    version = sizes.pop("transactions", None)
-    has_transactions = version is not None or PRESETS.get(arguments.mutant) == "transactions"
-    if has_transactions and (
-        arguments.subject != "cluster" or sizes.keys() & {"topics", "groups"} or sizes.get("partitions", 1) > 20
-    ):
-        raise UserError(
-            "transactions are for `simulate cluster`, with one topic of up to 20 partitions and their own group"
-        )
-    preset = "replication" if is_bare else arguments.subject
-    return Order(
-        f"transactions={version}" if version else "transactions" if has_transactions else preset,
-        bugs_of(arguments.mutant),
-        arguments.events,
-        faults,
-        Shape(**sizes),
-    )
+    size, profile = Size(**sizes), arguments.subject
+    if profile == "cluster" and arguments.mutant is not None:
+        profile = PROFILES[arguments.mutant].replace("controllers", "replication")
+        is_asked = size.transactions or size.share_groups or (profile == "groups" and size.groups)
+        if profile in sizes and not sizes[profile]:
+            raise UserError(f"--set {profile}=0: the bug {arguments.mutant} needs them")
+        profile = "cluster" if is_asked and profile in ("replication", "groups") else profile
+        size = size._replace(groups=size.groups or 1) if PROFILES[arguments.mutant] == "groups" else size
+    if profile == "groups" and (size.transactions or size.share_groups):
+        raise UserError("transactions and share groups are for `simulate cluster`, which can have groups, too")
+    if size.transactions and (size.partitions or 1) * ((size.topics or 1) + 1) > TRANSACTION_PARTITIONS_MAX:
+        raise UserError(f"with transactions, all topics together may have {TRANSACTION_PARTITIONS_MAX} partitions")
+    return RunOptions(profile, bugs_of(arguments.mutant), arguments.events, arguments.recipe, size)
 
 
-def print_buckets(arguments: Namespace, found: Sequence[Bucket | None], seconds: float) -> int:
-    """Print the groups of runs that went wrong. Returns 1."""
-    buckets, count = fill_buckets(enumerate(found, arguments.seed)), sum(bucket is not None for bucket in found)
-    if arguments.json:
-        groups = [bucket._asdict() | {"runs": len(seeds), "seed": seeds[0]} for bucket, seeds in buckets.items()]
-        print(json.dumps({"verdict": "violated", "runs": len(found), "wrong": count, "buckets": groups}))
+def print_buckets(progress: Progress) -> int:
+    """Print the failing runs by what they violate, so that a bug that many seeds find is read once. Returns 1."""
+    runs, counts, seeds = progress.total.runs, progress.counts, progress.first_seeds
+    if progress.arguments.json:
+        buckets = [
+            dict(zip(("guarantee", "broken", "judge"), key, strict=True), event="", runs=count, seed=seeds[key])
+            for key, count in counts.most_common()
+        ]
+        print(json.dumps({"verdict": "violated", "runs": runs, "wrong": counts.total(), "buckets": buckets}))
         return 1
-    print(f"violated in {count:,} of {quantity(len(found), 'run')} in {seconds:.0f} s")
-    print("\n".join(describe_buckets(buckets)))
+    print(f"violated in {counts.total():,} of {quantity(runs, 'run')} in {now() - progress.started:.0f} s")
+    for key, count in counts.most_common():
+        print("{}: {} ({}), found by {}; the first one has seed {}".format(quantity(count, "run"), *key, seeds[key]))
     print("to see a run: the same command with its --seed, without --seeds and --keep-going")
     return 1
 
 
-def save_failure(arguments: Namespace, seed: int, small: Result | None) -> None:
-    """Save a few events that suffice for the failure of the last run, if there is one."""
-    if small is None:
-        print("nothing saved: no violation", file=sys.stderr)
-        return
-    origin = Origin(seed, arguments.events, arguments.mutant, arguments.recipe, arguments.subject, tuple(arguments.set))
-    save(saved_run_of(small, origin), arguments.save)
-    print(f"saved; to replay it: logproof replay {arguments.save}", file=sys.stderr)
-
-
 def switches_of(mutant: str | None) -> Switches:
     """The bug of the replication that a schedule can show. Raises UserError for any other bug."""
-    if mutant is not None and PRESETS[mutant] != "replication":
+    if mutant is not None and PROFILES[mutant] != "replication":
         raise UserError(
-            f"--mutant {mutant}: schedules have no clients; choose from {', '.join(mutants_of('replication'))}"
+            f"--mutant {mutant}: schedules have no clients; choose from {', '.join(bug_names('replication'))}"
         )
     return bugs_of(mutant).cluster
 
 
-def run_seed(seed: int, order: Order) -> Result:
+def run_seed(seed: int, options: RunOptions) -> Result:
     """The run of a seed."""
-    result = SIMULATORS.get(order.preset, simulate)(seed, order)
+    result = simulate(seed, options).result
     spare_what_stays()
     return result
 
@@ -210,63 +222,27 @@ def spare_what_stays() -> None:
     gc.freeze()
 
 
-def describe_system(system: System) -> Iterator[str]:
-    """What a system consists of."""
-    cluster = system.cluster
-    yield quantity(cluster.brokers, "broker")
-    yield "logs in memory" if cluster.disk is None else "logs on disks"
-    yield "a single controller" if cluster.quorum is None else f"a quorum of {cluster.quorum.voters} controllers"
-    yield f"{quantity(len(cluster.topics), 'topic')} of {quantity(cluster.topics[0].partitions, 'partition')}"
-    yield from (f"group {group.group_id} ({group.protocol.value})" for group in cluster.all_groups)
-    if cluster.transactions is not None:
-        yield f"transactions of version {cluster.transactions.version}"
-    yield from (f"share group {name}" for name in dict.fromkeys(system.share_members))
-
-
-def lines(arguments: Namespace, results: list[Result], seconds: float, small: Result | None) -> Iterator[str]:
-    """What the command prints for people."""
-    last, seed, (system, judges, all_is_well) = (
-        results[-1],
-        arguments.seed + len(results) - 1,
-        SYSTEMS[arguments.subject],
+def describe_runs(progress: Progress, options: RunOptions) -> Iterator[str]:
+    """What was run and checked, and the verdict unless that is a violation."""
+    arguments, total, seconds = progress.arguments, progress.total, max(now() - progress.started, 1e-9)
+    speed = f"{seconds:.2f} s, {total.events / seconds:,.0f} events/s"
+    yield f"{quantity(total.runs, 'run')} of {SYSTEMS[arguments.subject]} in {speed}"
+    if arguments.seeds == 1 or total.violation:
+        yield from (
+            f"{name} of seed {progress.seed}: {text}" for name, text in draw_scenario(progress.seed, options).describe()
+        )
+    if total.violation:
+        named = [f"--{name} {value}" for name in ("mutant", "recipe") if (value := getattr(arguments, name))]
+        named += [f"--events {arguments.events}"] * (arguments.events != EVENTS) + [
+            f"--set {it}" for it in arguments.set
+        ]
+        yield " ".join([f"to run it again: logproof simulate {arguments.subject} --seed {progress.seed}", *named])
+        return
+    yield from total.scope.lines()
+    if arguments.subject == "cluster" and total.coverage.steps_never_taken:
+        yield f"steps of the spec that never occurred: {', '.join(total.coverage.steps_never_taken)}"
+    yield (
+        "no violation: the specs allow every step, and clients saw nothing wrong"
+        if total.verdict == "holds"
+        else "unknown: too much was not checked"
     )
-    yield from totals(results, system, judges, seconds)
-    if last.faults is not None and (arguments.seeds == 1 or last.wrong):
-        yield f"cluster of seed {seed}: {', '.join(describe_system(last.plan.settings))}"
-        yield f"faults of seed {seed}: {'; '.join(last.faults.kinds())}"
-    if arguments.subject == "groups":
-        protocols = Counter(group.protocol.value for result in results for group in result.plan.settings.cluster.groups)
-        yield f"protocols: {', '.join(f'{name} {count}' for name, count in sorted(protocols.items()))}"
-    yield from excuses(results)
-    if last.wrong is None or small is None:
-        coverage = total_coverage(result.coverage for result in results if arguments.subject == "cluster")
-        if coverage.steps_never_taken:
-            yield f"steps of the spec that never occurred: {', '.join(coverage.steps_never_taken)}"
-        if coverage.events_without_steps:
-            yield f"events that never led to a step of the spec: {', '.join(coverage.events_without_steps)}"
-        yield f"no violation: {all_is_well}"
-        return
-    yield from describe_failure(last, seed)
-    if small is not last:
-        yield from explain(small, full=arguments.full)
-    options = [f"--{name} {value}" for name in ("mutant", "recipe") if (value := getattr(arguments, name))]
-    options += [f"--events {arguments.events}"] * (arguments.events != EVENTS) + [
-        f"--set {text}" for text in arguments.set
-    ]
-    yield " ".join([f"to run it again: logproof simulate {arguments.subject} --seed {seed}", *options])
-
-
-def describe_failure(result: Result, seed: int) -> Iterator[str]:
-    """What is wrong with a run, as far as no drawing shows it."""
-    wrong = result.wrong
-    assert wrong is not None
-    if wrong.judge == "clients":
-        yield f"violated: the clients of seed {seed} saw {wrong.problem}, though the spec allows every step"
-        return
-    is_late = wrong.judge in ("convergence", "time")
-    problem = "" if wrong.step or is_late else f": {wrong.problem}"
-    yield f"violated after {quantity(wrong.events, 'event')} of seed {seed}{problem}"
-    if is_late:
-        nodes = [str(node) for node in wrong.missing if node < LINK]
-        missing = f", without the nodes {', '.join(nodes)}" if nodes else ""
-        yield f"after all faults had ended{missing}: {wrong.problem}"

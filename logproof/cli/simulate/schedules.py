@@ -14,14 +14,11 @@ from logproof.checkers.clock import now
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.quantity import quantity
-from logproof.checkers.refinement.spec_judge import Wrong
-from logproof.checkers.runs.judged_run import Plan, Result
-from logproof.checkers.runs.schedules.client_judgement import Complaint, complaint_after
-from logproof.checkers.runs.schedules.counterexamples import Followed, follow
-from logproof.checkers.runs.schedules.state_cover import SMALL, explore_and_cover
-from logproof.checkers.runs.shrinking import shrink
+from logproof.checkers.simulator.scenarios.schedules.client_judgement import Complaint, complaint_after
+from logproof.checkers.simulator.scenarios.schedules.counterexamples import Followed, follow
+from logproof.checkers.simulator.scenarios.schedules.state_cover import SMALL, explore_and_cover
 from logproof.checkers.verdict import UserError
-from logproof.cli.simulate import run_report
+from logproof.cli.simulate.run_report import report_violation
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
 from logproof.reports.text_table import Row, lines_of, widths_of
@@ -77,9 +74,9 @@ def judge_counterexamples(mutant: str | None) -> Iterator[Judged]:
 
 def is_as_expected(row: Judged) -> bool:
     """Whether the spec finds the bug at the step that it refuses, and finds nothing without the bug."""
-    wrong = row.with_bug.wrong
-    is_found = wrong is not None and wrong.events == row.with_bug.refused_step
-    return is_found and row.without_bug.wrong is None and complaint_after(row.without_bug.plan) is None
+    wrong = row.with_bug.violation
+    is_found = wrong is not None and wrong.event == row.with_bug.refused_step
+    return is_found and row.without_bug.violation is None and complaint_after(row.without_bug.plan) is None
 
 
 def table(rows: list[Judged]) -> Iterator[str]:
@@ -103,21 +100,21 @@ def table(rows: list[Judged]) -> Iterator[str]:
 
 def cells_of(row: Judged) -> tuple[str, ...]:
     """A line of the table."""
-    wrong, refused, complaint = row.with_bug.wrong, row.with_bug.refused_step, row.complaint
-    late = "not found" if wrong is None else str(wrong.events - refused)
+    wrong, refused, complaint = row.with_bug.violation, row.with_bug.refused_step, row.complaint
+    late = "not found" if wrong is None else str(wrong.event - refused)
     seen = f"{', '.join(complaint.anomalies)}, if broker {complaint.elected} is elected" if complaint else "nothing"
     return row.mutant, row.breaks, str(row.steps), f"{refused}: {row.refused_action}", late, seen
 
 
 def as_json(row: Judged) -> dict[str, object]:
     """A line of the table for --json."""
-    wrong, unharmed, complaint = row.with_bug.wrong, row.without_bug.wrong, row.complaint
+    wrong, unharmed, complaint = row.with_bug.violation, row.without_bug.violation, row.complaint
     return {
         "mutant": row.mutant,
         "breaks": row.breaks,
         "steps": row.steps,
         "refused_step": row.with_bug.refused_step,
-        "found_at": wrong and wrong.events,
+        "found_at": wrong and wrong.event,
         "found_step": wrong and wrong.step,
         "clients": list(complaint.anomalies) if complaint else None,
         "found_without_bug": unharmed and unharmed.step,
@@ -129,10 +126,10 @@ def run_cover(arguments: Namespace, switches: Switches) -> int:
     started = now()
     cover = explore_and_cover(at(protocol.SPEC, **SMALL))
     result = cover.run(switches)
-    wrong = result.wrong
+    wrong = result.violation
     if arguments.json:
         figures = {"states": cover.graph.nodes, "edges": cover.graph.edges, "steps": result.steps}
-        found = {"step": wrong and wrong.step, "problem": wrong and wrong.problem, "refused": result.refused}
+        found = {"step": wrong and wrong.step, "problem": wrong and wrong.found, "refused": result.refused}
         print(json.dumps({"verdict": "violated" if wrong else "holds"} | figures | found))
         return 1 if wrong else 0
     graph = f"{quantity(cover.graph.nodes, 'state')} and {quantity(cover.graph.edges, 'step')}"
@@ -143,15 +140,5 @@ def run_cover(arguments: Namespace, switches: Switches) -> int:
         return 0
     assert result.plan is not None
     print(f"violated by a schedule of {quantity(len(result.plan), 'event')}")
-    print("\n".join(explain(result.plan, wrong, full=arguments.full)))
+    report_violation(result.plan, wrong, arguments)
     return 1
-
-
-def explain(plan: Plan, wrong: Wrong, *, full: bool) -> Iterator[str]:
-    """The shortest part of a schedule that goes wrong in the same way, drawn; or the schedule, if no spec judges it."""
-    if wrong.judge == "schedule":
-        yield f"{'; '.join(map(run_report.describe, plan.events))}"
-        yield f"then {wrong.step}: {wrong.problem}"
-        return
-    small = shrink(Result(plan, 0, wrong))
-    yield from run_report.explain(small, full=full)

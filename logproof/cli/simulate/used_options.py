@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from difflib import get_close_matches
 from typing import Final
 
-from logproof.checkers.simulation.world.recipes import RECIPES as FAULTS
+from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
 from logproof.checkers.verdict import UserError
 
 SPECS, RECIPES = "specs", "recipes about consumer groups"
@@ -19,7 +19,9 @@ RUNS: Final[Mapping[str, str]] = {
     "controllers": "runs of the controllers",
     "groups": "runs of groups",
 }
-OF_RUNS: Final = frozenset({"seed", "seeds", "events", "workers", "executor", "mutant", "keep_going", "save", "full"})
+OF_RUNS: Final = frozenset(
+    {"seed", "seeds", "events", "workers", "executor", "mutant", "keep_going", "save", "full", "html", "shrink_budget"}
+)
 USED: Final[Mapping[str, frozenset[str]]] = {
     SPECS: frozenset({"variant", "ablate", "set", "properties", "refine", "seed", "walks", "depth", "save", "full"}),
     RUNS["cluster"]: OF_RUNS | {"set", "recipe", "schedule"},
@@ -38,8 +40,8 @@ def refuse_unused(arguments: Namespace, add: Callable[[ArgumentParser], None]) -
         raise UserError(f"{arguments.subject}: did you mean {near[0]}?")
     parser, kind, used = ArgumentParser(), RUNS.get(arguments.subject, SPECS), {"subject", "json"}
     add(parser)
-    if arguments.subject == "cluster" and arguments.recipe not in {None, *FAULTS}:
-        from logproof.checkers.runs.scenarios.questions import QUESTIONS  # noqa: PLC0415 - specs start without
+    if arguments.subject == "cluster" and arguments.recipe not in {None, *FAULT_RECIPES}:
+        from logproof.checkers.simulator.scenarios.questions import QUESTIONS  # noqa: PLC0415 - specs start without
 
         if arguments.recipe in QUESTIONS:
             kind, used = RECIPES, {*used, "recipe"}

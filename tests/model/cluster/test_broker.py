@@ -7,10 +7,8 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.runs.users import Nobody
 from logproof.checkers.simulation.choices import first_alternatives
-from logproof.checkers.simulation.world.faults import without_faults
-from logproof.checkers.simulation.world.world import World
+from logproof.checkers.simulator.scheduler import Scheduler
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.settings import Settings
 from logproof.model.events import CLIENT
@@ -35,20 +33,21 @@ class Client:
     """A cluster without faults, and a client that waits for each response."""
 
     def __init__(self, *topics: Topic) -> None:
-        self.cluster = Cluster(Settings(topics=topics, replica_fetch_wait_max_ms=50, log_cleanup_interval_ms=100))
-        self.world = World(self.cluster, Nobody(), without_faults(), first_alternatives())
+        settings = Settings(topics=topics, replica_fetch_wait_max_ms=50, log_cleanup_interval_ms=100)
+        self.cluster = Cluster(settings)
+        self.scheduler = Scheduler(first_alternatives())
+        self.scheduler.shell = self.cluster
         self.wait(20)
 
     def wait(self, duration_ms: int) -> None:
         """Let time pass."""
-        until = self.world.now + duration_ms
-        while self.world.now < until:
-            self.world.run(len(self.world.plan) + 1)
+        self.scheduler.schedule_effects()
+        self.scheduler.run(until_ms=self.scheduler.now + duration_ms)
 
     def ask(self, request: Request, broker: int = 0) -> Any:
         """The response to a request."""
-        self.cluster.handle(broker, RequestId(CLIENT, self.world.now), request, self.world.now)
-        self.world.schedule_effects()
+        self.cluster.handle(broker, RequestId(CLIENT, self.scheduler.now), request, self.scheduler.now)
+        self.scheduler.schedule_effects()
         while not self.cluster.answers:
             self.wait(1)
         self.wait(5)
@@ -56,7 +55,7 @@ class Client:
 
     def produce(self, key: bytes | None, partition: int = 0, broker: int = 0) -> Error:
         """Write a record with acks=all."""
-        data = encode(Batch(0, [Record(0, self.world.now, key, b"v")]))
+        data = encode(Batch(0, [Record(0, self.scheduler.now, key, b"v")]))
         error: Error = self.ask(ProduceRequest(-1, 100, ((partition, data),)), broker).partitions[0].error
         return error
 
@@ -101,8 +100,8 @@ def test_only_the_leader_takes_batches_and_only_whole_ones() -> None:
 
 def test_a_fetch_without_records_waits_until_its_time_is_up() -> None:
     client = Client(Topic(replicas=(0, 1, 2)))
-    start = client.world.now
-    assert (client.fetch(0).records, client.world.now >= start + 30) == (b"", True)
+    start = client.scheduler.now
+    assert (client.fetch(0).records, client.scheduler.now >= start + 30) == (b"", True)
 
 
 def test_retention_passes_a_slow_consumer() -> None:

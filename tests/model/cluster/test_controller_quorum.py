@@ -4,22 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.refinement.spec_judge import Wrong
-from logproof.checkers.runs.cluster import ClusterRun
-from logproof.checkers.runs.users import Nobody
-from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulation.world.faults import without_faults
-from logproof.checkers.simulation.world.world import World
 from logproof.model.cluster import events as e
 from logproof.model.cluster.controller_quorum import ControllerQuorum, Member
 from logproof.model.cluster.partition import ALL
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.cluster.switches import Switches
-from logproof.model.deployment import System
 from logproof.model.events import Event
 from logproof.model.protocol import Error
 from logproof.model.quorum import events as q
 from logproof.model.quorum.node import Settings as QuorumSettings
+from tests.checkers.simulator.driving import by_hand
 from tests.model.brokers import Brokers
 from tests.model.quorum.network import A, B, C
 
@@ -28,7 +22,7 @@ class Schedule:
     """A cluster with a quorum, led step by step."""
 
     def __init__(self, settings: Settings) -> None:
-        self.run, self.now = ClusterRun(System(settings)), 1000
+        self.run, self.now = by_hand(settings), 1000
         controllers = self.run.cluster.controllers
         assert isinstance(controllers, ControllerQuorum)
         self.controllers = controllers
@@ -36,7 +30,7 @@ class Schedule:
     def take(self, *events: Event) -> None:
         """Perform events, which must all be possible."""
         for event in events:
-            assert self.run.perform(event, self.now), event
+            assert self.run.scheduler.perform_at(event, self.now), event
 
     def elect(self, leader: int, voter: int) -> Member:
         """Let a controller win an election by the vote of another one. The third one hears nothing."""
@@ -54,14 +48,13 @@ class Schedule:
         """Let a controller commit all that it has written, together with another one."""
         self.take(q.Flush(leader))
         for kind in (q.HandleFetch, q.TakeResponse) * 4:
-            self.run.perform(kind(voter), self.now)
+            self.run.scheduler.perform_at(kind(voter), self.now)
 
-    def heal(self) -> Wrong | None:
+    def heal(self):
         """Let the cluster go on without faults."""
-        choices = choices_from_seed(0)
-        world = World(self.run, Nobody(), without_faults(), choices)
-        world.now = self.now
-        return self.run.finish(world)[0]
+        self.run.scheduler.now = self.now
+        self.run.heal()
+        return self.run.violation
 
 
 @pytest.mark.slow
@@ -74,7 +67,7 @@ def test_a_controller_decides_on_what_is_not_committed_yet() -> None:
     assert schedule.run.cluster.partitions[0].state.leader is None
     schedule.commit(A, B)
     assert schedule.run.cluster.partitions[0].state.leader == 0
-    assert schedule.run.judge() is None
+    assert schedule.run.violation is None
 
 
 def test_a_deposed_controller_returns_to_what_is_committed() -> None:
@@ -93,7 +86,7 @@ def test_a_deposed_controller_returns_to_what_is_committed() -> None:
     schedule.take(e.Elect(0, 2))
     schedule.commit(B, C)
     assert schedule.run.cluster.partitions[0].state.leader == 2
-    assert schedule.run.judge() is None
+    assert schedule.run.violation is None
 
 
 def test_without_an_active_controller_nothing_changes() -> None:
@@ -115,7 +108,7 @@ def test_a_refusal_waits_until_what_it_rests_on_is_committed() -> None:
     assert [request and request[1] for request in requests] == [None, None]
     schedule.commit(A, B)
     assert [request and request[1] for request in requests] == [Error.INELIGIBLE_REPLICA, None]
-    assert schedule.run.judge() is None
+    assert schedule.run.violation is None
 
 
 def cluster_after_refusal(switches: Switches) -> Schedule:
@@ -141,10 +134,10 @@ def test_a_leader_that_believes_a_deposed_controller_never_asks_again() -> None:
     schedule = cluster_after_refusal(Switches(deposed_controller_refuses=True))
     wrong = schedule.heal()
     assert wrong is not None
-    assert (wrong.judge, wrong.problem) == ("convergence", "the ISR is not full")
+    assert (wrong.check, wrong.property) == ("convergence", "isr_grows_back")
 
 
-def cluster_with_early_controller(switches: Switches) -> Wrong | None:
+def cluster_with_early_controller(switches: Switches):
     """A controller has fenced the leader, but the next one has not heard that this is committed."""
     schedule = Schedule(Settings(topics=one_partition(3, 2), quorum=QuorumSettings(), switches=switches))
     schedule.elect(A, B)
@@ -163,7 +156,7 @@ def cluster_with_early_controller(switches: Switches) -> Wrong | None:
     schedule.run.perform(e.Fence(1))
     schedule.take(q.LearnLeader(C, 2))
     schedule.commit(B, C)
-    return schedule.run.judge()
+    return schedule.run.violation
 
 
 def test_a_controller_decides_only_once_it_has_caught_up() -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.checkers.runs.disks import FULL, storage_of
+from logproof.checkers.simulator.disks import FULL, storage_of
 from logproof.model.cluster import events
 from logproof.model.cluster.record_service import replicated
 from logproof.model.cluster.settings import DiskSettings
@@ -90,6 +90,7 @@ def test_a_repeated_batch_is_appended_once_also_after_its_leader_has_restarted(b
     producer = Producer(7, 0, 0)
     assert [brokers.produce(2, producer=producer) for _ in range(2)] == [Produced(Error.NONE, 1)] * 2
     brokers.cut((0, CONTROLLER))
+    brokers.wait(1)
     brokers.happen(events.Fence(0))
     brokers.cut()
     brokers.happen(events.Restart(0, 1))

@@ -3,7 +3,7 @@
 The logs are those that the brokers have after a run under faults: each broker has compacted its own, and some have
 missed batches or copied compacted ones.
 
-Source: `checkers.runs`; GroupCoordinatorShard of Apache Kafka.
+Source: `checkers.simulator`; GroupCoordinatorShard of Apache Kafka.
 Left out: what only Apache Kafka has, such as subscriptions; the generation of a classic group that is empty.
 """
 
@@ -12,9 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from logproof.checkers.runs.cluster import ClusterRun
-from logproof.checkers.runs.random_runs import Order, Shape, simulate
-from logproof.checkers.runs.shrinking import repeat
+from logproof.checkers.simulator.options import RunOptions, Size
+from logproof.checkers.simulator.profiles import simulate
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
@@ -43,9 +42,8 @@ class SimulatedLog(NamedTuple):
 
 def simulated_logs(seed: int, events: int) -> Iterator[SimulatedLog]:
     """Yield the logs of all brokers that have one after the run of a seed."""
-    run = repeat(simulate(seed, Order("groups", events=events, shape=Shape(topics=1))).plan, has_specs=False)
-    assert isinstance(run, ClusterRun)
-    (settings,), log = run.settings.cluster.groups, run.cluster.offsets_partition("g")
+    run = simulate(seed, RunOptions("groups", events=events, size=Size(topics=1)), ())
+    (settings,), log = run.scenario.system.cluster.groups, run.cluster.offsets_partition("g")
     for number, replica in log.replicas.items() if log else ():
         batches = [it.records for it in map(decode_batch, (batch.data for batch in replica.log.batches)) if it.group_id]
         names = simulated_names(GROUP, TOPIC, topic_id(TOPIC), run.cluster.metadata.next_partition, members=1000)

@@ -7,32 +7,30 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.json_lines_writer import Event
-from logproof.checkers.runs.scenarios.group_recording import GroupRecording
-from logproof.checkers.runs.scenarios.planned_faults import KINDS
-from logproof.checkers.runs.scenarios.recording import ClientRecording
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.scenarios.recording import FAULTS, Recording
 from logproof.checkers.verdict import UserError
 from logproof.cli.recording.recipe_outcome import Outcome, judge_recording
-from logproof.cli.recording.simulation import lines_of
 from logproof.specs.findings import FINDINGS
 from logproof.systems.workload.recipes import RECIPES, find_recipe, missing_parts
 from logproof.systems.workload.settings import draw_workload
 from logproof.systems.workload.simulated import record_workload
+from tests.command_line import logproof
 
 OPERATIONS = 400
 SIMULATED = [name for name, recipe in RECIPES.items() if not missing_parts(recipe.settings)]
 
 
-def run(name: str, seed: int = 0, **given: object) -> ClientRecording | GroupRecording:
+def run(name: str, seed: int = 0, **given: object) -> Recording:
     """Record a recipe, with other settings."""
     settings: Mapping[str, object] = {**find_recipe(name).settings, "pause_milliseconds_max": 400, **given}
-    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(KINDS)), seed, find_recipe(name).mutant)
+    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(FAULTS)), seed, find_recipe(name).mutant)
 
 
-def judge(name: str, recorded: ClientRecording | GroupRecording) -> Outcome:
+def judge(name: str, recorded: Recording) -> Outcome:
     """What a recording shows of the question of a recipe."""
-    return judge_recording(find_recipe(name), read_json_lines(lines_of(recorded), "a recipe"))
+    return judge_recording(find_recipe(name), recorded.recorder.build())
 
 
 @pytest.mark.parametrize("name", SIMULATED)
@@ -45,14 +43,21 @@ def test_a_recipe_shows_what_it_promises(name: str) -> None:
     assert recipe.shows.isdisjoint(outcome.findings) is not recipe.shows
 
 
+@pytest.mark.parametrize("name", RECIPES)
+@pytest.mark.slow
+def test_the_command_of_a_recipe_gives_its_stated_answer(name: str, tmp_path) -> None:
+    code, lines = logproof("record", "cluster", "--recipe", name, "--out", tmp_path / "history.jsonl")
+    assert (code, f"{name}: as expected, {RECIPES[name].outcome}" in lines) == (0, True)
+
+
 @pytest.mark.deep
 @pytest.mark.parametrize("name", SIMULATED)
 def test_a_recipe_does_so_with_every_seed(name: str) -> None:
     recipe = find_recipe(name)
     for seed in range(10):
-        workload = draw_workload(seed, recipe.operations, recipe.settings, tuple(KINDS))
-        outcome = judge(name, record_workload(workload, seed, recipe.mutant))
-        assert outcome.code == 0, f"seed {seed}: {outcome.sentence}"
+        workload = draw_workload(seed, recipe.operations, recipe.settings, tuple(FAULTS))
+        outcome = judge(name, recorded := record_workload(workload, seed, recipe.mutant))
+        assert (outcome.code, recorded.is_complete) == (0, True), f"seed {seed}: {outcome.sentence}"
 
 
 def test_a_wrong_outcome_is_noticed() -> None:
@@ -79,7 +84,7 @@ def test_exceptions_are_known_findings() -> None:
 
 
 def test_the_same_seed_gives_the_same_history() -> None:
-    first, again, other = (b"".join(lines_of(run("acks-1", seed))) for seed in (3, 3, 4))
+    first, again, other = (run("acks-1", seed).recorder.as_lines() for seed in (3, 3, 4))
     assert first == again != other
 
 
@@ -87,19 +92,19 @@ def test_the_same_seed_gives_the_same_history() -> None:
 def test_a_careful_producer_copes_with_every_fault(kind: str) -> None:
     recorded = run("acks-all", fault_kinds=kind, fault_seconds=8)
     assert recorded.is_complete
-    assert [event.function for _, event in recorded.events if event.process == "faults"] == ["fault", "heal"]
+    assert [event.function for _, event in recorded.recorder.events() if event.process == "faults"] == ["fault", "heal"]
     assert judge("acks-all", recorded).code == 0
 
 
 def test_faults_that_did_not_happen_are_noted() -> None:
-    events = [event for _, event in run("acks-1", faults=3).events if event.process == "faults"]
+    events = [event for _, event in run("acks-1", faults=3).recorder.events() if event.process == "faults"]
     assert ("missing_faults", "only 2 of 3 planned faults happened") == (events[-1].function, events[-1].value)
 
 
 def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
     recorded = run("acks-all")
     missing = Event("info", "faults", "missing_faults", "only 1 of 2 planned faults happened")
-    shorter = replace(recorded, events=(*recorded.events, (10**6, missing)))
+    shorter = replace(recorded, recorder=Recorder((*recorded.recorder.entries, (10**9, 10**6, missing))))
     assert (judge("acks-all", recorded).code, judge("acks-all", shorter).code) == (0, 2)
     assert judge("acks-all", shorter).sentence.endswith("too short: only 1 of 2 planned faults happened")
 

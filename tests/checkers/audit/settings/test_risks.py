@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from itertools import combinations, product
 
 import pytest
 
-from logproof.checkers.audit.settings.failures import SCRIPTS, Run, outcome_of
 from logproof.checkers.audit.settings.risks import (
     FAILURES,
     Producer,
@@ -16,12 +14,14 @@ from logproof.checkers.audit.settings.risks import (
     failures_survived,
     remedies_for,
 )
-from logproof.checkers.runs.judges.complaints import acknowledged
 from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulation.world.faults import FATES, LOST, without_faults
-from logproof.checkers.simulation.world.links import NO_LINKS, both_ways
+from logproof.checkers.simulator.checks.clients import acknowledged
+from logproof.checkers.simulator.faults.network import cut_links
+from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureRun, outcome_of
+from logproof.checkers.simulator.scheduler import FATES, LOST
 from logproof.model.cluster.events import Elect, Fence, ShutDown
 from logproof.model.events import CLIENT, CONTROLLER
+from logproof.simulator import Isolate, Pause
 
 BOTH = False, True
 PRODUCERS = [
@@ -41,7 +41,7 @@ SLICE = [
     Setup(1, 1, producer=Producer(is_idempotent=False)),
     *(choices_from_seed(seed).pick(GRID, "setup") for seed in range(3)),
 ]
-NETWORK = replace(without_faults(), latencies_ms=(*(1 + n % 10 for n in range(FATES - 6)), 150, 300, 700, *[LOST] * 3))
+FATES_OF_MESSAGES = (*(1 + n % 10 for n in range(FATES - 6)), 150, 300, 700, *[LOST] * 3)
 
 
 def harms_of(outcome):
@@ -52,7 +52,8 @@ def harms_of(outcome):
 def run_at_random(setup, seed):
     """Anything that the rules consider: a bad network, brokers that hang or restart, and one that loses its data."""
     choices = choices_from_seed(seed)
-    run = Run(setup, NETWORK, choices)
+    run = FailureRun(setup, seed=seed)
+    run.scheduler.fates = FATES_OF_MESSAGES
     run.until(lambda: acknowledged(run.system.seen))
     nodes, crash_at = (*run.brokers, CONTROLLER, CLIENT), choices.choose(12, "crash")
     for step in range(10):
@@ -61,23 +62,23 @@ def run_at_random(setup, seed):
         if kind == "crash":
             run.wipe(broker)
         elif kind == "cut":
-            run.world.cut |= frozenset(choices.subset(product(nodes, nodes), "links")[::3])
+            cut_links(run.simulation.state, frozenset(choices.subset(product(nodes, nodes), "links")[::3]), "cut", None)
         elif kind == "isolate":
             run.isolate([broker])
         elif kind == "heal":
-            run.world.cut = NO_LINKS
+            run.simulation.end_faults()
         elif kind == "pause":
-            run.world.pause_node(broker, duration_ms)
+            run.simulation.apply(Pause(broker, duration_ms))
         else:
-            run.world.perform(choices.pick((Elect(0, broker), Fence(broker), ShutDown(broker)), "operation"))
+            run.simulation.perform(choices.pick((Elect(0, broker), Fence(broker), ShutDown(broker)), "operation"))
         run.wait(duration_ms + 1)
     return run.finish()
 
 
 def writes_go_on(setup, failed):
-    run = Run(setup)
+    run = FailureRun(setup)
     run.isolate(failed)
-    run.world.cut |= both_ways((broker, CLIENT) for broker in failed)
+    run.simulation.apply(Isolate(tuple(failed), from_=CLIENT))
     run.wait(1200)
     before = len(acknowledged(run.system.seen))
     run.wait(300)
@@ -88,7 +89,7 @@ def compare_with_runs(setup, seeds):
     named = failures_of(setup)
     said = {FAILURES[name].harm for name in named}
     for name, script in SCRIPTS.items():
-        script(run := Run(setup))
+        script(run := FailureRun(setup))
         shown = harms_of(run.finish())
         assert shown <= said, (setup, name)
         assert name not in named or FAILURES[name].harm in shown, (setup, name)

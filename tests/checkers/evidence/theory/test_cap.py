@@ -7,7 +7,13 @@ import z3
 
 from logproof.checkers.evidence.theory.cap import answers_of, is_linearizable, linearizable_protocols
 from logproof.checkers.prove.proofs.theory.cap import INITIAL, ONE, OTHER, PROOFS, UNKNOWN, protocol_exists
-from logproof.checkers.runs.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Outcomes, Side, cut_off
+from logproof.checkers.simulator.scenarios.experiments.cut_off import (
+    CONFIGURATIONS,
+    PARTITIONS,
+    Outcomes,
+    Side,
+    cut_off,
+)
 from logproof.model.theory.cap import Replicas, every_run
 
 

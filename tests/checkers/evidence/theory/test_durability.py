@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.evidence.theory.durability import FAILURES, last_replica_standing
-from logproof.checkers.runs.experiments.failing_brokers import InstantCluster, observe
+from logproof.checkers.simulator.scenarios.experiments.failing_brokers import InstantCluster, observe
 from logproof.model.cluster.switches import Switches
 from logproof.model.theory.durability import Scheme
 

@@ -5,7 +5,11 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.evidence.theory.performance import followers_cost_nothing, latencies_are_as_the_formula_says
-from logproof.checkers.runs.experiments.timing import measure_latencies, measure_producer, producer_settings
+from logproof.checkers.simulator.scenarios.experiments.timing import (
+    measure_latencies,
+    measure_producer,
+    producer_settings,
+)
 from logproof.model.client.settings import ACKS_ALL
 from logproof.model.theory.performance import Hardware, Pipeline, batch_rate
 

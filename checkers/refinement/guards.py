@@ -1,0 +1,88 @@
+"""Finds the condition by which an action of a spec refuses a step: it runs the action in plain Python, and watches."""
+
+from __future__ import annotations
+
+import ast
+import re
+import sys
+from collections.abc import Callable
+from functools import cache
+from itertools import islice
+from pathlib import Path
+from types import CodeType, FrameType
+from typing import Any
+
+from logproof.specs.language import Record
+from logproof.specs.language.instance import BoundAction, Instance
+
+SWITCHED_OFF = re.compile(r"not ablations\.[A-Z_0-9]+")
+"""The part of a guard with which an ablation switches it off."""
+Position = tuple[int, int, int, int]
+"""The line and the column at which a piece of source begins, and those at which it ends."""
+
+
+def find_guard(instance: Instance, state: Record, action: BoundAction, binding: tuple[int, ...]) -> str:
+    """The condition before the last `return False`, with its place. Of alternatives, the one that held."""
+    offsets: dict[FrameType, list[int]] = {}
+    refusals: list[tuple[CodeType, list[int]]] = []
+
+    def trace(frame: FrameType, event: str, value: object) -> Callable[..., Any]:
+        frame.f_trace_opcodes = True
+        if event == "opcode":
+            offsets.setdefault(frame, []).append(frame.f_lasti)
+        elif event == "return" and value is False:
+            refusals.append((frame.f_code, offsets.get(frame, [])))
+        return trace
+
+    copy, before = instance.struct.stored_copy(state, "state"), sys.gettrace()
+    sys._getframe().f_trace_opcodes = True  # Python 3.12 gives no opcodes otherwise
+    sys.settrace(trace)
+    try:
+        action.function(copy, *binding)
+    finally:
+        sys.settrace(before)
+    text = ""
+    for code, taken in reversed(refusals):
+        if not text or f"{code.co_name}(" in text.partition(")")[0]:  # `not f(...)`: the guard is that of f
+            text = describe_guard(code, taken) or text
+    return text
+
+
+def describe_guard(code: CodeType, offsets: list[int]) -> str:
+    """The guard, if a function that has carried out these instructions has ended at a `return False` below an `if`."""
+    path, positions = Path(code.co_filename), [position_of(code, offset) for offset in offsets]
+    guard = guards_in(path).get(positions[-1][0]) if positions and path.is_file() else None
+    if guard is None:
+        return ""
+    alternatives = guard.values if isinstance(guard, ast.BoolOp) and isinstance(guard.op, ast.Or) else [guard]
+    held = next((it for position in reversed(positions) for it in alternatives if is_within(position, it)), guard)
+    if isinstance(held, ast.BoolOp) and isinstance(held.op, ast.And):
+        rest = [it for it in held.values if not SWITCHED_OFF.fullmatch(ast.unparse(it))] or held.values
+        held = rest[0] if len(rest) == 1 else ast.copy_location(ast.BoolOp(ast.And(), rest), held)
+    parts = (
+        path.parts[len(path.parts) - 1 - path.parts[::-1].index("specs") :] if "specs" in path.parts else [path.name]
+    )
+    return f"{ast.unparse(held)} ({'/'.join(parts)}:{held.lineno})"
+
+
+def position_of(code: CodeType, offset: int) -> Position:
+    """The source of an instruction."""
+    line, end_line, column, end_column = next(islice(code.co_positions(), offset // 2, None))
+    return line or 0, column or 0, end_line or 0, end_column or 0
+
+
+def is_within(position: Position, node: ast.expr) -> bool:
+    """Whether a piece of source is part of an expression."""
+    end = node.end_lineno or 0, node.end_col_offset or 0
+    return (node.lineno, node.col_offset) <= position[:2] and position[2:] <= end
+
+
+@cache
+def guards_in(path: Path) -> dict[int, ast.expr]:
+    """The condition of each `if` in a file that ends in `return False`, by the line of that."""
+    return {
+        last.lineno: node.test
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        if isinstance(node, ast.If) and isinstance(last := node.body[-1], ast.Return)
+        if isinstance(last.value, ast.Constant) and last.value.value is False
+    }

@@ -1,1 +1,0 @@
-"""Runs that are written down, not drawn: recordings, and questions about rebalances."""

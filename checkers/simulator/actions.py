@@ -1,0 +1,265 @@
+"""What workloads and faults are made of: an action, the trigger that says when it happens, and the nodes that it hits.
+
+All of them are values. They draw what they leave open from the seed of the run.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import MISSING, dataclass, field, fields
+from typing import Final, Protocol
+
+from logproof.checkers.simulator.requests import API_NAMES, api_of
+from logproof.checkers.simulator.run import Role, Run
+from logproof.model.client.events import HandleRequest
+from logproof.model.cluster.partition import Partition
+
+RETRY_MS: Final = 50
+"""An action that is to happen once, and is not possible yet, is tried again after so long."""
+
+Fire = Callable[[], bool]
+"""Applies an action, and returns whether that was possible."""
+
+
+# ------------------------------------------------------------------------------------------------------------- triggers
+
+
+class Trigger(Protocol):
+    """When an action happens. None fires after the run was healed."""
+
+    @property
+    def times(self) -> int | None:
+        """How often the action is to happen. None: for as long as the run lasts."""
+
+    def arm(self, run: Run, fire: Fire) -> None:
+        """Arrange for the action to be applied."""
+
+
+def retry(run: Run, fire: Fire) -> None:
+    """Apply an action as soon as that is possible."""
+    if not run.is_healed and not fire():
+        run.scheduler.after(RETRY_MS, lambda: retry(run, fire))
+
+
+@dataclass(frozen=True, slots=True)
+class At:
+    """Once, at a time since the start of the run, or as soon after it as possible."""
+
+    ms: int
+    times: int = field(default=1, init=False)
+
+    def __str__(self) -> str:
+        return f"at {self.ms} ms" if self.ms else "from the start"
+
+    def arm(self, run: Run, fire: Fire) -> None:
+        """See `Trigger`."""
+        run.scheduler.after(max(self.ms - run.now, 0), lambda: retry(run, fire))
+
+
+@dataclass(frozen=True, slots=True)
+class When:
+    """Once, soon after a condition on the run has come true. With `is_alone`, not while another fault lasts."""
+
+    condition: Callable[[Run], object]
+    is_alone: bool = False
+    times: int = field(default=1, init=False)
+
+    def __str__(self) -> str:
+        return "on a condition"
+
+    def arm(self, run: Run, fire: Fire) -> None:
+        """See `Trigger`."""
+
+        def fire_if_due() -> bool:
+            return bool(self.condition(run)) and not (self.is_alone and run.noted_faults) and fire()
+
+        run.scheduler.after(0, lambda: retry(run, fire_if_due))
+
+
+@dataclass(frozen=True, slots=True)
+class Every:
+    """Again and again, with random pauses of this mean, or with pauses of exactly this length."""
+
+    ms: int
+    times: int | None = None
+    is_exact: bool = False
+    from_ms: int = 0
+
+    def __post_init__(self) -> None:
+        if self.ms < 1:
+            raise ValueError(f"Every({self.ms}): the time must be at least 1 ms")
+
+    def __str__(self) -> str:
+        return f"{'' if self.is_exact else 'about '}every {self.ms} ms"
+
+    def arm(self, run: Run, fire: Fire) -> None:
+        """See `Trigger`."""
+        left, after, choose = -1 if self.times is None else self.times, run.scheduler.after, run.choices.choose
+
+        def tick(*, fires: bool = True) -> None:
+            nonlocal left
+            if not run.is_healed:
+                left -= fires and fire()
+                if left:
+                    after(self.ms if self.is_exact else 1 + choose(2 * self.ms - 1, "pause in ms"), tick)
+
+        after(max(self.from_ms - run.now, 0), lambda: tick(fires=self.from_ms > 0))
+
+
+@dataclass(frozen=True, slots=True)
+class OnRequest:
+    """When a request with Kafka's name `api` is about to arrive at a broker, once in so many times."""
+
+    api: str
+    once_in: int = 1
+    times: int | None = None
+
+    def __post_init__(self) -> None:
+        if self.api not in API_NAMES:
+            raise ValueError(f"OnRequest({self.api!r}): must be one of {', '.join(API_NAMES)}")
+
+    def __str__(self) -> str:
+        return f"at {'each' if self.once_in == 1 else f'one in {self.once_in}'} {self.api}"
+
+    def arm(self, run: Run, fire: Fire) -> None:
+        """See `Trigger`."""
+        left = -1 if self.times is None else self.times
+
+        def admit(event: HandleRequest) -> bool:
+            nonlocal left
+            exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
+            if exchange is None or api_of(exchange.request) != self.api or exchange.done is None or run.is_healed:
+                return True
+            if not left or (self.once_in > 1 and not run.choices.happens("trigger", once_in=self.once_in)):
+                return True
+            run.arriving = event
+            left -= fire()
+            is_kept, run.arriving = run.arriving is not None, None
+            return is_kept
+
+        run.scheduler.interceptors.setdefault(HandleRequest, []).append(admit)
+
+
+# -------------------------------------------------------------------------------------------------------------- targets
+
+
+@dataclass(frozen=True, slots=True)
+class Leader:
+    """The broker that leads a partition at the moment. Without an index, one is drawn; without a topic, that too."""
+
+    topic: str | None = None
+    index: int | None = 0
+
+    def __str__(self) -> str:
+        return f"the leader of {self.topic or 'any topic'}{'' if self.index is None else f'-{self.index}'}"
+
+    def partition(self, run: Run) -> Partition | None:
+        """The partition, if it exists."""
+        metadata = run.cluster.metadata
+        if self.topic is not None and self.topic not in metadata.topics:
+            run.find_topic(self.topic)
+        numbers: Sequence[int] = (
+            tuple(metadata.partitions) if self.topic is None else metadata.topics.get(self.topic, ())
+        )
+        numbers = numbers if self.index is None else numbers[self.index : self.index + 1]
+        return run.cluster.partitions[run.choices.pick(numbers, "partition")] if numbers else None
+
+
+@dataclass(frozen=True, slots=True)
+class Coordinator:
+    """The broker that coordinates a group at the moment."""
+
+    group_id: str
+
+    def __str__(self) -> str:
+        return f"the coordinator of {self.group_id}"
+
+    def partition(self, run: Run) -> Partition | None:
+        """The partition of `__consumer_offsets` that has the group, if it exists."""
+        return run.cluster.offsets_partition(self.group_id)
+
+
+@dataclass(frozen=True, slots=True)
+class ActiveController:
+    """The controller that leads in the newest epoch."""
+
+    def __str__(self) -> str:
+        return "the active controller"
+
+
+@dataclass(frozen=True, slots=True, init=False)
+class AnyOf:
+    """One of some nodes, drawn each time."""
+
+    nodes: tuple[Role | int, ...]
+
+    def __init__(self, *nodes: Role | int) -> None:
+        object.__setattr__(self, "nodes", nodes)
+
+    def __str__(self) -> str:
+        return f"one of {show(self.nodes)}"
+
+
+Target = int | Role | tuple[Role | int, ...] | AnyOf | Leader | Coordinator | ActiveController
+"""A node by its number, all nodes of some kinds, or a node that is found when the fault strikes."""
+ANY_LEADER: Final = Leader(None, None)
+
+
+def nodes_of(run: Run, target: Target) -> list[int]:
+    """The nodes that a target stands for now, if any. Raises ValueError for a number that no node has."""
+    if isinstance(target, Leader | Coordinator):
+        partition = target.partition(run)
+        return [] if partition is None or partition.state.leader is None else [partition.state.leader]
+    if isinstance(target, ActiveController):
+        return active_controller(run)
+    if isinstance(target, AnyOf):
+        nodes = nodes_of(run, target.nodes)
+        return [run.choices.pick(nodes, "node")] if nodes else []
+    nodes, known = run.nodes(target if isinstance(target, tuple) else (target,)), run.nodes()
+    if unknown := [node for node in nodes if node not in known]:
+        raise ValueError(f"there is no node {unknown[0]}; this system has {', '.join(map(run.name_of, known))}")
+    return nodes
+
+
+def active_controller(run: Run) -> list[int]:
+    """The controller that leads in the newest epoch, if there is one."""
+    if run.has_cluster:
+        controllers = run.cluster.controllers
+        return [controllers.newest] if controllers.active(controllers.newest) else []
+    leaders = sorted((node.epoch, node.number) for node in run.quorum.nodes.values() if node.leads)
+    return [number for _, number in leaders[-1:]]
+
+
+def name_nodes(run: Run, target: Target, nodes: Sequence[int]) -> str:
+    """The nodes that a target stood for, as a history names them."""
+    role = ", the leader" if isinstance(target, Leader) else ", the coordinator" * isinstance(target, Coordinator)
+    return " and ".join(map(run.name_of, nodes)) + role
+
+
+# -------------------------------------------------------------------------------------------------------------- actions
+
+
+@dataclass(frozen=True)
+class Action(ABC):
+    """Something that users do, or that goes wrong."""
+
+    when: Trigger = field(default=At(0), kw_only=True)
+
+    @abstractmethod
+    def apply(self, run: Run) -> bool:
+        """Let it happen now. Returns False if that is not possible."""
+
+    def __str__(self) -> str:
+        given = (it for it in fields(self) if it.name != "when" and getattr(self, it.name) != it.default)
+        texts = (f"{'' if it.default is MISSING else f'{it.name}='}{show(getattr(self, it.name))}" for it in given)
+        return f"{type(self).__name__}({', '.join(texts)}) {self.when}"
+
+
+def show(value: object) -> str:
+    """A field of an action, for people."""
+    if isinstance(value, range):
+        return f"{value.start}..{value.stop - 1}"
+    if isinstance(value, tuple):
+        return "/".join(map(show, value))
+    return str(value.value if isinstance(value, Role) else f"{value:.2g}" if isinstance(value, float) else value)

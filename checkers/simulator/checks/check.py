@@ -1,0 +1,82 @@
+"""What all checks of a run have in common, and how one cluster is watched by many of them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import cache, partial
+from typing import Any, TypeVar, cast
+
+from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Violation
+from logproof.model.cluster.observer import Observer
+
+T = TypeVar("T")
+
+
+class Check(Observer):
+    """Watches a run: it overrides the methods of `Observer` that it needs, and calls `run.report` when a rule breaks.
+
+    It is created before the system. Whatever else it overrides is optional.
+    """
+
+    def __init__(self, run: Run) -> None:
+        self.run = run
+        self.judges: list[SpecJudge] = []
+        """The specs that follow a part of the system. The simulation lets them judge what is new in their journals."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """Whether the system has what this check is about. By default: a cluster, and not only controllers."""
+        return run.has_cluster
+
+    def begin(self) -> None:
+        """The system has been created, and nothing has happened yet."""
+
+    def pending(self, stalled: Collection[int]) -> Violation | None:
+        """What a healthy system would still have to do after its faults. `stalled` partitions have no leader."""
+        del stalled
+        return None
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """What is wrong with the run as a whole. `is_drained`: clients could read everything. It changes nothing."""
+        del is_drained
+        yield from ()
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The histories that `finish` gives to the history checkers."""
+        yield from ()
+
+
+def combine(kind: type[T], observers: Sequence[T]) -> T:
+    """One observer that tells each of several, in their order, what it wants to know.
+
+    A method `observe_...` returns the observer of a part. Those are combined, too.
+    """
+    combined: Any = kind()
+    for name, default in hooks_of(cast("type", kind)):
+        methods = (getattr(observer, name) for observer in observers)
+        listeners = [method for method in methods if getattr(method, "__func__", None) is not default]
+        if name.startswith("observe_"):
+            setattr(combined, name, cache(partial(combine_parts, partial(default, combined), listeners)))
+        elif listeners:
+            setattr(combined, name, listeners[0] if len(listeners) == 1 else partial(tell, listeners))
+    return cast("T", combined)
+
+
+@cache
+def hooks_of(kind: type) -> list[tuple[str, Callable[..., Any]]]:
+    """The methods of a kind of observer."""
+    return [(name, hook) for name in dir(kind) if not name.startswith("_") and callable(hook := getattr(kind, name))]
+
+
+def combine_parts(default: Callable[..., T], providers: Sequence[Callable[..., T]], *names: object) -> T:
+    """The observers that several checks have for one part."""
+    return combine(type(default(*names)), [provide(*names) for provide in providers])
+
+
+def tell(listeners: Sequence[Callable[..., None]], *news: object) -> None:
+    """Tell all listeners the same."""
+    for listener in listeners:
+        listener(*news)

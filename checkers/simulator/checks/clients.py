@@ -1,0 +1,216 @@
+"""What producers, and consumers without a group, can rely on.
+
+The history checkers find most of it. Besides, each record is followed from end to end: every consumer and every group
+must have got it, in the order of its key. Exceptions are retention, compaction, and the deletion of its topic.
+A consumer without a group must even read the records with which an unclean election has replaced others.
+
+There is one more exception, as Apache Kafka's consumer misses these records, too. After a change of the leader, it asks
+for the end of the epoch of the last record that it has read (KIP-320). If an unclean leader has no record of this
+epoch, it answers with the end of an earlier one. The consumer compares only offsets: it goes on from this end or from
+its position, whichever is lower. But the logs may diverge even before. An example with one record in each batch:
+
+1. Broker 0 leads in epoch 1 and appends A at offset 19. Nobody fetches it, and broker 1 becomes the leader.
+2. Broker 1 appends B at offset 19 in epoch 2. The consumer reads B, so its position is 20.
+3. An unclean election makes broker 0 the leader in epoch 6. The consumer asks for the end of epoch 2.
+4. The answer is that epoch 1 ends at 20. This is not below the position, so the consumer goes on and never reads A.
+
+A follower would ask again with an earlier epoch (KIP-279).
+
+Source: SubscriptionState.maybeCompleteValidation and LeaderEpochFileCache.endOffsetFor of Apache Kafka; KIP-279,
+KIP-320.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.history.formats.json_lines_writer import Event
+from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.quantity import quantity
+from logproof.checkers.simulator.checks.anomalies import find_anomalies
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.history.clients import Seen, client_entries, read_all
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.ledger import read_log, records_of
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Place, Property, Violation
+from logproof.model.client.applications import Consumer, Delivered, Polled, Sent
+from logproof.model.client.fetcher import ConsumedRecord, Position
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.cluster.partition import ALL, Partition
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import ACKS_ALL
+
+COMMITTED = Property(
+    "REP-1", "acknowledged_records_are_committed", "acks=all confirms only what is committed", "clients"
+)
+KEYED = Property("PART-1", "equal_keys_share_a_partition", "records with one key go to one partition", "clients")
+COMPLETE = Property("OFF-4", "no_record_is_skipped", "a reader gets each record that its topic must keep", "clients")
+ORDERED = Property("LOG-2", "keys_keep_their_order", "a reader gets the records of a key as they were sent", "clients")
+
+Got = Sequence[tuple[int, ConsumedRecord]]
+"""Records with their partitions, in the order in which a consumer or a group has processed them."""
+ALLOWED_WITHOUT_GUARANTEES: Final = frozenset(
+    {
+        "duplicate", "lost_write", "unseen", "nonmonotonic_send", "int_nonmonotonic_send", "poll_skip", "int_poll_skip",
+        "nonmonotonic_poll", "int_nonmonotonic_poll", "log_is_linearizable",
+    }
+)  # fmt: skip
+"""What clients may see if producers are not idempotent. The order of polls is that of messages, which are repeated."""
+
+
+class Clients(Check):
+    """The producers, and the consumers without a group."""
+
+    is_drained = False
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and bool(run.system.producers)
+
+    @property
+    def readers(self) -> list[Consumer]:
+        """The consumers without a group."""
+        return [consumer for consumer in self.run.deployment.consumers if consumer.member is None]
+
+    @property
+    def is_unclean(self) -> bool:
+        """Whether a topic of the history may lose records in an election."""
+        topics = self.run.ledger.topics.values()
+        return any(topic.unclean_leader_election_enable and not topic.removes_records for topic in topics)
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history of the topics that remove no records. Unless consumers have read them all, another one does."""
+        system, ledger = self.run.deployment, self.run.ledger
+        keys = {p: ledger.keys[p] for p, topic in ledger.topics.items() if not topic.removes_records}
+        read = {name for reader in self.readers for name in reader.settings.topics}
+        is_read = self.is_drained and all(topic.name in read for topic in ledger.topics.values())
+        seen = system.seen if is_read else [*system.seen, *read_all(system, ledger, self.run.now)]
+        is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
+        yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """See `Check`."""
+        run, self.is_drained = self.run, is_drained
+        is_exact = all(settings.enable_idempotence for settings in run.system.producers) and not self.is_unclean
+        allowed = (
+            () if is_exact else ALLOWED_WITHOUT_GUARANTEES | ({"inconsistent_offsets"} if self.is_unclean else set())
+        )
+        for recorder in self.recorders():
+            found = find_anomalies(recorder.build(), HistorySettings(drained=is_drained and not run.ledger.deleted))
+            yield from (violation for violation in found if violation.property not in allowed)
+        yield from find_misplaced(run)
+        for reader in self.readers if is_drained else ():
+            polls = (it for it in run.deployment.seen if isinstance(it, Polled) and it.client == reader.number)
+            got = [(poll.partition, record) for poll in polls for record in poll.records]
+            yield from find_missed(run, reader.settings.topics, got, Place(member=run.name_of(reader.number)), reader)
+
+
+class Writes(Check):
+    """A partition without clients, as if each record had a producer of its own with acks=all, and one consumer."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.recorder, self.acknowledged = Recorder(), set[int]()
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        if not run.has_cluster or run.system.producers or run.system.consumers:
+            return False
+        return [(topic.partitions, topic.removes_records) for topic in run.system.cluster.topics] == [(1, False)]
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A producer has sent a record."""
+        value = int(records_of([batch])[0].value or b"")
+        self.recorder.add(Event("invoke", value, "send", [["send", self.run.ledger.keys[partition.id], value]]), 0)
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """The producer is told that its record is there; once."""
+        (record,) = records_of([batch])
+        if (value := int(record.value or b"")) not in self.acknowledged:
+            self.acknowledged.add(value)
+            sent = ["send", self.run.ledger.keys[partition.id], [record.offset, value]]
+            self.recorder.add(Event("ok", value, "send", [sent]), 0)
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history, at the end of which a consumer reads from the leader. An unclean election voids it."""
+        partition, ledger = self.run.cluster.partitions[0], self.run.ledger
+        if partition.state.leader is not None and not ledger.unclean:
+            leader, recorder = partition.replicas[partition.state.leader], Recorder(self.recorder.entries)
+            read = [
+                [it.offset, int(it.value or b"")] for it in records_of(leader.log.read(0, ALL, leader.high_watermark))
+            ]
+            recorder.add(Event("invoke", "reader", "poll", [["poll"]]), 0)
+            recorder.add(Event("ok", "reader", "poll", [["poll", {ledger.keys[0]: read}]]), 0)
+            yield recorder
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """See `Check`."""
+        for recorder in self.recorders() if is_drained else ():
+            yield from find_anomalies(recorder.build(), HistorySettings())
+
+
+# ------------------------------------------------------------------------------------------------------ from end to end
+
+
+def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
+    """Each acknowledged record by its number, with how it was sent, and its partition."""
+    sent = {ticket: item for item in seen if isinstance(item, Sent) for ticket in item.tickets}
+    deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
+    return {t: (sent[t], it.partition) for it in deliveries if it.outcome is Outcome.ACKNOWLEDGED for t in it.tickets}
+
+
+def find_misplaced(run: Run) -> Iterator[Violation]:
+    """The acknowledged records that are not committed where they belong."""
+    ledger, homes = run.ledger, dict[tuple[str, int], int]()
+    is_durable = all(it.acks == ACKS_ALL for it in run.system.producers)
+    values = {p: {record.value for record in ledger.records(p)} for p in ledger.topics}
+    for ticket, (sent, partition) in acknowledged(run.deployment.seen).items():
+        if is_durable and partition not in ledger.unclean and b"%d" % ticket not in values[partition]:
+            yield COMMITTED.violated(
+                f"message {ticket} was acknowledged, and never committed", ledger.places[partition]
+            )
+        is_steady = sent.key is not None and sent.topic not in ledger.changed
+        if is_steady and (home := homes.setdefault((sent.topic, sent.key or 0), partition)) != partition:
+            yield KEYED.violated(f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition])
+
+
+def find_missed(
+    run: Run, topics: Iterable[str], got: Got, who: Place, reader: Consumer | None = None
+) -> Iterator[Violation]:
+    """How a group, or a consumer (`reader`), that is at the end of all logs has missed records or their order."""
+    ledger, cluster = run.ledger, run.cluster
+
+    def place_of(partition: int) -> Place:
+        return replace(ledger.places[partition], group=who.group, member=who.member)
+
+    values, offsets = {record.value for _, record in got}, {(p, record.offset) for p, record in got}
+    for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ())):
+        due = ledger.due(partition) if partition not in ledger.unclean else ()
+        if partition in ledger.unclean and reader is not None:
+            position = reader.fetcher.positions[partition]
+            there = (it for it in read_log(cluster.partitions[partition]) if it.offset >= ledger.expired[partition])
+            due = [it for it in there if (partition, it.offset) not in offsets or not is_overlooked(it, position)]
+        if missed := [record.offset for record in due if record.value not in values]:
+            broken = COMPLETE if reader is not None else replace(COMPLETE, guarantee="OFF-2")
+            yield broken.violated(
+                f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}", place_of(partition)
+            )
+    known, last = acknowledged(run.deployment.seen), dict[tuple[int, int, int | None], int]()
+    is_exact = all(settings.enable_idempotence for settings in run.system.producers)
+    ordered = ledger.exact if is_exact and known else ()
+    for partition, ticket in dict.fromkeys((p, int(it.value or b"")) for p, it in got if p in ordered):
+        if ticket in known:
+            line = partition, known[ticket][0].client, known[ticket][0].key
+            if last.get(line, -1) > ticket:
+                yield ORDERED.violated(f"it has got message {ticket} after {last[line]}", place_of(partition))
+            last[line] = ticket
+
+
+def is_overlooked(record: ConsumedRecord, position: Position) -> bool:
+    """Whether a leader already had the record when it told the consumer to go on after it, as in the example above."""
+    return any(record.offset < end and record.leader_epoch <= epoch for epoch, end in position.uncertain_checks)

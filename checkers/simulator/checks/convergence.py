@@ -1,0 +1,205 @@
+"""What a system must do once its faults have ended, and how soon.
+
+First only a majority of its nodes is connected. The others hear nobody, and nobody hears them, as if they were down.
+The majority must elect an active controller and leaders, remove the missing brokers from each ISR, and acknowledge
+everything. Then all are connected, and clients must finish, too.
+
+Each partition must have a leader, and an owner in each group, within times that follow from the settings. The only
+exceptions are those that the injected faults explain, whatever the cluster says of itself.
+
+Source: VOPR of TigerBeetle (safety first, then liveness).
+Left out: users who write while only a majority is connected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Place, Property, Violation
+from logproof.model.client.applications import Consumer
+from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.events import Close, RestartClient
+from logproof.model.client.fetcher import FetchState
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.controller import candidates
+from logproof.model.cluster.events import FailDisk, Readd, Restart
+from logproof.model.cluster.partition import Partition
+from logproof.model.deployment import Deployment, System
+from logproof.model.group.assignors.by_sets import all_of, subscribed
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.generations import State
+from logproof.model.group.partitions import partitions_of
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import OFFSETS_TOPIC
+
+CONTROLLER = Property("QUO-6", "a_controller_is_active", "the quorum elects a controller in time", "convergence")
+LEADER = Property("REP-8", "partitions_have_leaders", "each partition gets a leader in time", "convergence")
+ISR = Property("REP-8", "isr_grows_back", "every replica returns to the ISR", "convergence")
+LOGS = Property("REP-8", "replicas_catch_up", "all replicas get the same log and high watermark", "convergence")
+CLIENTS = Property("REP-8", "clients_finish", "each send has an outcome, and consumers reach the end", "convergence")
+OWNER = Property("GRP-5", "partitions_have_owners", "each partition gets an owner in time", "convergence")
+COORDINATOR = Property("GRP-4", "groups_have_coordinators", "each group gets a coordinator", "convergence")
+PROCESSED = Property("GRP-5", "groups_catch_up", "a group processes every record", "convergence")
+ORPHANED: Final = "a static member has restarted before it could join again, so nobody gets a partition"
+"""When a cooperative group moves a partition, its old owner must join again after giving it up. So must a leader that
+hears of new partitions. If that is a static member which restarts instead, the new process gets the old assignment
+without a rebalance, and knows nothing of the partition. This is how Apache Kafka 4.4 works."""
+ELECTIONS: Final = 10
+"""So many elections of the quorum may fail in a row, by chance."""
+REBALANCES: Final = 4
+"""So many rebalances it may take until all who are gone are expelled, and the others have handed partitions over."""
+
+
+def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[int] = ()) -> Violation | None:
+    """What healthy brokers and controllers would still have to do, if some are missing, but for stalled partitions."""
+    cluster, places = run.cluster, run.ledger.places
+    if cluster.controllers.active(cluster.controllers.newest) is None:
+        return CONTROLLER.violated("there is no active controller")
+    partitions = [cluster.partitions[number] for number in cluster.metadata.partitions if number not in stalled]
+    for partition in partitions:
+        if partition.state.leader is None or partition.state.leader in missing:
+            return LEADER.violated("there is no leader", places[partition.id])
+    return next(filter(None, (pending_in(it, missing, places[it.id]) for it in partitions)), None)
+
+
+def pending_in(partition: Partition, missing: Collection[int], place: Place) -> Violation | None:
+    """What the replicas of a partition with a leader would still have to do."""
+    state = partition.state
+    assert state.leader is not None
+    replicas, log = (
+        [it for n, it in partition.replicas.items() if n not in missing],
+        partition.replicas[state.leader].log,
+    )
+    if len(state.isr) != len(replicas):
+        return ISR.violated(f"the ISR stays {sorted(state.isr)}", place)
+    if state.topic.name == OFFSETS_TOPIC:  # groups never stop writing
+        return None
+    for it in replicas:
+        if it.log.end_offset != log.end_offset or not (state.topic.removes_records or it.log.batches == log.batches):
+            return LOGS.violated(f"the log of broker {it.number} differs from the leader's", place)
+        if it.high_watermark != log.end_offset:
+            return LOGS.violated(f"broker {it.number} stays at high watermark {it.high_watermark}", place)
+    return None
+
+
+def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
+    """The partitions that can't get a leader and need not, each with the faults that explain this.
+
+    With eligible leader replicas, min.insync.replicas brokers have all that is committed (KIP-966). So at least as many
+    replicas must have lost data, or be missing.
+    """
+    stalled = dict[int, str]()
+    for number, state in run.cluster.metadata.partitions.items():
+        may_lose = state.topic.unclean_leader_election_enable and set(state.replicas) - set(missing)
+        if may_lose or candidates(state, state.isr, frozenset(missing)):
+            continue
+        hit = set(missing)
+        for event, _ in run.events:
+            is_unclean = isinstance(event, FailDisk) or (isinstance(event, Restart) and event.loss is not None)
+            if is_unclean or (isinstance(event, Readd) and event.partition == number):
+                hit.add(event.broker)  # type: ignore[attr-defined]
+        if len(hit.intersection(state.replicas)) >= min(state.topic.min_insync_replicas, len(state.replicas)):
+            stalled[number] = "min.insync.replicas of its replicas were killed, lost data or were moved"
+    return stalled
+
+
+# -------------------------------------------------------------------------------------------------------------- clients
+
+
+def clients_pending(run: Run, stalled: Collection[int] = ()) -> Violation | None:
+    """What healthy clients would still have to do, once the brokers have done everything."""
+    system = run.deployment
+    for group in system.system.cluster.groups:
+        if violation := group_pending(run, group, stalled):
+            return violation
+    for sender in system.senders:
+        if sender.pending and not stalled:
+            return CLIENTS.violated(f"it waits for {sender.pending} records", Place(member=run.name_of(sender.number)))
+    for consumer in (it for it in system.consumers if it.member is None):
+        for number in partitions_of(all_of(subscribed(run.cluster.metadata.topics, consumer.settings.topics))):
+            if number not in stalled and not has_read_all(run.cluster.partitions[number], consumer):
+                place = replace(run.ledger.places[number], member=run.name_of(consumer.number))
+                return CLIENTS.violated("it does not reach the end", place)
+    return None
+
+
+def end_of(partition: Partition) -> int:
+    """The end of the leader's log."""
+    return partition.replicas[partition.state.leader or 0].log.end_offset
+
+
+def has_read_all(partition: Partition, consumer: Consumer) -> bool:
+    """Whether a consumer is at the end of the log of the present leader.
+
+    After an unclean election, its position can be the end of another log that is as long, until it has checked it.
+    """
+    position = consumer.fetcher.positions.get(partition.id)
+    if position is None or position.offset != end_of(partition):
+        return False
+    is_checked = position.state is FetchState.FETCHING and position.leader.epoch == partition.state.leader_epoch
+    return is_checked or not partition.state.topic.unclean_leader_election_enable
+
+
+def members_of(system: Deployment, group: GroupSettings) -> Iterable[GroupMember]:
+    """The present processes of the consumers of a group."""
+    return [it.member for it in system.consumers if it.member is not None and it.member.settings is group]
+
+
+def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> Violation | None:
+    """None once the group has a coordinator, and each partition has an owner that has processed all."""
+    cluster, name, log = run.cluster, group.group_id, run.cluster.offsets_partition(group.group_id)
+    if log is not None and log.id in stalled:
+        return None
+    owners = {p: it for it in members_of(run.deployment, group) for p in partitions_of(it.owned)}
+    wanted = list(partitions_of(all_of(subscribed(cluster.metadata.topics, group.topics))))
+    for partition in wanted:
+        if partition not in owners:
+            violation = OWNER.violated("it has no owner", replace(run.ledger.places[partition], group=name))
+            return None if is_orphaned(run, group) else violation
+    if cluster.active_coordinator(name) is None:
+        return COORDINATOR.violated("it has no coordinator", Place(group=name))
+    for partition in (it for it in wanted if it not in stalled):
+        reached = owners[partition].processed.get(partition)
+        if reached is None or reached.offset != end_of(cluster.partitions[partition]):
+            return PROCESSED.violated("not all are processed", replace(run.ledger.places[partition], group=name))
+    return None
+
+
+def is_orphaned(run: Run, settings: GroupSettings) -> bool:
+    """Whether a partition has no owner, although nothing is wrong. See `ORPHANED`."""
+    system = run.deployment
+    coordinator = system.cluster.active_coordinator(settings.group_id)
+    group = coordinator and coordinator.groups[settings.group_id].group
+    if not isinstance(group, ClassicGroup) or group.state is not State.STABLE:
+        return False
+    topics = subscribed(system.cluster.metadata.topics, settings.topics)
+    members = [it for it in members_of(system, settings) if isinstance(it, ClassicMember) and not it.is_closed]
+    if any(it.instance is None or it.stage is not Stage.STABLE or it.must_rejoin or it.revoking for it in members):
+        return False  # they may still join again
+    if any(it.topics() != topics or it.has_other_topics() for it in members):
+        return False
+    assigned = 0
+    for member in group.members.values():
+        assigned |= member.assignment
+    clients = {member.client for member in members}
+    restarts = (event for event, _ in run.events if isinstance(event, RestartClient | Close))
+    return bool(all_of(topics) & ~assigned) and any(event.client in clients for event in restarts)
+
+
+# ----------------------------------------------------------------------------------------------------------------- time
+
+
+def time_limit_ms(system: System, pending: Violation) -> int | None:
+    """Within how long after the last effect of a fault something must be done; None if there is no limit."""
+    cluster, quorum = system.cluster, system.cluster.quorum
+    leader_ms = 4 * cluster.broker_session_timeout_ms + 3 * cluster.repair_ms
+    if quorum is not None:
+        leader_ms += ELECTIONS * (quorum.fetch_timeout_ms + quorum.election_timeout_ms + quorum.election_backoff_max_ms)
+    if pending.property != OWNER.name:
+        return leader_ms if pending.property in (CONTROLLER.name, LEADER.name) else None
+    rebalance_ms = max(it.max_poll_interval_ms + it.session_timeout_ms + it.request_timeout_ms for it in cluster.groups)
+    age_ms = max(consumer.metadata_max_age_ms for consumer in system.consumers)
+    return leader_ms + 2 * cluster.replica_lag_time_max_ms + 2 * age_ms + REBALANCES * rebalance_ms

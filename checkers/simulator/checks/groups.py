@@ -1,0 +1,199 @@
+"""What the applications of a consumer group can rely on: rules that are checked when they apply, and their history."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import pairwise
+
+from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.simulator.checks.anomalies import find_anomalies
+from logproof.checkers.simulator.checks.check import Check, combine
+from logproof.checkers.simulator.checks.clients import find_missed
+from logproof.checkers.simulator.history.groups import GroupHistory
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import NOWHERE, Place, Property, Violation
+from logproof.model.client.group_member import GroupMember
+from logproof.model.client.network_client import IDS_PER_MS
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.cluster.partition import Partition
+from logproof.model.group.coordinator.generations import Asked, Generations
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.protocol import (
+    OFFSETS_TOPIC,
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    HeartbeatRequest,
+    OffsetCommitRequest,
+    Request,
+    RequestId,
+    Response,
+    SyncGroupRequest,
+)
+
+HANDOVER = Property(
+    "OFF-2", "handover_is_exact", "a member commits all that it has read before it gives a partition up"
+)
+FORMER_OWNER = Property("OFF-1", "former_owners_commit_nothing", "a commit is refused once another member has owned it")
+OWNER = Property("OFF-1", "owners_may_commit", "a member may commit the offsets of the partitions that it owns")
+MAX_SIZE = Property("GRP-4", "group_keeps_its_size", "no more members join than group.max.size")
+SELF_FENCED = Property("GRP-3", "static_members_keep_their_place", "only another process fences a static member")
+POLLED = Property("OFF-2", "unseen", "a group polls every record", "clients")
+CLOCK_ERROR_MS = 500
+"""So much wrong is a clock after a jump."""
+ABOUT_OFFSETS = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
+"""The properties that expired offsets break."""
+
+
+class GroupRules(GroupObserver):
+    """Watches one group, after its history has been told."""
+
+    def __init__(self, run: Run, history: GroupHistory) -> None:
+        self.run, self.history, self.group_id = run, history, history.settings.group_id
+        instances = [it.group_instance_id for it in run.system.consumers if it.group_id == self.group_id]
+        self.has_rivals = len(set(instances)) < len(instances)
+        """Whether two consumers have the same instance id."""
+        self.has_lost_offsets = False
+        """Whether an operator has deleted offsets or their partitions."""
+        self.void = ""
+        """Why two members may own a partition from now on, if they may."""
+        self.sent: dict[tuple[int, int], int] = {}
+        """The last offset that each client has tried to commit for each partition that it owns."""
+        self.turns: dict[int, tuple[int, int, int]] = {}
+        """For each partition, the generation and the client of its last owner, and how often it went to another one."""
+        self.turns_of_commits: dict[RequestId, dict[int, int]] = {}
+        """Whose turn it was when a commit was sent, for each of its partitions."""
+        self.used_ms = 0
+        """When the last request was sent that shows a group with members."""
+        self.spare_ms = -CLOCK_ERROR_MS
+        """For how much longer than needed nobody had used the group when offsets expired."""
+
+    def report(self, broken: Property, found: str, client: int | None, partition: int | None = None) -> None:
+        """Note that a rule is broken."""
+        if not self.void:
+            place = NOWHERE if partition is None else self.run.ledger.places[partition]
+            member = None if client is None else f"consumer {client}"
+            self.run.report(broken.violated(found, replace(place, group=self.group_id, member=member)))
+
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer begins to read partitions."""
+        for partition in partitions_of(partitions):
+            self.sent.pop((consumer.client, partition), None)
+            generation, owner, turn = self.turns.get(partition, (0, consumer.client, 0))
+            if consumer.generation >= generation:
+                self.turns[partition] = consumer.generation, consumer.client, turn + (owner != consumer.client)
+
+    def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """Whether the last commit succeeds is not up to the consumer. If not, the next owner may repeat records."""
+        for partition in partitions_of(partitions):
+            sent, position = self.sent.get((consumer.client, partition)), consumer.positions.get(partition)
+            if sent is not None and position is not None and position.offset > sent:
+                found = f"it has read up to offset {position.offset}, and its last commit was of {sent}"
+                self.report(HANDOVER, found, consumer.client, partition)
+
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
+        """Note a commit."""
+        if isinstance(request, OffsetCommitRequest):
+            turns = {it.partition: self.turns[it.partition][2] for it in request.offsets}
+            self.turns_of_commits[RequestId(consumer.client, number)] = turns
+            exact = (it for it in request.offsets if it.partition in self.history.exact)
+            self.sent |= {(consumer.client, it.partition): it.offset for it in exact}
+
+    def accept_commit(self, request_id: RequestId) -> None:
+        """Nobody else may have owned a partition since the commit was sent."""
+        for partition, turn in self.turns_of_commits.get(request_id, {}).items():
+            if self.turns[partition][2] > turn and request_id not in self.history.former:
+                self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
+
+    def complete_join(self, group: Generations, asked: Asked) -> None:
+        """A group may be larger than `group.max.size` only because of static members that are away."""
+        if len(asked) > group.settings.group_max_size:
+            self.report(MAX_SIZE, f"{len(asked)} members have joined, and {group.settings.group_max_size} may", None)
+
+    def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
+        """Some errors need a cause."""
+        error, client = None if response is None else response.error, consumer.client
+        if error is Error.NONE and is_use(consumer, request) and (client, number) not in self.history.former:
+            self.used_ms = max(self.used_ms, number // IDS_PER_MS)
+        elif error is Error.FENCED_INSTANCE_ID and consumer.is_closed and not (self.has_rivals or consumer.is_closing):
+            if not isinstance(request, ConsumerGroupHeartbeatRequest):
+                self.report(SELF_FENCED, "it was fenced by an earlier request of its own", client)
+        elif error is Error.STALE_MEMBER_EPOCH and isinstance(request, OffsetCommitRequest):
+            since = self.history.since
+            partitions = [it.partition for it in request.offsets]
+            if all(consumer.owned >> it & 1 and since[client, it] <= request.generation for it in partitions):
+                self.report(OWNER, "its commit was refused with STALE_MEMBER_EPOCH", client, *partitions[:1])
+
+    def expire(self, before_ms: int) -> None:
+        """Offsets may expire if nobody has used the group since then."""
+        self.spare_ms = max(self.spare_ms, before_ms - self.used_ms)
+
+    def delete_offsets(self) -> None:
+        """The group begins anew."""
+        self.has_lost_offsets = True
+
+    def ask_in_vain(self, request: Request) -> None:
+        """A coordinator takes an old heartbeat of KIP-848 for news of what the member owns, as Apache Kafka's does."""
+        if isinstance(request, ConsumerGroupHeartbeatRequest):
+            self.void = "a heartbeat of KIP-848 was delivered after a later one"
+
+    def may_lack_offsets(self) -> bool:
+        """Whether offsets were deleted, or have expired that nobody had needed for long enough, as the clocks tell."""
+        if self.has_lost_offsets or not -CLOCK_ERROR_MS < self.spare_ms <= 0:
+            return self.has_lost_offsets or self.spare_ms > 0
+        return any(before[1] > after[1] for before, after in pairwise(self.run.events))
+
+
+def is_use(consumer: GroupMember, request: Request) -> bool:
+    """Whether a group has members in its log if it accepts a request. A classic one has none before the first sync."""
+    return isinstance(request, SyncGroupRequest | ConsumerGroupHeartbeatRequest) or (
+        isinstance(request, HeartbeatRequest) and consumer.owned != 0
+    )
+
+
+class Groups(Check):
+    """Each consumer group of a system."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        histories = (GroupHistory(run.ledger, settings, lambda: run.now) for settings in run.system.cluster.groups)
+        self.groups = {history.settings.group_id: GroupRules(run, history) for history in histories}
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and bool(run.system.cluster.groups)
+
+    def observe_group(self, group_id: str) -> GroupObserver:
+        """The history of a group, and then its rules."""
+        rules = self.groups.get(group_id)
+        return GroupObserver() if rules is None else combine(GroupObserver, (rules.history, rules))
+
+    def delete_partition(self, partition: Partition) -> None:
+        """Groups lose their offsets, or even their log."""
+        name = partition.state.topic.name
+        for rules in self.groups.values():
+            rules.has_lost_offsets |= name in rules.history.settings.topics
+            rules.void = rules.void or (f"{OFFSETS_TOPIC} was deleted" if name == OFFSETS_TOPIC else "")
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history of each group."""
+        for rules in self.groups.values():
+            rules.history.write_records()
+            yield rules.history.recorder
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """See `Check`."""
+        for (name, rules), recorder in zip(self.groups.items(), self.recorders(), strict=True):
+            history, is_whole = rules.history, is_drained and not self.run.ledger.deleted
+            if rules.void:
+                self.run.excuses[f"the history of group {name}"] = rules.void
+            else:
+                found = find_anomalies(recorder.build(), HistorySettings(drained=is_whole), name)
+                yield from (it for it in found if it.property not in ABOUT_OFFSETS or not rules.may_lack_offsets())
+                done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
+                if is_whole and "send" in done and "poll" not in done:  # the checkers need a poll to say this
+                    yield POLLED.violated("no member has polled anything", Place(group=name))
+            if is_drained:
+                yield from find_missed(self.run, history.settings.topics, history.processed, Place(group=name))

@@ -1,0 +1,70 @@
+"""Rules that no spec has, since they are about time, or about what a node remembers."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Place, Property
+from logproof.model.client.fetcher import Position
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.encoded_batch import EncodedBatch
+
+SESSION = Property("REP-5", "sessions_last", "a controller fences only a broker that it has not heard for a session")
+PRODUCERS = Property("TXN-1", "producer_state_follows_the_log", "a replica restores the last batches of each producer")
+POSITION = Property("OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it")
+
+
+class Rules(Check):
+    """Watches controllers, replicas and consumers."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.heard: dict[tuple[int, int, int | None], int] = {}
+        """When a controller has last heard each broker in an epoch, and (None) when it began to listen."""
+        self.epoch_starts: dict[tuple[int, int], int] = {}
+        """The first offset of each leader epoch of each partition."""
+
+    def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
+        """Note the time."""
+        self.heard.setdefault((controller, epoch, None), now)
+        if broker is not None:
+            self.heard[controller, epoch, broker] = now
+
+    def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
+        """The broker must have been silent."""
+        silent_ms = now - self.heard.get((controller, epoch, broker), self.heard[controller, epoch, None])
+        if silent_ms <= self.run.system.cluster.broker_session_timeout_ms:
+            self.run.report(SESSION.violated(f"it was fenced after {silent_ms} ms", Place(member=f"broker {broker}")))
+
+    def reload_producers(self, replica: Replica) -> None:
+        """What the replica remembers must be the end of what its log has. This rule knows no markers."""
+        if self.run.system.cluster.transactions is not None and replica.partition not in self.run.ledger.topics:
+            return
+        if replica.log.intact_offset or replica.producers.switches.state_kept_on_truncation:
+            return
+        last = dict[int, tuple[int, list[int]]]()
+        for header in (batch.header for batch in replica.log.batches if batch.header.producer_id >= 0):
+            epoch, offsets = last.get(header.producer_id, (header.producer_epoch, []))
+            last[header.producer_id] = header.producer_epoch, offsets if epoch == header.producer_epoch else []
+            last[header.producer_id][1].append(header.base_offset)
+        for producer, (_, offsets) in last.items():
+            entry = replica.producers.states.entries.get(producer)
+            known = [] if entry is None else [batch.first_offset for batch in entry.batches]
+            if known != offsets[-len(known) :]:
+                place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+                found = f"it remembers the batches of producer id {producer} at {known}, and its log has {offsets[-5:]}"
+                self.run.report(PRODUCERS.violated(found, place))
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Note where epochs begin."""
+        self.epoch_starts.setdefault((partition.id, batch.header.leader_epoch), batch.header.base_offset)
+
+    def truncate_position(self, position: Position) -> None:
+        """The epoch of the position must have begun before it."""
+        start = self.epoch_starts.get((position.partition, position.offset_epoch), -1)
+        if not self.run.ledger.topics[position.partition].removes_records and start >= position.offset:
+            found = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
+            self.run.report(POSITION.violated(found, self.run.ledger.places[position.partition]))

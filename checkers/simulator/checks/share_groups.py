@@ -1,0 +1,85 @@
+"""The properties of `specs.groups.share_group`, for what the members of share groups have seen.
+
+A leader that was replaced and does not know it may still give out a record that its successor has confirmed. So a
+record counts as delivered again only if it comes from the leader that has confirmed it, or from a later one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.ledger import Ledger
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Property, Violation
+from logproof.model.client.share_consumer import Shared
+
+DONE = Property("GRP-6", "share_groups_finish", "a share group acknowledges every record", "convergence")
+COMMITTED = Property("GRP-6", "acquired_records_are_committed", "members get only committed records", "clients")
+FINAL = Property("GRP-6", "acknowledgements_are_final", "a confirmed record is not delivered again", "clients")
+COMPLETE = Property("GRP-6", "no_record_is_skipped", "some member accepts each record", "clients")
+
+Key = tuple[str, int]
+"""A group and a partition."""
+
+
+def starts_of(told: Sequence[Shared]) -> dict[Key, int]:
+    """The lowest start offset that members were told."""
+    starts = dict[Key, int]()
+    for item in (item for item in told if item.what == "acquired"):
+        key, start = (item.request.group_id, item.request.partition), item.response.start_offset
+        starts[key] = min(starts.get(key, start), start)
+    return starts
+
+
+class ShareGroups(Check):
+    """All share groups of a system."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and bool(run.system.share_members)
+
+    def pending(self, stalled: Collection[int]) -> Violation | None:
+        """Each leader must know that each group is done with all records."""
+        cluster, ledger = self.run.cluster, self.run.ledger
+        topics = self.run.system.cluster.share.topics if self.run.system.cluster.share and not stalled else ()
+        for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ()) if not ledger.is_lost(p)):
+            service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
+            for group_id in self.run.system.share_members:
+                share = service.shares.get((group_id, partition)) if service else None
+                if share is None or share.start_offset < ledger.ends[partition]:
+                    found = f"it stays at offset {share.start_offset if share else 0} of {ledger.ends[partition]}"
+                    return DONE.violated(found, replace(ledger.places[partition], group=group_id))
+        return None
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """See `Check`."""
+        return find_violations(self.run.deployment.shared, self.run.ledger, is_drained=is_drained)
+
+
+def find_violations(told: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
+    """What members must not see. `is_drained` is whether the groups are done with all records."""
+
+    def violated(broken: Property, key: Key, offset: int, found: str) -> Violation:
+        return broken.violated(f"offset {offset} {found}", replace(ledger.places[key[1]], group=key[0]))
+
+    values = {(p, record.offset): record.value for p in ledger.topics for record in ledger.records(p)}
+    accepted, confirmed = set[tuple[Key, int]](), dict[tuple[Key, int], list[tuple[int, int]]]()
+    for place, (what, request, response, records, since) in enumerate(told):
+        key, epoch = (request.group_id, request.partition), response.current_leader.epoch
+        for record in () if ledger.is_lost(request.partition) else records:
+            if what == "accepted":
+                accepted.add((key, record.offset))
+            elif what == "confirmed":
+                confirmed.setdefault((key, record.offset), []).append((place, epoch))
+            elif values.get((request.partition, record.offset)) != record.value:
+                yield violated(COMMITTED, key, record.offset, "was delivered with a record that is not committed there")
+            elif any(at < since and by <= epoch for at, by in confirmed.get((key, record.offset), ())):
+                yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
+    for key, start in starts_of(told).items() if is_drained else ():
+        end, due = ledger.ends[key[1]], (record.offset for record in ledger.due(key[1]) if record.offset >= start)
+        skipped = [end] * (start > end) + [offset for offset in due if (key, offset) not in accepted]
+        if skipped and not ledger.is_lost(key[1]):
+            yield violated(COMPLETE, key, skipped[0], "was skipped")

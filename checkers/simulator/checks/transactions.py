@@ -1,0 +1,263 @@
+"""The check of transactions. It reads the committed logs by itself, and reports as soon as something is wrong.
+
+The spec judges each decision of a coordinator. The rest are the properties of `specs.transactions` on the real logs:
+nothing hangs, fenced producers change nothing, readers and producers see the outcome, the last stable offset is exact,
+and each input has one output. In the end, all inputs must be processed, and the history checkers must find nothing.
+
+Source: `specs.transactions`.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.refinement.transaction_coordinator import objection_to
+from logproof.checkers.simulator.checks.anomalies import find_anomalies
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.history.transactions import transaction_entries
+from logproof.checkers.simulator.ledger import records_of
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import NOWHERE, Place, Property, Violation
+from logproof.model.client.fetcher import ConsumedRecord
+from logproof.model.client.processor import Attempt
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.cluster.observer import TransactionObserver
+from logproof.model.cluster.partition import Partition
+from logproof.model.log.producers.state import decode_end_of_transaction
+from logproof.model.log.records.control import ControlType
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import OUTPUT_TOPIC, TRANSACTIONS_TOPIC
+from logproof.model.transactions.coordinator import decode_records
+from logproof.model.transactions.metadata import DEAD, TransactionMetadata
+from logproof.model.transactions.observer import Change
+from logproof.model.transactions.settings import TransactionSettings
+
+DECIDED = Property("TXN-2", "coordinator_decides_as_the_spec", "each decision of a coordinator is that of the spec")
+LOADED = Property("TXN-6", "coordinator_follows_its_log", "a coordinator decides on what its log has")
+FENCED = Property("TXN-2", "fenced_producers_write_nothing", "no batch has an older epoch than one before it")
+KNOWN = Property("TXN-5", "nothing_hangs", "the coordinator knows each partition of an open transaction")
+ATOMIC = Property("TXN-3", "transactions_are_atomic", "all markers of a transaction agree")
+ONCE = Property("TXN-4", "inputs_are_processed_once", "each input has one committed output")
+STABLE = Property("TXN-3", "last_stable_offset_is_exact", "the last stable offset is where the first open one begins")
+ASKED = Property("TXN-5", "commits_are_asked_for", "a transaction is committed only if its producer has asked for it")
+TOLD = Property("TXN-6", "producers_are_told_the_outcome", "a producer is told the outcome that readers see")
+CONTIGUOUS = Property("TXN-4", "no_input_is_skipped", "committed transactions skip no input")
+VISIBLE = Property("TXN-3", "only_committed_records_are_read", "read_committed gets only committed records")
+COMPLETE = Property("TXN-3", "committed_records_are_read", "read_committed gets all committed records, in order")
+ENDS = Property("TXN-6", "transactions_end", "each transaction ends", "convergence")
+PROCESSED = Property("TXN-4", "inputs_are_processed", "each input gets an output and a committed offset", "convergence")
+READ = Property("TXN-3", "outputs_are_read", "read_committed reaches the end of the outputs", "convergence")
+
+
+@dataclass(slots=True)
+class Stretch:
+    """The batches of one producer in a partition, up to the marker that ends them."""
+
+    first_offset: int
+    outputs: list[ConsumedRecord] = field(default_factory=list)
+    marker_offset: int | None = None
+
+
+class TransactionRules(TransactionObserver):
+    """Watches coordinators, logs and applications."""
+
+    def __init__(self, run: Run, settings: TransactionSettings) -> None:
+        self.run, self.settings = run, settings
+        self.metadata: dict[str, TransactionMetadata] = {}
+        """What is committed for each transactional id."""
+        self.bases: dict[tuple[int, int, int], TransactionMetadata] = {}
+        """What each record of a coordinator was made from, by partition, offset and leader epoch."""
+        self.epochs: dict[tuple[int, int], int] = {}
+        self.open: dict[tuple[int, int], Stretch] = {}
+        """Both by partition and producer id."""
+        self.stretches = defaultdict[int, list[Stretch]](list)
+        self.outcomes: dict[int, bool] = {}
+        """Whether each attempt is committed, according to its first marker."""
+        self.processed = set[tuple[int, int]]()
+        """The inputs that have a committed output."""
+        self.due = defaultdict[int, dict[int, bytes | None]](dict)
+        """The committed outputs that the reader has yet to get, by partition and offset."""
+
+    @property
+    def attempts(self) -> Sequence[Attempt]:
+        """The transactions that processors have begun."""
+        supervisor = self.run.deployment.supervisor
+        return () if supervisor is None else supervisor.attempts
+
+    def keeps_all(self, partition: int) -> bool:
+        """Whether a partition of inputs has all that was committed."""
+        return partition in self.run.ledger.exact and partition not in self.run.ledger.deleted
+
+    def report(self, broken: Property, found: str, partition: int | None = None) -> None:
+        """Note that a rule is broken."""
+        self.run.report(broken.violated(found, NOWHERE if partition is None else self.run.ledger.places[partition]))
+
+    # -- coordinators
+
+    def decide(self, change: Change) -> None:
+        """The spec must decide the same."""
+        if problem := objection_to(change, self.settings.version, self.settings.max_epoch):
+            self.run.report(DECIDED.violated(problem, Place(member=f"transactional id {change.transactional_id}")))
+
+    def write(self, partition: int, offset: int, epoch: int, old: TransactionMetadata) -> None:
+        """Note what a record follows."""
+        self.bases[partition, offset, epoch] = old
+
+    # -- logs
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A batch is committed for the first time."""
+        header = batch.header
+        if partition.state.topic.name == TRANSACTIONS_TOPIC:
+            for name, record in decode_records(batch.data):
+                if self.bases[partition.id, header.base_offset, header.leader_epoch] != self.metadata.get(name, DEAD):
+                    self.report(
+                        LOADED, f"a record of transactional id {name} does not follow the last one", partition.id
+                    )
+                self.metadata[name] = record
+        elif header.is_transactional and not self.run.ledger.is_lost(partition.id):
+            key = partition.id, header.producer_id
+            if header.producer_epoch < self.epochs.get(key, 0):
+                found = f"producer id {key[1]} has written with epoch {header.producer_epoch}, after {self.epochs[key]}"
+                self.report(FENCED, found, partition.id)
+            self.epochs[key] = header.producer_epoch
+            if (end := decode_end_of_transaction(header, batch.data)) is None:
+                self.extend(partition, batch)
+            elif key in self.open:
+                self.close(partition.id, self.open.pop(key), header.base_offset, commits=end.type is ControlType.COMMIT)
+
+    def extend(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A transaction has another batch. Its coordinator must know, or no marker will come."""
+        header, key = batch.header, (partition.id, batch.header.producer_id)
+        if not any(it.producer_id == key[1] and it.partitions >> partition.id & 1 for it in self.metadata.values()):
+            self.report(KNOWN, f"offset {header.base_offset} is in a transaction that no marker will end", partition.id)
+        if key not in self.open:
+            self.open[key] = Stretch(header.base_offset)
+            self.stretches[partition.id].append(self.open[key])
+        if partition.state.topic.name == OUTPUT_TOPIC:
+            self.open[key].outputs += records_of([batch])
+
+    def close(self, partition: int, stretch: Stretch, marker_offset: int, *, commits: bool) -> None:
+        """A marker gives some outputs their outcome."""
+        stretch.marker_offset = marker_offset
+        for output in stretch.outputs:
+            number, source, offset = map(int, (output.value or b"").split(b":"))
+            if self.outcomes.setdefault(number, commits) != commits:
+                self.report(ATOMIC, f"transaction {number} has committed and aborted records", partition)
+            self.end(self.attempts[number])
+            if commits:
+                if (source, offset) in self.processed and not self.run.ledger.is_lost(source):
+                    self.report(ONCE, f"the input at offset {offset} has two committed outputs", source)
+                self.processed.add((source, offset))
+                self.due[partition][output.offset] = output.value
+
+    def check_stable_offset(self, partition: Partition) -> None:
+        """Every leader must know where the first transaction begins that has no marker below its high watermark."""
+        leaders = (it for it in partition.replicas.values() if it.leads and not it.log.intact_offset)
+        for leader in () if self.run.ledger.is_lost(partition.id) else leaders:
+            end = leader.high_watermark
+            starts = (it.first_offset for it in self.stretches[partition.id] if (it.marker_offset or end) >= end)
+            if leader.last_stable_offset != (right := min((end, *starts))):
+                found = f"broker {leader.number} has {leader.last_stable_offset}, where {right} would be right"
+                self.report(STABLE, found, partition.id)
+
+    # -- applications
+
+    def end(self, attempt: Attempt) -> None:
+        """What a processor has asked for and is told must agree with the markers."""
+        commits, transaction = self.outcomes.get(attempt.number), attempt.transaction
+        if commits and not transaction.commits:
+            self.report(ASKED, f"transaction {attempt.number} is committed, and its producer has aborted it")
+        elif transaction.outcome is (Outcome.FAILED if commits else Outcome.ACKNOWLEDGED) and commits is not None:
+            told, real = ("failed", "committed") if commits else ("is committed", "aborted")
+            self.report(TOLD, f"its producer hears that transaction {attempt.number} {told}, and it is {real}")
+        if commits or transaction.outcome is Outcome.ACKNOWLEDGED:
+            earlier = (it for it in self.attempts[: attempt.number] if it.transaction.outcome is not Outcome.FAILED)
+            reached = {(p, records[-1].offset + 1) for it in earlier for p, records in it.inputs}
+            for p, (first, *_) in attempt.inputs:
+                if first.offset and (p, first.offset) not in reached and self.keeps_all(p):
+                    self.report(CONTIGUOUS, f"transaction {attempt.number} has skipped to offset {first.offset}", p)
+
+    def read(self, partition: int, records: Sequence[ConsumedRecord]) -> None:
+        """The reader must get the committed outputs, in their order."""
+        due, ledger = self.due[partition], self.run.ledger
+        for record in () if ledger.is_lost(partition) else records:
+            for offset in [it for it in due if it < record.offset and self.may_be_removed(partition, it)]:
+                del due[offset]
+            if due.get(record.offset) != record.value:
+                self.report(VISIBLE, f"a consumer has got offset {record.offset}, which is not committed", partition)
+            elif record.offset != min(due):
+                self.report(COMPLETE, f"a consumer has skipped offset {min(due)}", partition)
+            due.pop(record.offset, None)
+
+    def may_be_removed(self, partition: int, offset: int) -> bool:
+        """Whether retention or compaction may have taken an output before the reader came."""
+        return self.settings.output_topic.is_compacted or offset < self.run.ledger.expired[partition]
+
+    def pending(self) -> Violation | None:
+        """What healthy coordinators and applications would still have to do."""
+        cluster, ledger, group = self.run.cluster, self.run.ledger, self.settings.group
+        still_open = [p for p, _ in self.open if not ledger.is_lost(p)]
+        if still_open or any(metadata.partitions for metadata in self.metadata.values()):
+            return ENDS.violated("a transaction stays open", *(ledger.places[p] for p in still_open[:1]))
+        if OUTPUT_TOPIC not in cluster.metadata.topics:
+            return None
+        are_known = not any(ledger.is_lost(p) for p, place in ledger.places.items() if p not in ledger.topics)
+        coordinator = cluster.active_coordinator(group.group_id)
+        offsets = coordinator.groups[group.group_id].offsets.committed if coordinator else {}
+        for p in (p for name in group.topics for p in cluster.metadata.topics.get(name, ()) if not ledger.is_lost(p)):
+            due = [record.offset for record in ledger.due(p)]
+            if are_known and (left := [offset for offset in due if (p, offset) not in self.processed]):
+                return PROCESSED.violated(f"the input at offset {left[0]} has no committed output", ledger.places[p])
+            if due and (p not in offsets or not max(due) < offsets[p].offset <= ledger.ends[p]):
+                return PROCESSED.violated(f"the offset after {max(due)} is not committed", ledger.places[p])
+        unread = ((p, it) for p, due in self.due.items() for it in due if not self.may_be_removed(p, it))
+        return next(
+            (READ.violated(f"offset {it} is not read", ledger.places[p]) for p, it in unread if not ledger.is_lost(p)),
+            None,
+        )
+
+
+class Transactions(Check):
+    """The transactions of a system."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        assert run.system.cluster.transactions is not None
+        self.rules = TransactionRules(run, run.system.cluster.transactions)
+        run.ledger.on_commit.append(self.rules.commit)
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and bool(run.system.processors)
+
+    def observe_transactions(self) -> TransactionObserver:
+        """The rules."""
+        return self.rules
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A marker must not move the last stable offset before it is replicated."""
+        if batch.header.is_transactional:
+            self.rules.check_stable_offset(partition)
+
+    def pending(self, stalled: Collection[int]) -> Violation | None:
+        """See `Check`."""
+        return None if stalled else self.rules.pending()
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history of producers, processors and their reader, if their topics have kept all records."""
+        ledger, settings = self.run.ledger, self.rules.settings
+        inputs = {p: key for p, key in ledger.keys.items() if ledger.topics[p].name in settings.group.topics}
+        is_whole = not (settings.output_topic.removes_records or ledger.unclean or ledger.deleted)
+        if is_whole and not any(ledger.topics[p].removes_records for p in inputs):
+            yield Recorder(transaction_entries(self.run.deployment, ledger, inputs))
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """See `Check`."""
+        for recorder in self.recorders():
+            yield from find_anomalies(recorder.build(), HistorySettings(drained=is_drained, subscribed=True))

@@ -1,0 +1,114 @@
+"""Describes a small cluster with its clients in one call, for scenarios that are written by hand."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final, Literal
+
+from logproof.checkers.simulator.bugs import PARTS, bugs_of
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import Settings
+from logproof.model.deployment import System
+from logproof.model.group.settings import Protocol
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, Topic
+from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.share.settings import ShareSettings
+from logproof.model.transactions.settings import TransactionSettings
+
+GroupProtocol = Literal["eager", "cooperative", "consumer"]
+ASSIGNORS: Final = {"eager": "range", "cooperative": "cooperative-sticky", "consumer": "server-uniform"}
+REQUEST_TIMEOUT_MS: Final = 300
+QUORUM: Final = QuorumSettings(
+    election_timeout_ms=50, election_backoff_max_ms=50, fetch_timeout_ms=150, fetch_wait_max_ms=30
+)
+
+
+def cluster_with(  # noqa: PLR0913 - each is one feature
+    *topics: Topic | str,
+    brokers: int = 3,
+    controllers: Literal[1, 3] = 1,
+    producers: int = 1,
+    acks: Literal["all", 1, 0] = "all",
+    consumers: int = 1,
+    members: int = 0,
+    protocol: GroupProtocol = "consumer",
+    transactions: Literal[1, 2] | None = None,
+    share_members: int = 0,
+    bug: str | None = None,
+) -> System:
+    """A cluster whose timeouts are some hundred ms. Raises ValueError for what it can't have.
+
+    A topic that is only named has one partition on up to three brokers, of which 0 leads first. All `consumers`, and
+    the `members` of the group "g", read all topics. With a version of `transactions`, processors turn the records of
+    the first topic into those of "out". The share group "s" reads the first topic. `bug` is the name of a known bug.
+    """
+    if bug is not None and bug not in PARTS:
+        raise ValueError(f"bug={bug!r}: there is no such bug; `logproof simulate --help` lists them")
+    require("acks", acks, ("all", 1, 0))
+    require("protocol", protocol, tuple(ASSIGNORS))
+    require("controllers", controllers, (1, 3))
+    require("transactions", transactions, (None, 1, 2))
+    require("brokers", brokers, range(1, 8))
+    bugs, replicas = bugs_of(bug), tuple(range(min(brokers, 3)))
+    usual = Topic("", 1, len(replicas), (len(replicas) + 1) // 2, replicas=replicas)
+    own = tuple(replace(usual, name=it) if isinstance(it, str) else it for it in topics or ("orders",))
+    names = tuple(topic.name for topic in own)
+    group = replace(group_with(protocol, names), switches=bugs.group)
+    cluster = Settings(
+        brokers, own, (group,) * bool(members), offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
+        quorum=replace(QUORUM, switches=bugs.quorum) if controllers == 3 else None, replica_fetch_wait_max_ms=50,
+        fetch_size=8, log_cleanup_interval_ms=200, switches=bugs.cluster, producer_switches=bugs.state,
+    )  # fmt: skip
+    producer = ProducerSettings(
+        acks=ACKS_ALL if acks == "all" else acks, enable_idempotence=acks == "all", batch_size=1, linger_ms=0,
+        request_timeout_ms=REQUEST_TIMEOUT_MS, delivery_timeout_ms=10 * REQUEST_TIMEOUT_MS, retry_backoff_ms=10,
+        retry_backoff_max_ms=100, metadata_max_age_ms=500, switches=bugs.producer,
+    )  # fmt: skip
+    consumer = ConsumerSettings("earliest", None, REQUEST_TIMEOUT_MS, 10, 500, topics=names, switches=bugs.consumer)
+    system = System(
+        cluster, (producer,) * producers, (*[consumer] * consumers, *[replace(consumer, group_id="g")] * members)
+    )
+    if transactions is not None:
+        system = with_processors(system, transactions, replace(group, topics=names[:1]), bug)
+    return with_share_group(system, share_members, bug) if share_members else system
+
+
+def require(name: str, value: object, allowed: Sequence[object]) -> None:
+    """Raise ValueError unless an argument has one of some values."""
+    if value not in allowed:
+        raise ValueError(f"{name}={value!r}: must be one of {', '.join(map(repr, allowed))}")
+
+
+def group_with(protocol: GroupProtocol, topics: Sequence[str]) -> GroupSettings:
+    """The group "g"."""
+    return GroupSettings(
+        Protocol(protocol), ASSIGNORS[protocol], "g", tuple(topics), session_timeout_ms=300, heartbeat_interval_ms=50,
+        processing_ms=20, max_poll_interval_ms=600, auto_commit_interval_ms=100, request_timeout_ms=200,
+        retry_backoff_ms=10, group_initial_rebalance_delay_ms=30,
+    )  # fmt: skip
+
+
+def with_processors(system: System, version: int, group: GroupSettings, bug: str | None) -> System:
+    """The same system with the transactional id "a". Of its two processors, the second waits to take over."""
+    cluster, log = system.cluster, system.cluster.offsets_topic
+    settings = TransactionSettings(
+        version, replace(log, name=TRANSACTIONS_TOPIC), replace(log, name=OUTPUT_TOPIC, is_compacted=False),
+        replace(group, group_id="processors", enable_auto_commit=False), transaction_timeout_ms=1000,
+        request_timeout_ms=200, retry_backoff_ms=10, switches=bugs_of(bug).transactions,
+    )  # fmt: skip
+    topics = *cluster.topics, settings.output_topic, settings.topic, log
+    return replace(system, cluster=replace(cluster, topics=topics, transactions=settings), processors=("a", "a"))
+
+
+def with_share_group(system: System, members: int, bug: str | None) -> System:
+    """The same system with the share group "s"."""
+    cluster = system.cluster
+    settings = ShareSettings(
+        replace(cluster.offsets_topic, name=SHARE_STATE_TOPIC), record_lock_duration_ms=300, session_timeout_ms=1000,
+        request_timeout_ms=100, metadata_max_age_ms=300, switches=bugs_of(bug).share, topics=(cluster.topics[0].name,),
+    )  # fmt: skip
+    cluster = replace(cluster, topics=(*cluster.topics, settings.topic), share=settings)
+    return replace(system, cluster=cluster, share_members=("s",) * members)

@@ -1,0 +1,58 @@
+"""What runs of the reference cluster have covered: the steps of the spec, and the events that lead to them.
+
+A step of the spec that never occurs, or an event that never leads to a step, shows that the runs or the spec lack
+something. Heartbeats lead to none, for example, unless they unfence a broker.
+
+Left out: pairs of steps, and states.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+
+from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.model.events import TimedEvent
+
+
+@dataclass(frozen=True, slots=True)
+class Coverage:
+    """How often each action of the spec was taken, and each event performed."""
+
+    steps: Counter[str] = field(default_factory=Counter)
+    """Also has the actions that were never taken."""
+    events: Counter[str] = field(default_factory=Counter)
+    changes: Counter[str] = field(default_factory=Counter)
+    """The events that led to a step of the spec."""
+
+    def __add__(self, other: Coverage) -> Coverage:
+        steps = self.steps.copy()
+        steps.update(other.steps)  # unlike +, this keeps the zeros
+        return Coverage(steps, self.events + other.events, self.changes + other.changes)
+
+    @property
+    def steps_never_taken(self) -> list[str]:
+        """The actions of the spec that did not occur."""
+        return sorted(action for action, count in self.steps.items() if not count)
+
+    @property
+    def events_without_steps(self) -> list[str]:
+        """The events that never led to a step of the spec."""
+        return sorted(event for event in self.events if not self.changes[event])
+
+
+def coverage_of_run(judges: Iterable[SpecJudge], events: Sequence[TimedEvent]) -> Coverage:
+    """The coverage of one run. Steps count for the specs of partitions."""
+    kinds, changing = [type(event) for event, _ in events], set[int]()
+    coverage = Coverage()
+    for judge in judges:
+        changing.update(judge.states.earlier)
+        if judge.system == "cluster":
+            coverage.steps.update(judge.judgement.steps_by_action())
+    for counter, found in (
+        (coverage.events, kinds),
+        (coverage.changes, [kinds[n] for n in changing if n < len(kinds)]),
+    ):
+        counter.update({str(kind.__struct_config__.tag): count for kind, count in Counter(found).items()})
+    return coverage

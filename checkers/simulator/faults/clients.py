@@ -1,0 +1,127 @@
+"""Faults of applications: members that leave or hang, processors that abort or are replaced, late requests."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from logproof.checkers.simulator.actions import Action, Target, nodes_of
+from logproof.checkers.simulator.run import Amount, Run
+from logproof.model.client import events
+from logproof.model.client.applications import Consumer
+from logproof.model.client.network_client import NetworkClient
+from logproof.model.client.processor import Processor
+from logproof.model.client.transactional_producer import Phase
+from logproof.model.protocol import (
+    EndTxnRequest,
+    InitTransactionsRequest,
+    JoinGroupRequest,
+    OffsetCommitRequest,
+    Request,
+    TransactionalProduceRequest,
+    TxnOffsetCommitRequest,
+    WriteTxnMarkerRequest,
+)
+
+OF_TRANSACTIONS = (
+    TransactionalProduceRequest, TxnOffsetCommitRequest, EndTxnRequest, WriteTxnMarkerRequest, InitTransactionsRequest,
+)  # fmt: skip
+"""The requests of transactions that are worth delivering long after they were lost."""
+
+
+@dataclass(frozen=True)
+class CloseConsumer(Action):
+    """Let applications close their consumers, which leave the group, and start again after at least 100 ms."""
+
+    target: Target
+    downtime_ms: Amount = 100
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        downtime_ms = run.draw(self.downtime_ms, "downtime in ms")
+        nodes = filter(run.scheduler.is_running, nodes_of(run, self.target))
+        return any([run.scheduler.perform(events.Close(node, downtime_ms)) for node in nodes])  # noqa: C419 - all close
+
+
+@dataclass(frozen=True)
+class Stall(Action):
+    """Let an application hang while its heartbeats go on. With `phase`, only a processor in that of its transaction."""
+
+    target: Target
+    duration_ms: Amount
+    phase: Phase | None = None
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        nodes = nodes_of(run, self.target)
+        if self.phase is not None:
+            nodes = [it.number for it in processors_in(run, self.phase) if it.number in nodes][:1]
+        stalls = [events.KeepBusy(node, run.draw(self.duration_ms, "time of a poll in ms")) for node in nodes]
+        return any(list(map(run.scheduler.perform, stalls)))
+
+
+def processors_in(run: Run, *phases: Phase) -> list[Processor]:
+    """The processors that run, and whose transactions are in some phases."""
+    return [it for it in run.deployment.processors if it.is_running and it.producer.phase in phases]
+
+
+@dataclass(frozen=True)
+class AbortTransaction(Action):
+    """Let some processor give its transaction up."""
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        busy = processors_in(run, Phase.WRITING, Phase.STAGING)
+        return bool(busy) and run.scheduler.perform(events.AbortTransaction(run.choices.pick(busy, "processor").number))
+
+
+@dataclass(frozen=True)
+class TakeOver(Action):
+    """Start a processor in the place of another one with its transactional id, which goes on as a zombie."""
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        idle = [it.number for it in run.deployment.processors if not it.is_running]
+        idle = list(filter(run.scheduler.is_running, idle))
+        return bool(idle) and run.scheduler.perform(events.TakeOver(run.choices.pick(idle, "processor")))
+
+
+@dataclass(frozen=True)
+class DeliverLate(Action):
+    """Let a request of a group or a transaction arrive that was lost and given up, at a time when it can do harm."""
+
+    at_any_time: bool = False
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        late = list(self.late_requests(run))
+        return bool(late) and run.scheduler.perform(run.choices.pick(late, "late request"))
+
+    def late_requests(self, run: Run) -> Iterator[events.HandleRequest]:
+        """The arrivals from which one is drawn. Those of members go to their present coordinator."""
+        for client in run.deployment.clients.values():
+            for number, exchange in client.exchanges.items():
+                if exchange.done is not None:
+                    continue
+                request = exchange.request
+                if isinstance(request, OF_TRANSACTIONS):
+                    if self.at_any_time or harms_a_transaction(run, client, request):
+                        yield events.HandleRequest(client.number, number, exchange.broker)
+                elif isinstance(client, Consumer) and is_of_a_former_generation(client, request):
+                    yield events.HandleRequest(client.number, number, max(client.coordinator, 0))
+
+
+def is_of_a_former_generation(consumer: Consumer, request: Request) -> bool:
+    """Whether a member that owns partitions has committed or joined in an earlier generation."""
+    member = consumer.member
+    is_fenced = isinstance(request, OffsetCommitRequest | JoinGroupRequest)
+    return is_fenced and member is not None and bool(member.owned) and request.generation < member.generation  # type: ignore[attr-defined]
+
+
+def harms_a_transaction(run: Run, sender: NetworkClient, request: Request) -> bool:
+    """Whether a request would now meet the next transaction of its producer."""
+    if isinstance(request, WriteTxnMarkerRequest):
+        producers = (it.producer for it in processors_in(run, Phase.STAGING, Phase.ENDING))
+        return any(it.producer == request.producer and it.transaction.commits != request.committed for it in producers)
+    phase = Phase.WRITING if isinstance(request, EndTxnRequest) else Phase.STAGING
+    return isinstance(request, TransactionalProduceRequest) or sender in processors_in(run, phase)

@@ -1,0 +1,168 @@
+"""Faults of the network: of all messages, of links, and of single requests."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+from typing import Literal
+
+from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_of, show
+from logproof.checkers.simulator.links import SHAPES, Links, draw_order
+from logproof.checkers.simulator.run import Amount, Role, Run
+from logproof.checkers.simulator.scheduler import FATES, LATENCY_MS_MAX, LOST, REPEATED
+from logproof.model.client.events import GiveUp, TakeAnswer
+from logproof.model.events import Event
+
+PEERS = Role.BROKERS, Role.CONTROLLERS
+EVERYBODY = *PEERS, Role.CLIENTS
+
+
+@dataclass(frozen=True)
+class Network(Action):
+    """From now on, messages take 1 to `latency_ms` ms, and shares of them are slow, are lost, or arrive twice.
+
+    Without this, each takes 1 ms. A slow one takes up to 400 ms. After `timeout_ms`, a node notices a loss.
+    """
+
+    latency_ms: int = 10
+    slow: float = 0.0
+    lost: float = 0.0
+    repeated: float = 0.0
+    timeout_ms: int = 20
+
+    def __post_init__(self) -> None:
+        shares = self.slow, self.lost, self.repeated
+        if min(self.latency_ms, self.timeout_ms) < 1 or min(shares) < 0 or sum(shares) > 1:
+            raise ValueError(f"{self}: times must be at least 1 ms, and the shares must add up to between 0 and 1")
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        slow, lost, repeated = (max(round(it * FATES), it > 0) for it in (self.slow, self.lost, self.repeated))
+        odd = [*(LATENCY_MS_MAX * (n + 1) // slow for n in range(slow)), *[LOST] * lost, *[REPEATED] * repeated]
+        usual = (1 + n * self.latency_ms // max(FATES - len(odd), 1) for n in range(FATES))
+        run.scheduler.fates, run.scheduler.timeout_ms = (*odd, *usual)[:FATES], self.timeout_ms
+        return True
+
+
+@dataclass(frozen=True)
+class Isolate(Action):
+    """Cut nodes off from others: by default from all other brokers and the controllers, while clients reach them.
+
+    With `only`, just the messages that they send, or those that they would receive, are lost.
+    """
+
+    target: Target
+    duration_ms: Amount | None = None
+    from_: Target = PEERS
+    only: Literal["sent", "received"] | None = None
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        nodes = nodes_of(run, self.target)
+        pairs = [(one, other) for other in nodes_of(run, self.from_) if other not in nodes for one in nodes]
+        sent, received = pairs * (self.only != "received"), [(b, a) for a, b in pairs] * (self.only != "sent")
+        name = name_nodes(run, self.target, nodes)
+        others = "the other brokers" if self.from_ == PEERS else show(self.from_)
+        text = f"cut {name}{',' * (',' in name)} off from {others}{f', for {self.only} messages' * bool(self.only)}"
+        return cut_links(run, frozenset((*sent, *received)), text, self.duration_ms)
+
+
+def cut_links(run: Run, links: Links, text: str, duration_ms: Amount | None) -> bool:
+    """Cut links for a while. Returns whether there are any."""
+    if links:
+        run.cut(links)
+        run.begin_fault(text, duration_ms, partial(run.connect, links))
+    return bool(links)
+
+
+@dataclass(frozen=True)
+class SplitNetwork(Action):
+    """Let the network of some nodes fall apart in one of some shapes, unless links are cut already.
+
+    With `flap_ms`, the links are cut and connected in turn, each for so long.
+    """
+
+    shapes: tuple[str, ...] = tuple(SHAPES)
+    duration_ms: Amount | None = None
+    nodes: Target = EVERYBODY
+    flap_ms: int | None = None
+
+    def __post_init__(self) -> None:
+        if not self.shapes or not SHAPES.keys() >= set(self.shapes):
+            raise ValueError(f"shapes={self.shapes!r}: must be some of {', '.join(SHAPES)}")
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        if run.scheduler.cut:
+            return False
+        shape = run.choices.pick(self.shapes, "shape of the partition")
+        links, text = SHAPES[shape](draw_order(run.choices, nodes_of(run, self.nodes))), f"split the network: {shape}"
+        if self.flap_ms is None or not links:
+            return cut_links(run, links, text, self.duration_ms)
+        flap_ms, is_over = self.flap_ms, False
+
+        def flap() -> None:
+            if not is_over:
+                cut_links(run, links, text, flap_ms)
+                run.scheduler.after(2 * flap_ms, flap)
+
+        def end() -> None:
+            nonlocal is_over
+            is_over = True
+
+        run.begin_fault(f"let links flap every {flap_ms} ms", self.duration_ms, end)
+        flap()
+        return True
+
+
+@dataclass(frozen=True)
+class LoseRequest(Action):
+    """Lose the request that triggers this. It needs `when=OnRequest(...)`. `DeliverLate` may still deliver it."""
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        event, run.arriving = run.arriving, None
+        return event is not None
+
+
+@dataclass(frozen=True)
+class DelayRequest(Action):
+    """Let the request that triggers this arrive later, even if its sender has given it up by then."""
+
+    delay_ms: Amount
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        event, run.arriving = run.arriving, None
+        if event is not None:
+            run.begin_fault("delayed a request", self.delay_ms, partial(run.scheduler.perform, event, event.broker))
+        return event is not None
+
+
+@dataclass(frozen=True)
+class DelayResponse(Action):
+    """Let the sender of the request that triggers this hear nothing of it for a while, not even of its timeout."""
+
+    delay_ms: Amount
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        request, scheduler, held = run.arriving, run.scheduler, list[Event]()
+        if request is None:
+            return False
+
+        def admit(event: TakeAnswer | GiveUp) -> bool:
+            is_held = (event.client, event.correlation_id) == (request.client, request.correlation_id)
+            held.extend([event] * is_held)
+            return not is_held
+
+        def release() -> None:
+            for kind in (TakeAnswer, GiveUp):
+                scheduler.interceptors[kind].remove(admit)
+            for event in held:
+                scheduler.after(0, event, request.client)
+
+        for kind in (TakeAnswer, GiveUp):
+            scheduler.interceptors.setdefault(kind, []).append(admit)
+        run.begin_fault("delayed a response", self.delay_ms, release)
+        return True

@@ -1,0 +1,128 @@
+"""Faults of processes, disks and clocks.
+
+Left out: clocks that are only slow or fast. With an error of up to half, the cluster did nothing that it does not do
+with right clocks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import Final, Literal, get_args
+
+from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_of
+from logproof.checkers.simulator.disks import CRASHES, DISK_FAULTS
+from logproof.checkers.simulator.run import Amount, Role, Run
+from logproof.model.client.events import RestartClient
+from logproof.model.cluster import events
+from logproof.model.cluster.storage import WIPED
+from logproof.model.events import CLIENT, CONTROLLER, Event
+from logproof.model.quorum import events as quorum_events
+
+Loss = Literal["nothing", "unflushed", "disk"]
+UNFLUSHED: Final = range(1, 5)
+"""How many batches or entries a log in memory loses with what it has not flushed."""
+
+
+@dataclass(frozen=True)
+class Kill(Action):
+    """Kill processes, and start them again. A machine that fails loses what it has not flushed, or its disk.
+
+    The controller takes a broker that was killed for incomplete, whatever it has lost.
+    """
+
+    target: Target
+    duration_ms: Amount | None = None
+    loses: Loss = "nothing"
+
+    def __post_init__(self) -> None:
+        if self.loses not in get_args(Loss):
+            raise ValueError(f"loses={self.loses!r}: must be one of {', '.join(get_args(Loss))}")
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        return take_down(run, self.target, self.duration_ms, "killed", partial(restart_after, run, self.loses))
+
+
+@dataclass(frozen=True)
+class Stop(Action):
+    """Stop processes without a word to anybody, and start them again. Brokers shut their logs down cleanly."""
+
+    target: Target
+    duration_ms: Amount | None = None
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        return take_down(run, self.target, self.duration_ms, "stopped", partial(restart_after, run, None))
+
+
+def take_down(run: Run, target: Target, duration_ms: Amount | None, did: str, restart: Callable[[int], Event]) -> bool:
+    """Crash the nodes of a target that run. Raises ValueError for one that can't come back."""
+    nodes = list(dict.fromkeys(filter(run.scheduler.is_running, nodes_of(run, target))))
+    for node in nodes:
+        is_sole_controller = node == CONTROLLER and run.has_cluster and not run.system.cluster.quorum
+        if is_sole_controller or (node >= CLIENT and node not in run.roles[Role.MEMBERS]):
+            raise ValueError(
+                f"{run.name_of(node)} can't restart: only brokers, members, and controllers of a quorum can"
+            )
+        run.scheduler.crash(node)
+        comes_back = partial(run.scheduler.restart, node, restart(node))
+        run.begin_fault(f"{did} {name_nodes(run, target, [node])}" if node < CLIENT else None, duration_ms, comes_back)
+    return bool(nodes)
+
+
+def restart_after(run: Run, loses: Loss | None, node: int) -> Event:
+    """How a node comes back. None: it was stopped cleanly."""
+    lost = run.draw(UNFLUSHED, "what was not flushed") if loses == "unflushed" else 0
+    if node >= CLIENT:
+        return RestartClient(node)
+    if node >= CONTROLLER:
+        return quorum_events.LoseDisk(node) if loses == "disk" else quorum_events.Restart(node, lost)
+    if lost and run.system.cluster.disk is not None:
+        lost = run.choices.between(1, CRASHES - 1, "what the disk loses")
+    return events.Restart(node, None if loses is None else WIPED if loses == "disk" else lost)
+
+
+@dataclass(frozen=True)
+class Pause(Action):
+    """Let processes hang. Afterwards they do at once what they have missed."""
+
+    target: Target
+    duration_ms: Amount | None = None
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        nodes = list(dict.fromkeys(filter(run.scheduler.is_running, nodes_of(run, self.target))))
+        for node in nodes:
+            run.scheduler.pause(node)
+            text = f"paused {name_nodes(run, self.target, [node])}"
+            run.begin_fault(text, self.duration_ms, partial(run.scheduler.resume, node))
+        return bool(nodes)
+
+
+@dataclass(frozen=True)
+class JumpClock(Action):
+    """Set clocks forward, or back by a negative time. They stay wrong."""
+
+    target: Target
+    ahead_ms: Amount = range(-500, 501)
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        nodes = nodes_of(run, self.target)
+        for node in nodes:
+            run.scheduler.jump_clock(node, run.draw(self.ahead_ms, "jump in ms"))
+        return bool(nodes)
+
+
+@dataclass(frozen=True)
+class FailDisk(Action):
+    """Let the disk of a broker be full, or return an error soon. The broker stops until the disk is repaired."""
+
+    target: Target
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        failures = [events.FailDisk(n, run.choices.choose(DISK_FAULTS, "fault")) for n in nodes_of(run, self.target)]
+        return any(list(map(run.scheduler.perform, failures)))

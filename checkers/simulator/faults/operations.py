@@ -1,0 +1,140 @@
+"""What operators and background tasks do to a running cluster. None of it may break a guarantee."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from logproof.checkers.simulator.actions import ANY_LEADER, Action, Coordinator, Leader, Target, nodes_of
+from logproof.checkers.simulator.faults.network import Isolate
+from logproof.checkers.simulator.run import Amount, Role, Run
+from logproof.model.cluster import events
+from logproof.model.protocol import OFFSETS_TOPIC
+from logproof.model.quorum import events as quorum_events
+
+
+@dataclass(frozen=True)
+class ElectLeader(Action):
+    """Elect another replica of the ISR in place of a leader: the given broker, or any.
+
+    For `unnoticed_ms`, the former leader hears nothing from the controllers, nor from `unheard`. After `back_ms`, it is
+    elected again.
+    """
+
+    target: Leader | Coordinator = ANY_LEADER
+    broker: int | None = None
+    unnoticed_ms: Amount | None = None
+    back_ms: Amount | None = None
+    unheard: tuple[Role | int, ...] = ()
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        partition = self.target.partition(run)
+        if partition is None or (former := partition.state.leader) is None:
+            return False
+        others = [it for it in sorted(partition.state.isr - {former}) if self.broker in (None, it)]
+        if not others:
+            return False
+        if self.unnoticed_ms is not None:
+            Isolate(former, self.unnoticed_ms, (Role.CONTROLLERS, *self.unheard), "received").apply(run)
+        if self.back_ms is not None:
+            again = events.Elect(partition.id, former)
+            delay_ms = run.draw(self.back_ms, "time until the next election in ms")
+            run.scheduler.after(delay_ms, lambda: run.is_healed or run.scheduler.perform(again))
+        return run.scheduler.perform(events.Elect(partition.id, run.choices.pick(others, "leader")))
+
+
+@dataclass(frozen=True)
+class Reassign(Action):
+    """Move a replica that follows away from its broker and back. It begins again without data."""
+
+    target: Leader = ANY_LEADER
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        partition = self.target.partition(run)
+        return partition is not None and run.scheduler.perform(
+            events.Readd(partition.id, run.choices.pick(partition.state.replicas, "broker"))
+        )
+
+
+@dataclass(frozen=True)
+class ShutDown(Action):
+    """A controlled shutdown: the controller moves a broker's leaderships away, and then the broker restarts."""
+
+    target: Target
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        return any(list(map(run.scheduler.perform, map(events.ShutDown, nodes_of(run, self.target)))))
+
+
+@dataclass(frozen=True)
+class RestartInTurn(Action):
+    """The next step of a rolling restart. As a careful operator does, it waits until all replicas are in sync."""
+
+    brokers: Target = Role.BROKERS
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        if any(len(state.isr) < len(state.replicas) for state in run.cluster.metadata.partitions.values()):
+            return False
+        brokers = nodes_of(run, self.brokers)
+        return run.scheduler.perform(events.ShutDown(brokers[run.applied[type(self).__name__] % len(brokers)]))
+
+
+@dataclass(frozen=True)
+class CleanLog(Action):
+    """Let retention and compaction go over a replica of a topic. With `while_loading`, only under a new coordinator."""
+
+    topic: str = OFFSETS_TOPIC
+    while_loading: bool = False
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        cluster = run.cluster
+        logs = cluster.metadata.topics.get(self.topic, ())
+        replicas = [(broker, log) for log in logs for broker in cluster.partitions[log].replicas]
+        if self.while_loading and logs:
+            contexts = ((it.number, *item) for it in cluster.brokers for item in it.groups.contexts.items())
+            replicas = [(broker, logs[index]) for broker, index, it in contexts if not it.coordinator.is_loaded]
+        return bool(replicas) and run.scheduler.perform(events.CleanLog(*run.choices.pick(replicas, "replica")))
+
+
+# ---------------------------------------------------------------------------------------------------------- controllers
+
+
+@dataclass(frozen=True)
+class Resign(Action):
+    """Let a controller resign, if it leads."""
+
+    target: Target
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        return any(list(map(run.scheduler.perform, map(quorum_events.Resign, nodes_of(run, self.target)))))
+
+
+@dataclass(frozen=True)
+class TakeSnapshot(Action):
+    """Let a controller replace the start of its log by a snapshot."""
+
+    target: Target
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        return any(list(map(run.scheduler.perform, map(quorum_events.TakeSnapshot, nodes_of(run, self.target)))))
+
+
+@dataclass(frozen=True)
+class ChangeVoters(Action):
+    """In a system of controllers alone, ask any node that believes to lead to add a voter, or to remove one."""
+
+    target: Target
+    adds: bool = True
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        leaders = [number for number, node in run.quorum.nodes.items() if node.leads]
+        change = quorum_events.AddVoter if self.adds else quorum_events.RemoveVoter
+        asked = [change(run.choices.pick(leaders, "leader"), voter) for voter in nodes_of(run, self.target) if leaders]
+        return any(list(map(run.scheduler.perform, asked)))

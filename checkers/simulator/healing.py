@@ -1,0 +1,206 @@
+"""What follows when the faults of a run have ended: first a majority of the nodes must do its work, and then all.
+
+Source: VOPR of TigerBeetle (safety first, then liveness); RaftEventSimulationTest of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS
+from logproof.checkers.simulator.checks import convergence
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.links import both_ways, draw_order
+from logproof.checkers.simulator.run import Role, Run
+from logproof.checkers.simulator.scheduler import LATENCY_MS_MAX
+from logproof.checkers.violation import Property, Violation
+from logproof.model.client.events import Vanish
+from logproof.model.quorum import events
+from logproof.model.quorum.node import Node
+
+Advance = Callable[[int, Callable[[], bool]], bool]
+"""Runs up to so many events, or until something is so. Returns False if a check has found something meanwhile."""
+EVENTS_MAX, EVENTS_PER_PARTITION, QUORUM_EVENTS_MAX = 15_000, 3_000, 3_000
+"""So many events without faults must be enough to converge."""
+MEMBERS_LEFT_MIN: Final = 2
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterHealing:
+    """Lets a cluster and its clients converge."""
+
+    run: Run
+    checks: Sequence[Check]
+    advance: Advance
+
+    def draw_missing(self, protected: Collection[int]) -> tuple[int, ...]:
+        """As many nodes as may be missing: less than half of the brokers, and less than half of the controllers."""
+        kinds = ([n for n in self.run.roles[role] if n not in protected] for role in (Role.BROKERS, Role.CONTROLLERS))
+        return tuple(sorted(n for nodes in kinds for n in draw_order(self.run.choices, nodes)[: (len(nodes) - 1) // 2]))
+
+    def is_hopeless(self) -> bool:
+        """Whether further faults would show little, since a partition is offline for good."""
+        return bool(convergence.find_stalled(self.run))
+
+    def lose_members(self) -> None:
+        """In each larger group, one consumer never comes back, so that others must get its partitions."""
+        for group in self.run.system.cluster.groups:
+            members = [member.client for member in convergence.members_of(self.run.deployment, group)]
+            if len(members) > MEMBERS_LEFT_MIN:
+                self.run.scheduler.perform(Vanish(members[-1]))
+
+    def pending(self, missing: Collection[int]) -> Violation | None:
+        """What a healthy system would still have to do. Clients count only if no node is missing."""
+        stalled = convergence.find_stalled(self.run, missing)
+        found = convergence.find_pending(self.run, missing, stalled)
+        if found or missing:
+            return found
+        others = (check.pending(stalled) for check in self.checks)
+        return convergence.clients_pending(self.run, stalled) or next(filter(None, others), None)
+
+    def converge(self, missing: tuple[int, ...], events_max: int | None) -> Violation | None:
+        """Let the system do its work without some nodes, in time."""
+        run, scheduler = self.run, self.run.scheduler
+        aftermath_ms = 2 * LATENCY_MS_MAX + scheduler.timeout_ms + max(map(abs, scheduler.clocks.values()), default=0)
+        start, calm_ms = len(run.events), run.now + aftermath_ms
+        links = both_ways((a, b) for a in missing for b in (*run.nodes(), *run.deployment.clients) if a != b)
+
+        def is_late(pending: Violation) -> bool:
+            limit_ms = convergence.time_limit_ms(run.system, pending)
+            return limit_ms is not None and run.now > calm_ms + limit_ms
+
+        run.cut(links)
+        events_max = events_max or EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
+        is_right = self.advance(events_max, lambda: (pending := self.pending(missing)) is None or is_late(pending))
+        run.connect(links)
+        if not is_right or (pending := self.pending(missing)) is None:
+            return None
+        return replace(pending, check="time" if is_late(pending) else "convergence", event=start, missing=missing)
+
+    def find_excuses(self) -> dict[str, str]:
+        """What has not converged and need not, with the faults that explain it."""
+        run, stalled = self.run, convergence.find_stalled(self.run)
+        orphaned = (group.group_id for group in run.system.cluster.groups if convergence.is_orphaned(run, group))
+        return {f"the convergence of {run.ledger.places[number]}": why for number, why in stalled.items()} | {
+            f"the convergence of group {name}": convergence.ORPHANED for name in orphaned
+        }
+
+
+# ---------------------------------------------------------------------------------------------------- controllers alone
+
+COMMITS = Property("QUO-6", "a_majority_commits", "a connected majority commits new entries", "convergence")
+AGREE = Property("QUO-6", "controllers_converge", "all nodes follow one leader, and commit its log", "convergence")
+LINK: Final = 1000
+"""Among the missing nodes, `LINK * a + b` stands for a link between a and b that works nevertheless."""
+NEW_ENTRIES: Final = 3
+"""So much must be committed while only a majority is connected."""
+RESERVE: Final = 150
+"""So many entries and epochs are left for the time after the faults."""
+LOST_DISK: Final = "a voter has lost its disk, and is needed for a majority"
+REMOVED: Final = "a leader has removed itself, and is needed for a majority, but does not vote"
+"""The leader has restarted before others had the record that removes it. It is an observer by its own log, so it starts
+no election. But the others count it as a voter, and it refuses them its vote, since its log is longer than theirs. This
+is how Apache Kafka works. In Ongaro's thesis, such a server starts elections."""
+
+
+@dataclass(frozen=True, slots=True)
+class QuorumHealing:
+    """Lets controllers without brokers converge."""
+
+    run: Run
+    advance: Advance
+
+    def draw_missing(self, _protected: Collection[int]) -> tuple[int, ...]:
+        """The nodes outside a smallest majority of each set of voters that a node knows, and some of their links.
+
+        It often leaves out the leader, who must notice that it has lost its followers.
+        """
+        nodes, choices = self.run.quorum.nodes, self.run.choices
+        order = draw_order(choices, [number for number, node in nodes.items() if not node.is_impostor])
+        if choices.flag("leaders come last"):
+            order.sort(key=lambda number: nodes[number].leads)
+        voter_sets, firsts = [it.log.voters for it in nodes.values()], (set(order[: n + 1]) for n in range(len(order)))
+        connected = next(
+            (it for it in firsts if all(2 * len(voters & it) > len(voters) for voters in voter_sets)), set()
+        )
+        pairs = [LINK * a + b for a in nodes for b in nodes if a < b and not {a, b} <= connected]
+        working = (pair for pair in pairs if choices.happens("link outside the majority", once_in=4))
+        return *(number for number in nodes if number not in connected), *working
+
+    def is_hopeless(self) -> bool:
+        """Whether the spec has little room left for entries or epochs."""
+        nodes = self.run.quorum.nodes.values()
+        return any(node.log.end_offset > ENTRIES - RESERVE or node.epoch > EPOCHS - RESERVE for node in nodes)
+
+    def lose_members(self) -> None:
+        """There are no groups."""
+
+    def converge(self, missing: tuple[int, ...], events_max: int | None) -> Violation | None:
+        """Entries must be committed without some nodes, or else everything with all of them."""
+        start, events_max = len(self.run.events), events_max or QUORUM_EVENTS_MAX
+        if missing:
+            found = self.commit_in_majority(missing, events_max)
+        else:
+            is_right = self.advance(events_max, lambda: not self.pending() or bool(self.find_excuses()))
+            found = AGREE.violated(self.pending()) if is_right and self.pending() and not self.find_excuses() else None
+        return found and replace(found, event=start, missing=missing)
+
+    def commit_in_majority(self, missing: tuple[int, ...], events_max: int) -> Violation | None:
+        """Connect a majority, and only some of the other links.
+
+        All links work in both directions, as TCP does. If fetches arrived but responses did not, a leader would believe
+        that it has followers.
+        """
+        run, nodes = self.run, self.run.quorum.nodes
+        pairs = ((a, b) for a in nodes for b in nodes if a < b and {a, b} & set(missing))
+        links = both_ways((a, b) for a, b in pairs if LINK * a + b not in missing)
+        members = [node for number, node in nodes.items() if number not in missing]
+        enough = max(node.high_watermark for node in nodes.values()) + NEW_ENTRIES
+
+        def is_over() -> bool:
+            if not can_elect(members) or max(node.high_watermark for node in nodes.values()) >= enough:
+                return True
+            for number, node in nodes.items():
+                if node.high_watermark == node.log.end_offset:
+                    run.scheduler.perform(events.Append(number))
+            return False
+
+        run.cut(links)
+        is_stuck = self.advance(events_max, is_over) and not is_over()
+        run.connect(links)
+        return COMMITS.violated("a majority is connected, but commits nothing") if is_stuck else None
+
+    def pending(self) -> str:
+        """What a healthy quorum would still have to do."""
+        nodes = self.run.quorum.nodes.values()
+        newest = max(node.epoch for node in nodes)
+        leader = next((node for node in nodes if node.leads and node.epoch == newest), None)
+        if leader is None:
+            return "there is no leader"
+        if any(node.leader != leader.number or node.epoch != newest for node in nodes):
+            return "not all nodes follow the leader"
+        if any(node.high_watermark < leader.log.end_offset for node in nodes):
+            return "not everything is committed"
+        return "" if all(node.state == leader.state for node in nodes) else "the state machines differ"
+
+    def find_excuses(self) -> dict[str, str]:
+        """Why there is no leader, if no voter can win an election after a fault that can do this."""
+        for event, _ in () if can_elect(self.run.quorum.nodes.values()) else reversed(self.run.events):
+            if isinstance(event, events.LoseDisk) or (
+                isinstance(event, events.RemoveVoter) and event.node == event.voter
+            ):
+                return {"the convergence of the quorum": LOST_DISK if isinstance(event, events.LoseDisk) else REMOVED}
+        return {}
+
+
+def can_elect(nodes: Collection[Node]) -> bool:
+    """Whether there is a leader among some nodes, or a voter whose log is as complete as those of a majority."""
+    ends = {node.number: (node.log.last_epoch, node.log.end_offset) for node in nodes if not node.is_impostor}
+
+    def can_win(node: Node) -> bool:
+        end, voters = ends.get(node.number, (0, 0)), node.log.voters
+        return node.is_voter and 2 * sum(voter in ends and ends[voter] <= end for voter in voters) > len(voters)
+
+    return any(node.leads or can_win(node) for node in nodes)

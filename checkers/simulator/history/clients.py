@@ -1,0 +1,101 @@
+"""The history that producers, and consumers without a group, have seen.
+
+Each producer and each consumer is a process. A producer's operation sends several records and ends when the application
+knows the outcome of all of them. If it does not know it of each, the operation may or may not have taken effect, and
+the application goes on as another process.
+
+Left out: polls that return nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from logproof.checkers.history.formats.json_lines_writer import Completion, Event
+from logproof.checkers.history.history import Json
+from logproof.checkers.simulator.history.recorder import Entry
+from logproof.checkers.simulator.ledger import Ledger, read_log
+from logproof.model.client.applications import Delivered, Polled, Sent
+from logproof.model.client.fetcher import Records
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.deployment import Deployment
+
+Seen = Sent | Delivered | Polled
+NEXT_READER = 1 << 30
+"""A consumer reads each partition as another process, since its requests overlap."""
+NEXT_PROCESS = 1000
+"""The distance between the numbers of an application's processes."""
+
+
+class Operation:
+    """What an application has sent, and what it has learnt of it."""
+
+    def __init__(self, process: int, keys: Mapping[int, str]) -> None:
+        """Begin the operation. `keys` has the partition of each of its records."""
+        self.process, self.keys = process, keys
+        self.outcomes: dict[int, Outcome | None] = dict.fromkeys(keys)
+        self.offsets: dict[int, int] = {}
+        self.errors: list[str] = []
+
+    def learn(self, delivered: Delivered) -> bool:
+        """Take note of an outcome. Returns whether it was the last one."""
+        delivery = delivered.delivery
+        for index, ticket in enumerate(delivery.tickets):
+            self.outcomes[ticket] = delivery.outcome
+            if delivery.base_offset >= 0:
+                self.offsets[ticket] = delivery.base_offset + index
+        if delivery.outcome is not Outcome.ACKNOWLEDGED:
+            self.errors.append(delivery.error.name)
+        return None not in self.outcomes.values()
+
+    def completion(self, *, is_durable: bool) -> Event:
+        """The end of the operation. Without acks=all, records can still be lost, so neither fate nor offset is sure."""
+        found = set(self.outcomes.values())
+        type_: Completion = "info"
+        if found == {Outcome.FAILED}:
+            type_ = "fail"
+        elif found == {Outcome.ACKNOWLEDGED} and is_durable:
+            type_ = "ok"
+        told = self.offsets if is_durable else {}
+        value: list[Json] = [["send", self.keys[t], [told[t], t] if t in told else t] for t in self.outcomes]
+        return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
+
+
+def client_entries(
+    seen: Sequence[Seen], keys: Mapping[int, str], *, is_durable: bool = True, others: Iterable[Records] = ()
+) -> Iterator[Entry]:
+    """The events of the partitions that have `keys`. A poll began before what happened after its request.
+
+    Without `is_durable`, no acknowledgement is trusted. A record is left out if nobody knows its partition. `others`
+    are records that other applications have got.
+    """
+    processes: dict[int, int] = {}
+    operations: dict[int, Operation] = {}
+    polls = (*others, *(Records(it.partition, it.records) for it in seen if isinstance(it, Polled)))
+    homes = {int(record.value or b""): partition for partition, got in polls for record in got}
+    homes |= {t: it.delivery.partition for it in seen if isinstance(it, Delivered) for t in it.delivery.tickets}
+    for place, item in enumerate(seen):
+        process = processes.setdefault(item.client, item.client)
+        if isinstance(item, Polled):
+            if item.partition not in keys:
+                continue
+            process += NEXT_READER * item.partition
+            records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
+            yield item.since - 0.5, item.since_ms, Event("invoke", process, "poll", [["poll"]])
+            yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
+        elif isinstance(item, Sent):
+            named = {t: keys[home] for t in item.tickets if (home := homes.get(t, 0 if len(keys) == 1 else -1)) in keys}
+            if named:
+                operations[item.client] = Operation(process, named)
+                yield place, item.now, Event("invoke", process, "send", [["send", key, t] for t, key in named.items()])
+        elif item.delivery.partition in keys and operations[item.client].learn(item):
+            done = operations.pop(item.client).completion(is_durable=is_durable)
+            processes[item.client] += NEXT_PROCESS * (done.type == "info")
+            yield place, item.now, done
+
+
+def read_all(system: Deployment, ledger: Ledger, now: int = 0) -> Iterator[Polled]:
+    """What another consumer would read now of the committed records that producers have written."""
+    own = (partition for partition in ledger.keys if partition not in ledger.deleted)
+    for place, partition in enumerate(own, len(system.seen)):
+        yield Polled(now, system.operator, now, place, tuple(read_log(system.cluster.partitions[partition])), partition)

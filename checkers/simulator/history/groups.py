@@ -1,0 +1,179 @@
+"""The history that the consumers of a group have seen. Each record is its offset, and is sent when it is committed.
+
+A poll ends when its records are processed, which is when the application polls again. If the consumer dies before, the
+poll never ends, and another consumer must read these records.
+
+Each time that a consumer gets a partition, it reads it as another process: within one ownership, no poll may skip or
+repeat records, but the next owner may repeat what was not committed.
+
+A coordinator that has been replaced, and does not know it yet, may answer with old offsets. Apache Kafka does not
+prevent that, so the outcome of such a request counts as unknown. The consumer then repeats records.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+
+from logproof.checkers.history.formats.json_lines_writer import Completion, Event
+from logproof.checkers.history.history import Json
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.ledger import Ledger
+from logproof.model.client.fetcher import ConsumedRecord, Records
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.cluster.partition import Partition
+from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
+from logproof.model.group.settings import Settings
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import (
+    NO_OFFSET,
+    Error,
+    OffsetCommitRequest,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    Request,
+    RequestId,
+    Response,
+)
+
+PRODUCER = 0
+
+
+class GroupHistory(GroupObserver):
+    """Records what happens to the consumers of a group. Records and offsets count where a partition keeps them all."""
+
+    def __init__(self, ledger: Ledger, settings: Settings, clock: Callable[[], int]) -> None:
+        self.keys, self.exact, self.settings, self.clock = ledger.keys, ledger.exact, settings, clock
+        ledger.on_commit.append(self.produce)
+        self.recorder = Recorder()
+        self.processed: list[tuple[int, ConsumedRecord]] = []
+        """All records that applications have processed, with their partitions."""
+        self.unwritten: list[tuple[int, int]] = []
+        """Records that were produced: their partitions and offsets."""
+        self.processes: list[tuple[int, int | None]] = []
+        """The processes from 1 on: the client of each, and the partition that it reads, if it does not commit."""
+        self.readers: dict[tuple[int, int], int] = {}
+        """The process that reads a partition, by client and partition."""
+        self.unprocessed: dict[int, list[tuple[int, Records]]] = {}
+        """The polls of each client whose records are not processed yet, with their processes."""
+        self.owners: dict[int, dict[str, Json]] = {}
+        """Who each client was in the group when it last got partitions."""
+        self.since: dict[tuple[int, int], int] = {}
+        """The generation or member epoch in which each client got each partition."""
+        self.former = set[RequestId]()
+        """The requests that a former coordinator has answered."""
+        self.pending: dict[tuple[int, int], list[Event]] = {}
+        """The events that each request for offsets has begun with."""
+
+    def add(self, event: Event) -> Event:
+        """Add an event."""
+        self.recorder.add(event, self.clock())
+        return event
+
+    def next_process(self, client: int, partition: int | None = None) -> int:
+        """A process that has done nothing yet."""
+        self.processes.append((client, partition))
+        return len(self.processes)
+
+    def produce(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Records are written down before anybody reads them."""
+        if partition.id in self.exact and partition.state.topic.name in self.settings.topics:
+            self.unwritten += ((partition.id, at) for at in range(batch.header.base_offset, batch.header.next_offset))
+
+    def write_records(self) -> None:
+        """Write down the records that were produced since the last time."""
+        if self.unwritten:
+            self.add(Event("invoke", PRODUCER, "send", [["send", self.keys[p], at] for p, at in self.unwritten]))
+            self.add(Event("ok", PRODUCER, "send", [["send", self.keys[p], [at, at]] for p, at in self.unwritten]))
+            self.unwritten.clear()
+
+    def poll(self, consumer: GroupMember, records: list[Records]) -> None:
+        """Complete the last poll, and begin the next one."""
+        for process, (partition, read) in self.unprocessed.pop(consumer.client, ()):
+            self.processed += ((partition, record) for record in read)
+            if partition in self.exact:
+                found: list[Json] = [[record.offset, record.offset] for record in read]
+                self.add(Event("ok", process, "poll", [["poll", {self.keys[partition]: found}]]))
+        if records:
+            self.write_records()
+            polls = self.unprocessed[consumer.client] = []
+            for news in records:
+                process = self.readers[consumer.client, news.partition]
+                if news.partition in self.exact:
+                    self.add(Event("invoke", process, "poll", [["poll"]]))
+                polls.append((process, news))
+
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer begins to read partitions."""
+        for partition in partitions_of(partitions):
+            self.readers[consumer.client, partition] = self.next_process(consumer.client, partition)
+            self.since[consumer.client, partition] = consumer.generation
+        identity = self.owners[consumer.client] = self.identity_of(consumer, consumer.generation)
+        self.add(Event("ok", -consumer.client, "assigned", self.keys_of(partitions), fields=identity))
+
+    def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer has stopped reading partitions."""
+        self.add(
+            Event("ok", -consumer.client, "revoked", self.keys_of(partitions), fields=self.owners[consumer.client])
+        )
+
+    def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """A consumer has stopped reading partitions, which others may read already."""
+        self.revoke(consumer, partitions)
+
+    def stop(self, consumer: GroupMember) -> None:
+        """The polls of a dead consumer never end."""
+        self.unprocessed.pop(consumer.client, None)
+        if consumer.owned:
+            self.revoke(consumer, consumer.owned)
+
+    def keys_of(self, partitions: PartitionSet) -> Json:
+        """The names of partitions."""
+        return [self.keys[partition] for partition in partitions_of(partitions)]
+
+    def identity_of(self, consumer: GroupMember, generation: int) -> dict[str, Json]:
+        """Who a consumer is in its group, in a generation or member epoch."""
+        return {"group": self.settings.group_id, "member": str(consumer.member_id), "generation": generation}
+
+    def ask_former_coordinator(self, request_id: RequestId) -> None:
+        """Whatever the answer is, it tells nothing."""
+        self.former.add(request_id)
+
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
+        """A commit or a fetch of offsets begins.
+
+        The generation or epoch of a commit is the one in which the member got the partition, since that tells owners
+        apart. A member may keep a partition for longer, and then the present number tells nothing: a classic group
+        returns to an older generation if its coordinator dies before the leader has assigned the partitions. Then a
+        static member that restarts commits in the older generation, and has the partition rightly.
+        """
+        client = consumer.client
+        if isinstance(request, OffsetCommitRequest):
+            commits = defaultdict[int, dict[str, Json]](dict)
+            for committed in (it for it in request.offsets if it.partition in self.exact):
+                commits[self.since[client, committed.partition]][self.keys[committed.partition]] = committed.offset
+            self.pending[client, number] = [
+                self.add(Event("invoke", self.next_process(client), "commit", it, None, self.identity_of(consumer, n)))
+                for n, it in commits.items()
+            ]
+        elif isinstance(request, OffsetFetchRequest) and (asked := request.partitions & set_of(self.exact)):
+            group = {"group": self.settings.group_id}
+            fetch = Event("invoke", self.next_process(client), "fetch", self.keys_of(asked), fields=group)
+            self.pending[client, number] = [self.add(fetch)]
+
+    def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
+        """A commit or a fetch of offsets ends. A commit may still take effect without an answer.
+
+        That is also so if the coordinator has been replaced before it could answer.
+        """
+        for begun in self.pending.pop((consumer.client, number), ()):
+            end: Completion = "info"
+            is_former = isinstance(request, OffsetFetchRequest) and (consumer.client, number) in self.former
+            if response is not None and response.error is not Error.NOT_COORDINATOR and not is_former:
+                end = "ok" if response.error is Error.NONE else "fail"
+            value = begun.value
+            if isinstance(response, OffsetFetchResponse) and end == "ok":
+                found = (it for it in response.offsets if it.partition in self.exact)
+                value = {self.keys[it.partition]: None if it.offset == NO_OFFSET else it.offset for it in found}
+            self.add(Event(end, begun.process, begun.function, value, None, begun.fields))

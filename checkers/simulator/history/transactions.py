@@ -1,0 +1,77 @@
+"""The history that processors and their reader have seen.
+
+A transaction is one operation: the poll of its inputs, its outputs, and its offsets. After a crash or an unknown
+outcome, an application goes on as another process.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from logproof.checkers.history.formats.json_lines_writer import Completion, Event
+from logproof.checkers.history.history import Json
+from logproof.checkers.simulator.history.clients import NEXT_PROCESS, client_entries, read_all
+from logproof.checkers.simulator.history.recorder import Entry
+from logproof.checkers.simulator.ledger import Ledger
+from logproof.model.client.applications import Polled
+from logproof.model.client.processor import Attempt, Supervisor
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.deployment import Deployment
+
+TYPES: Mapping[Outcome | None, Completion] = {Outcome.ACKNOWLEDGED: "ok", Outcome.FAILED: "fail"}
+COMMITTED: Mapping[str, Json] = {"isolation": "read_committed"}
+
+
+def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end: bool) -> Event:
+    """The invocation or the completion of a transaction."""
+    transaction, offsets = attempt.transaction, attempt.transaction.offsets
+    assert offsets is not None
+    polled: Json = {keys[p]: [[it.offset, int(it.value or b"")] for it in records] for p, records in attempt.inputs}
+    value: list[Json] = [
+        ["poll", polled] if is_end else ["poll"],
+        *(["send", keys[p], output.decode()] for p, output in transaction.records),
+        ["commit", {keys[p]: offset for p, offset, _ in offsets.offsets}],
+    ]
+    fields = {"group": offsets.group_id, "transactional_id": attempt.transactional_id, **COMMITTED}
+    fields |= dict(zip(("producer_id", "producer_epoch"), transaction.producer, strict=True))
+    type_ = TYPES.get(transaction.outcome, "info")
+    error = None if type_ == "ok" else "_FENCED" if transaction.is_fenced else "aborted" if type_ == "fail" else "crash"
+    return (
+        Event(type_, process, "txn", value, error, fields)
+        if is_end
+        else Event("invoke", process, "txn", value, None, fields)
+    )
+
+
+def place_told(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[Json]) -> Iterator[Entry]:
+    """The events of the processors and of the reader."""
+    processes, subscribed = dict[int, int](), set[int]()
+    for place, now, client, what, item in supervisor.told:
+        process, events = processes.setdefault(client, client), list[Event]()
+        if isinstance(item, Polled):
+            records: Json = [[it.offset, (it.value or b"").decode()] for it in item.records]
+            events.append(Event("invoke", process, "poll", [["poll"]], fields=COMMITTED))
+            events.append(Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]], fields=COMMITTED))
+        elif item is not None:
+            if process not in subscribed:
+                subscribed.add(process)
+                events += (Event("invoke", process, "subscribe", inputs), Event("ok", process, "subscribe", inputs))
+            events.append(event_of(item, process, keys, is_end=what == "end"))
+        elif what != "fenced":
+            events.append(Event("info", process, what))
+        processes[client] += NEXT_PROCESS * (not events or events[-1].type == "info")
+        yield from ((place - 0.25, now, event) for event in events)
+
+
+def transaction_entries(system: Deployment, ledger: Ledger, keys: Mapping[int, str]) -> Iterator[Entry]:
+    """The events of processors and their reader, and of other clients in the partitions with `keys`.
+
+    At last, somebody reads all inputs.
+    """
+    supervisor = system.supervisor
+    assert supervisor is not None
+    last = max((told.now for told in supervisor.told), default=0)
+    inputs = (records for attempt in supervisor.attempts for records in attempt.inputs)
+    yield from client_entries([*system.seen, *read_all(system, ledger, last)], keys, others=inputs)
+    names = {number: str(place) for number, place in ledger.places.items()}
+    yield from place_told(supervisor, names, list(keys.values()))

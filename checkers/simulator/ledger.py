@@ -1,0 +1,122 @@
+"""What has become of the records of each partition: which were committed, and which a setting has let go."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Sequence
+
+from logproof.checkers.violation import NOWHERE, Place
+from logproof.model.client.fetcher import ConsumedRecord
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.partition import ALL, Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.batch import records
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, Topic
+
+OF_COORDINATORS_AND_PROCESSORS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, OUTPUT_TOPIC
+
+
+def records_of(batches: Iterable[EncodedBatch]) -> list[ConsumedRecord]:
+    """The records of some batches."""
+    return [
+        ConsumedRecord(r.offset, r.value, r.key, it.header.leader_epoch) for it in batches for r in records(it.data)
+    ]
+
+
+def read_log(partition: Partition) -> list[ConsumedRecord]:
+    """The committed records: of the leader if all of its log is, and otherwise of the replica that knows of most.
+
+    After an unclean election, a replica that has not truncated its log yet can know of more than the leader.
+    """
+    leader = partition.state.leader
+    replica = None if leader is None else partition.replicas[leader]
+    if replica is None or replica.high_watermark < replica.log.end_offset:
+        replica = max(partition.replicas.values(), key=lambda it: it.high_watermark)
+    return records_of(replica.log.read(0, ALL, replica.high_watermark))
+
+
+class Ledger(Observer):
+    """Watches all partitions. It keeps the records of those that producers write to."""
+
+    def __init__(self) -> None:
+        """There are no topics yet."""
+        self.places: dict[int, Place] = {}
+        """Each partition that there has been. A topic t that was created for the second time is called t.2."""
+        self.topics: dict[int, Topic] = {}
+        self.keys: dict[int, str] = {}
+        """The topics of the partitions that producers write to, and their names in histories, such as t-0."""
+        self.creations = Counter[str]()
+        self.exact, self.unclean, self.deleted = set[int](), set[int](), set[int]()
+        """The partitions that must keep all records, that had an unclean election, and that are gone."""
+        self.changed = set[str]()
+        """The topics that have grown or were deleted."""
+        self.committed: dict[int, list[EncodedBatch]] = {}
+        """The batches whose records nobody has asked for yet."""
+        self._records = defaultdict[int, list[ConsumedRecord]](list)
+        self.batches = 0
+        """How many batches were committed, in all partitions."""
+        self.ends, self.expired = Counter[int](), Counter[int]()
+        """Up to where each partition is committed, and up to where retention may have removed records."""
+        self.on_commit: list[Callable[[Partition, EncodedBatch], None]] = []
+        """Each is called when a batch is committed for the first time."""
+        self.is_running = False
+        """Whether the partitions that the cluster begins with are there."""
+
+    def create_partition(self, partition: Partition) -> None:
+        """Give a partition its name."""
+        topic, index, number = partition.state.topic, partition.state.index, partition.id
+        self.creations[topic.name] += index == 0
+        count = self.creations[topic.name]
+        place = self.places[number] = Place(f"{topic.name}{f'.{count}' if count > 1 else ''}", index)
+        if self.is_running:
+            self.changed.add(topic.name)
+        if topic.name not in OF_COORDINATORS_AND_PROCESSORS:
+            self.keys[number], self.topics[number], self.committed[number] = str(place), topic, []
+            if not topic.removes_records and not topic.unclean_leader_election_enable:
+                self.exact.add(number)
+
+    def is_lost(self, partition: int) -> bool:
+        """Whether a partition is deleted, or may have lost committed records in an unclean election."""
+        return partition in self.deleted or partition in self.unclean
+
+    def place_of(self, name: str) -> Place:
+        """The partition that has a name in histories."""
+        return next((place for place in self.places.values() if str(place) == name), NOWHERE)
+
+    def delete_partition(self, partition: Partition) -> None:
+        """Nobody needs to read its records."""
+        self.deleted.add(partition.id)
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Note a batch when it is committed for the first time."""
+        if batch.header.next_offset > self.ends[partition.id]:
+            self.ends[partition.id] = batch.header.next_offset
+            self.batches += 1
+            if partition.id in self.committed:
+                self.committed[partition.id].append(batch)
+            for listener in self.on_commit:
+                listener(partition, batch)
+
+    def elect_uncleanly(self, partition: Partition) -> None:
+        """Records may be lost."""
+        self.unclean.add(partition.id)
+
+    def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
+        """Note which batches were old enough, whatever the broker has removed."""
+        retention_ms = replica.state.topic.retention_ms
+        for batch in before:
+            if retention_ms is None or now - batch.header.max_timestamp <= retention_ms:
+                break
+            self.expired[replica.partition] = max(self.expired[replica.partition], batch.header.next_offset)
+
+    def records(self, partition: int) -> list[ConsumedRecord]:
+        """All records that were committed."""
+        self._records[partition] += records_of(self.committed[partition])
+        self.committed[partition].clear()
+        return self._records[partition]
+
+    def due(self, partition: int) -> Sequence[ConsumedRecord]:
+        """The records that every reader must get: those that neither retention nor compaction may remove."""
+        found = [record for record in self.records(partition) if record.offset >= self.expired[partition]]
+        return list({record.key: record for record in found}.values()) if self.topics[partition].is_compacted else found

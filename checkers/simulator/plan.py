@@ -1,0 +1,140 @@
+"""A run as a list of events, which repeats it without a scheduler, and from which parts can be left out."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from enum import IntEnum
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from msgspec import structs
+
+from logproof.checkers.simulator.requests import api_of
+from logproof.checkers.simulator.run import Run
+from logproof.model.client.events import ClientEvent, GiveUp, HandleRequest, TakeAnswer
+from logproof.model.client.network_client import Exchange
+from logproof.model.deployment import System
+from logproof.model.events import Effect, Event, Message, TimedEvent
+from logproof.model.quorum.node import Settings as QuorumSettings
+
+SETTLING_EVENTS_MAX: Final = 400
+"""So many events may follow from one that settles. Nodes that repeat something without a pause never come to rest."""
+
+
+class Settles(IntEnum):
+    """How much of what follows from an event happens at once. Timers never do, unless they end at once."""
+
+    NOTHING = 0
+    CLUSTER = 1
+    """Replication and metadata: all but the requests of clients and their responses."""
+    EVERYTHING = 2
+
+
+class Step(NamedTuple):
+    """An event, and the time in ms by the clock of its node."""
+
+    event: Event
+    at: int = 0
+    settles: Settles = Settles.NOTHING
+    api: str = ""
+    """That of the request which the event is about. If no request has its correlation id, another of this API does."""
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """The description of a system, with its bugs, and its events in order."""
+
+    system: System | QuorumSettings
+    steps: tuple[Step, ...] = ()
+
+    def __len__(self) -> int:
+        return len(self.steps)
+
+    @classmethod
+    def of(cls, system: System | QuorumSettings, events: Iterable[TimedEvent]) -> Plan:
+        """The plan of events none of which settles."""
+        return cls(system, tuple(Step(event, now) for event, now in events))
+
+
+class Replay:
+    """Takes steps in a run. What they put on its way stays there, unless a later step delivers it."""
+
+    def __init__(self, run: Run, perform: Callable[[Event, int], bool] | None = None) -> None:
+        """`perform` carries out each single event, in place of the scheduler."""
+        self.run, self.perform = run, perform or run.scheduler.perform_at
+        self.effects = run.scheduler.shell.effects
+        self.steps: list[Step] = []
+        """Those that were possible, with the correlation ids that they have met."""
+        self.ends: list[int] = []
+        """For each of them, how many events the run had after it."""
+        self.effect_starts: list[int] = []
+        """And how many effects there were before it."""
+
+    def take(self, step: Step) -> bool:
+        """Take a step, if it is possible."""
+        event, first = step.event, len(self.effects)
+        if isinstance(event, HandleRequest | TakeAnswer | GiveUp):
+            step = self.find_request(step, event)
+        self.run.scheduler.now = step.at
+        if not self.perform(step.event, step.at):
+            return False
+        self.effect_starts.append(first)
+        if step.settles:
+            self.settle(step, first)
+        self.steps.append(step)
+        self.ends.append(len(self.run.events))
+        return True
+
+    def settle(self, step: Step, first: int) -> None:
+        """Deliver the effects from `first` on, and theirs, in the order in which they arise."""
+        effects, queue = self.effects, deque[Effect]()
+        for _ in range(SETTLING_EVENTS_MAX):
+            news, effects[first:] = effects[first:], ()
+            for effect in news:
+                is_prompt = isinstance(effect, Message) or not effect.delay_ms
+                is_meant = step.settles is Settles.EVERYTHING or not isinstance(event_of(effect), ClientEvent)
+                (queue if is_prompt and is_meant else effects).append(effect)
+            first = len(effects)
+            if not queue:
+                return
+            self.perform(event_of(queue.popleft()), step.at)
+        effects += queue
+
+    def find_request(self, step: Step, event: HandleRequest | TakeAnswer | GiveUp) -> Step:
+        """The step with the request that it means. A correlation id tells when a request was sent, which can change."""
+        client = self.run.deployment.clients.get(event.client)
+        exchanges = {} if client is None else client.exchanges
+        if (exchange := exchanges.get(event.correlation_id)) is not None:
+            return step if step.api else step._replace(api=api_of(exchange.request))
+        others = [n for n, it in exchanges.items() if api_of(it.request) == step.api and is_due(event, it)]
+        if not others:
+            return step
+        number = min(others, key=lambda other: abs(other - event.correlation_id))
+        changes = {"broker": exchanges[number].broker} if isinstance(event, HandleRequest) else {}
+        return step._replace(event=structs.replace(event, correlation_id=number, **changes))
+
+    def resume(self) -> None:
+        """Let the scheduler go on with the messages and timers that no step has delivered."""
+        left: dict[Event, Effect] = {}
+        bounds = pairwise((0, *self.effect_starts, len(self.effects)))
+        for step, (start, end) in zip((None, *self.steps), bounds, strict=True):
+            if step is not None:
+                left.pop(step.event, None)
+            left |= {event_of(effect): effect for effect in self.effects[start:end]}
+        self.effects[:] = left.values()
+        self.run.scheduler.now = max((step.at for step in self.steps), default=0)
+        self.run.scheduler.schedule_effects()
+
+
+def is_due(event: HandleRequest | TakeAnswer | GiveUp, exchange: Exchange) -> bool:
+    """Whether an event of this kind can happen to a request."""
+    if isinstance(event, HandleRequest):
+        return not exchange.has_arrived
+    return exchange.done is not None and (isinstance(event, GiveUp) or exchange.response is not None)
+
+
+def event_of(effect: Effect) -> Event:
+    """The arrival of a message, or the end of a timer."""
+    return effect.delivery if isinstance(effect, Message) else effect.event

@@ -1,0 +1,77 @@
+"""What a seed may draw: a system, its workload and its faults. Some runs have many features and faults, some have few.
+
+| profile | what its runs have |
+|---|---|
+| `cluster` | producers and consumers, and any of: groups, transactions, share groups, topics of all kinds that change |
+| `transactions`, `share_groups` | the same, and always this feature |
+| `groups` | a group that reads from a broker without faults, so that most events are about the group and its log |
+| `replication` | one partition and no clients, so that few events show a bug of the brokers |
+| `controllers` | a quorum of controllers alone |
+
+Source: swarm testing (Groce and others, 2012).
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.simulation.choices import choices_from_seed
+from logproof.checkers.simulator.bugs import NO_BUGS, Bugs
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles.faults import draw_faults, draw_quorum_faults, faults_of_recipe
+from logproof.checkers.simulator.profiles.systems import draw_clients, draw_cluster, draw_quorum, draw_system
+from logproof.checkers.simulator.profiles.workloads import draw_quorum_workload, draw_workload
+from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.protocol import ACKS_ALL
+
+DEFAULTS: Final = RunOptions()
+SCENARIO_SEEDS: Final = 1 << 65
+"""The choices of a scenario are apart from those of its run."""
+TRANSACTION_FACTOR: Final = 3
+"""A transaction takes some hundred events, so runs that are about them have so many times as many as others."""
+
+
+def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = ALL_CHECKS) -> Scenario:
+    """The scenario of a seed."""
+    choices = choices_from_seed(SCENARIO_SEEDS + seed)
+    if options.profile == "controllers":
+        quorum = draw_quorum(choices, options.bugs)
+        return Scenario(
+            quorum,
+            draw_quorum_workload(choices),
+            draw_quorum_faults(choices, quorum),
+            checks,
+            options.events,
+            (),
+            is_drawn=True,
+        )
+    system = draw_system(choices, options)
+    brokers = tuple(range(system.cluster.brokers))
+    exposed, protected = (brokers[:-1], brokers[-1:]) if options.profile == "groups" else (brokers, ())
+    workload = draw_workload(choices, system, options.profile)
+    faults = (
+        draw_faults(choices, system, exposed)
+        if options.recipe is None
+        else faults_of_recipe(options.recipe, system, exposed)
+    )
+    is_majority_first = options.profile == "replication" or choices.happens("a majority converges first", once_in=4)
+    events = options.events * (
+        TRANSACTION_FACTOR if options.profile == "transactions" or options.size.transactions else 1
+    )
+    return Scenario(system, workload, faults, checks, events, protected if is_majority_first else None, is_drawn=True)
+
+
+def draw_recording(seed: int, bugs: Bugs = NO_BUGS, acks: int = ACKS_ALL) -> Scenario:
+    """Producers and consumers of one partition in memory, with a single controller and without checks."""
+    choices = choices_from_seed(SCENARIO_SEEDS + seed)
+    cluster = replace(draw_cluster(choices, bugs, choices.between(2, 4, "brokers")), disk=None, quorum=None)
+    system = draw_clients(choices, cluster, bugs, acks)
+    faults = draw_faults(choices, system, tuple(range(cluster.brokers)))
+    return Scenario(system, draw_workload(choices, system, "cluster"), faults, (), is_drawn=True)
+
+
+def simulate(seed: int, options: RunOptions = DEFAULTS, checks: Checks = ALL_CHECKS) -> Simulation:
+    """The run of a seed, to its end or its first violation."""
+    return Simulation(draw_scenario(seed, options, checks), seed).run()

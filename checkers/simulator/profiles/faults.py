@@ -1,0 +1,231 @@
+"""Draws what goes wrong in a run, or gives it one kind of fault by name."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from logproof.checkers.simulation.choices import Choices
+from logproof.checkers.simulator.actions import (
+    Action,
+    ActiveController,
+    AnyOf,
+    Every,
+    Leader,
+    OnRequest,
+)
+from logproof.checkers.simulator.fault_recipes import FaultRecipe
+from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, DeliverLate, Stall, TakeOver
+from logproof.checkers.simulator.faults.network import DelayResponse, Isolate, LoseRequest, Network, SplitNetwork
+from logproof.checkers.simulator.faults.nodes import FailDisk, JumpClock, Kill, Pause, Stop
+from logproof.checkers.simulator.faults.operations import (
+    ChangeVoters,
+    CleanLog,
+    ElectLeader,
+    Reassign,
+    Resign,
+    RestartInTurn,
+    ShutDown,
+    TakeSnapshot,
+)
+from logproof.checkers.simulator.links import SHAPES
+from logproof.checkers.simulator.run import Role
+from logproof.checkers.simulator.scheduler import FATES
+from logproof.model.client.transactional_producer import Phase
+from logproof.model.deployment import System
+from logproof.model.events import CLIENT
+from logproof.model.protocol import SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
+from logproof.model.quorum.node import Settings as QuorumSettings
+
+Nodes = tuple[Role | int, ...]
+SHORT, USUAL, LONG = range(1, 51), range(1, 301), range(1, 2001)
+"""Durations in ms."""
+LATE_APIS: Final = "Produce", "TxnOffsetCommit", "EndTxn", "WriteTxnMarkers", "InitProducerId"
+"""The requests of transactions that are worth delivering long after they were lost."""
+
+
+class Swarm:
+    """Draws whether a run has a kind of fault, and how often. `slowness` stretches all intervals."""
+
+    def __init__(self, choices: Choices, slowness: int = 1) -> None:
+        self.choices, self.slowness = choices, slowness
+
+    def every(self, least_ms: int, most_ms: int) -> Every:
+        """A trigger with a mean interval between two times."""
+        return Every(self.slowness * self.choices.between(least_ms, most_ms, "interval of a fault in ms"))
+
+    def some(self, *faults: Action) -> list[Action]:
+        """Each of some faults in every second run."""
+        return [fault for fault in faults if self.choices.flag("a kind of fault")]
+
+    def network(self) -> Network:
+        """The fates of messages."""
+        choices = self.choices
+        slow, lost, repeated = (
+            choices.between(1, most, "odd fates") * choices.flag("any") / FATES / self.slowness for most in (16, 8, 8)
+        )
+        return Network(
+            choices.between(2, 10, "latency in ms"), slow, lost, repeated, choices.between(20, 100, "timeout")
+        )
+
+    def of_all_nodes(self, nodes: Nodes) -> Iterator[Action]:
+        """The faults that any system can have."""
+        shapes = tuple(self.choices.subset(SHAPES, "shape")) or tuple(SHAPES)
+        flap_ms = self.choices.between(5, 100, "flapping in ms") if self.choices.flag("links flap") else None
+        yield self.network()
+        yield from self.some(
+            SplitNetwork(shapes, range(1, 501), nodes, flap_ms, when=self.every(100, 1000)),
+            Pause(AnyOf(*nodes), USUAL, when=self.every(20, 500)),
+            JumpClock(AnyOf(*nodes), when=self.every(100, 1000)),
+        )
+
+
+def draw_quorum_faults(choices: Choices, settings: QuorumSettings) -> tuple[Action, ...]:
+    """The faults of controllers without brokers. At most one loses its disk."""
+    swarm, anyone = Swarm(choices), AnyOf(Role.CONTROLLERS)
+    operator = Every(choices.between(20, 2000, "interval of operations in ms"))
+    crashes = swarm.some(
+        Kill(anyone, USUAL, "unflushed", when=swarm.every(50, 1000)),
+        Kill(anyone, USUAL, when=swarm.every(200, 2000)),
+        Kill(Role.CONTROLLERS, USUAL, "unflushed", when=swarm.every(500, 4000)),
+        Kill(anyone, USUAL, "disk", when=Every(2000, times=1)) if settings.nodes > 1 else Resign(anyone, when=operator),
+        Isolate(anyone, range(50, 1000), Role.CONTROLLERS, when=swarm.every(100, 1000)),
+        Isolate(anyone, range(50, 1000), anyone, "sent", when=swarm.every(50, 300)),
+    )
+    changes = swarm.some(
+        ChangeVoters(anyone, when=operator),
+        ChangeVoters(anyone, adds=False, when=operator),
+        TakeSnapshot(anyone, when=operator),
+    )
+    return *swarm.of_all_nodes((Role.CONTROLLERS,)), *crashes, Resign(anyone, when=operator), *changes
+
+
+def draw_faults(choices: Choices, system: System, brokers: tuple[int, ...]) -> tuple[Action, ...]:
+    """The faults of a cluster, in which only some brokers have any. With producers they are rarer, so work is done."""
+    swarm = Swarm(choices, choices.pick((1, 2, 4), "times as long between faults") if system.producers else 1)
+    faults = [*swarm.of_all_nodes((*brokers, Role.CONTROLLERS, Role.CLIENTS)), *draw_crashes(swarm, system, brokers)]
+    operator = swarm.every(100, 1000)
+    back_ms = range(1, 30) if choices.flag("leaders come back at once") else None
+    faults += (
+        ElectLeader(back_ms=back_ms, when=operator),
+        *swarm.some(ShutDown(AnyOf(*brokers), when=swarm.every(200, 2000))),
+    )
+    faults += swarm.some(
+        Reassign(when=operator), *[Resign(ActiveController(), when=operator)] * bool(system.cluster.quorum)
+    )
+    if system.producers and choices.happens("brokers that can't answer clients", once_in=3):
+        faults.append(Isolate(AnyOf(*brokers), range(100, 1000), Role.CLIENTS, "sent", when=swarm.every(300, 1000)))
+    if system.producers and choices.happens("restarts while clients pause", once_in=4):
+        faults.append(
+            Pause(AnyOf(Role.CLIENTS), range(1, choices.between(300, 2000, "pause")), when=swarm.every(20, 200))
+        )
+        faults.append(Stop(AnyOf(*brokers), SHORT, when=swarm.every(50, 300)))
+    if system.cluster.groups:
+        faults += draw_group_faults(swarm, system)
+    if system.processors:
+        faults += draw_transaction_faults(choices)
+    if system.share_members:
+        faults += draw_share_faults(choices)
+    return tuple(faults)
+
+
+def mortals_of(system: System, brokers: tuple[int, ...]) -> Nodes:
+    """The nodes that can restart. Brokers are named twice, so that they are drawn more often."""
+    of_quorum: Nodes = (*brokers, Role.CONTROLLERS)
+    return *brokers, *(of_quorum if system.cluster.quorum else ()), Role.MEMBERS
+
+
+def draw_crashes(swarm: Swarm, system: System, brokers: tuple[int, ...]) -> Iterator[Action]:
+    """Nodes that stop, and brokers that lose data.
+
+    In most runs, fewer brokers lose data than any topic's min.insync.replicas, so that the cluster must converge.
+    """
+    choices, cluster, mortals = swarm.choices, system.cluster, mortals_of(system, brokers)
+    topics = cluster.first_topics
+    clean = [
+        it for it in topics if not it.unclean_leader_election_enable and set(it.replicas or brokers) & set(brokers)
+    ]
+    count = min((topic.min_insync_replicas - 1 for topic in clean), default=len(brokers))
+    first = choices.choose(len(brokers), "first broker that may lose data")
+    fragile = (brokers * 2)[
+        first : first + (len(brokers) if choices.happens("any may lose data", once_in=8) else count)
+    ]
+    yield from swarm.some(Stop(AnyOf(*mortals), USUAL, when=swarm.every(100, 1000)))
+    if choices.happens("all nodes stop at once", once_in=8):
+        yield Stop(mortals, USUAL, when=swarm.every(500, 4000))
+    if cluster.quorum is not None:
+        yield from swarm.some(Kill(AnyOf(Role.CONTROLLERS), USUAL, "unflushed", when=swarm.every(300, 2000)))
+    if fragile:
+        yield from swarm.some(Kill(AnyOf(*fragile), USUAL, "unflushed", when=swarm.every(100, 1000)))
+        yield from swarm.some(*[FailDisk(AnyOf(*fragile), when=swarm.every(100, 1000))] * bool(cluster.disk))
+        if choices.happens("disks are lost", once_in=4):
+            yield Kill(AnyOf(*fragile), USUAL, "disk", when=swarm.every(300, 2000))
+    if len(fragile) == len(brokers) and not choices.happens("logs stay whole", once_in=4):
+        yield Kill(fragile, SHORT, "unflushed", when=swarm.every(200, 800))
+
+
+def draw_group_faults(swarm: Swarm, system: System) -> Iterator[Action]:
+    """Consumers restart and are slow, their requests are late, and their log is compacted, often while it is loaded."""
+    choices, first = swarm.choices, CLIENT + len(system.producers)
+    for group in system.cluster.groups:
+        members = tuple(first + n for n, it in enumerate(system.consumers) if it.group_id == group.group_id)
+        limit_ms, slow = group.max_poll_interval_ms, swarm.every(300, 6000)
+        yield CloseConsumer(AnyOf(*members), range(100, 501), when=swarm.every(100, 1500))
+        yield from swarm.some(CloseConsumer(members, range(100, 501), when=swarm.every(200, 3000)))
+        yield Stall(AnyOf(*members), range(1, 2 * limit_ms), when=slow)
+        yield Stall(AnyOf(*members), range(limit_ms, limit_ms + 2 * group.heartbeat_interval_ms), when=slow)
+    yield DeliverLate(when=Every(choices.between(30, 300, "interval of late requests in ms")))
+    yield from swarm.some(LoseRequest(when=OnRequest("OffsetCommit", 10)), CleanLog(when=Every(300)))
+    if not choices.happens("logs stay as they are while they are loaded", once_in=4):
+        yield CleanLog(while_loading=True, when=Every(30))
+
+
+def draw_transaction_faults(choices: Choices) -> Iterator[Action]:
+    """Processors abort, hang and are replaced. Requests are late, and coordinators hear late of their successors."""
+
+    def every(often_ms: int) -> Every:
+        return Every(often_ms * choices.pick((1, 4, 40), "interval of a disturbance"))
+
+    def one_in(api: str) -> OnRequest:
+        return OnRequest(api, choices.pick((3, 10, 100), "requests from one fault to the next"))
+
+    yield from (DeliverLate(when=every(25)), DeliverLate(at_any_time=True, when=every(750)))
+    yield from (AbortTransaction(when=every(120)), TakeOver(when=every(1000)))
+    stalls = every(300)
+    for phase in (Phase.WRITING, Phase.STAGING, Phase.ENDING):
+        yield Stall(Role.MEMBERS, range(200, 1201), phase, when=stalls)
+    unnoticed_ms = range(500, 2001) if choices.flag("coordinators hear late of their successors") else None
+    yield ElectLeader(Leader(TRANSACTIONS_TOPIC, None), None, unnoticed_ms, when=OnRequest("Produce", every(10).ms))
+    yield from (LoseRequest(when=one_in(api)) for api in LATE_APIS)
+    yield DelayResponse(range(100, 601), when=one_in("AddPartitionsToTxn"))
+
+
+def draw_share_faults(choices: Choices) -> Iterator[Action]:
+    """Members hang beyond their locks, and leaders are replaced, and elected again, before they hear of it."""
+    yield Stall(AnyOf(Role.MEMBERS), range(1, 401), when=Every(choices.pick((120, 500, 2500), "interval of stalls")))
+    elections, leader = Every(choices.pick((200, 600, 4000), "interval of elections")), Leader("t", None)
+    back_ms = choices.between(20, 300, "time until the next election in ms")
+    yield ElectLeader(leader, None, range(back_ms + 1, back_ms + 21), back_ms, (Role.MEMBERS,), when=elections)
+    yield ElectLeader(leader, None, range(20, 800), when=elections)
+    yield ElectLeader(Leader(SHARE_STATE_TOPIC, None), when=elections)
+
+
+def faults_of_recipe(recipe: FaultRecipe, system: System, brokers: tuple[int, ...]) -> tuple[Action, ...]:
+    """One kind of fault, on a network that is otherwise sound."""
+    nodes: Nodes = (*brokers, Role.CONTROLLERS, Role.CLIENTS)
+    mortals = mortals_of(system, brokers)
+    faults: Mapping[FaultRecipe, Action] = {
+        "none": Network(),
+        "bad-network": Network(slow=1 / 16, lost=1 / 16, repeated=1 / 16),
+        "one-node-cut-off": SplitNetwork(("one node cut off",), range(1, 1001), nodes, when=Every(500)),
+        "split-network": SplitNetwork(("halves", "bridge"), range(1, 1001), nodes, when=Every(500)),
+        "one-way-links": SplitNetwork(("one node unheard", "one node deaf"), range(1, 501), nodes, when=Every(300)),
+        "flapping-links": SplitNetwork(duration_ms=LONG, nodes=nodes, flap_ms=40, when=Every(300)),
+        "rolling-restarts": RestartInTurn(brokers, when=Every(50)),
+        "crashes": Stop(AnyOf(*mortals), SHORT, when=Every(300)),
+        "power-failures": Stop(mortals, USUAL, when=Every(1000)),
+        "lost-disks": Kill(brokers[0], SHORT, "disk", when=Every(500)),
+        "long-pauses": Pause(AnyOf(*nodes), LONG, when=Every(500)),
+        "jumping-clocks": JumpClock(AnyOf(*nodes), when=Every(200)),
+    }
+    return tuple(dict.fromkeys((Network(), faults[recipe])))

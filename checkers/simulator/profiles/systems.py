@@ -1,0 +1,320 @@
+"""Draws a cluster with its clients. Time limits are shorter than in Kafka, so that more happens.
+
+Source: the configuration of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE
+from logproof.checkers.simulation.choices import Choices
+from logproof.checkers.simulator.bugs import NO_BUGS, Bugs, Profile, version_for
+from logproof.checkers.simulator.disks import draw_disk
+from logproof.checkers.simulator.options import RunOptions
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import Settings, one_partition
+from logproof.model.deployment import System
+from logproof.model.events import NEVER
+from logproof.model.group.assignors.catalogue import assignors_of
+from logproof.model.group.settings import Protocol
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import (
+    ACKS_ALL,
+    OFFSETS_TOPIC,
+    OUTPUT_TOPIC,
+    SHARE_STATE_TOPIC,
+    TRANSACTIONS_TOPIC,
+    Topic,
+)
+from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.share.settings import ShareSettings
+from logproof.model.transactions.settings import TransactionSettings
+
+QUORUM_SIZES: Final = (1, 1), (3, 3), (4, 2), (4, 3), (4, 4), (5, 5)
+"""How many nodes a quorum without brokers may have, and how many of them are voters from the start."""
+ODDS: Final = {"groups": 2, "transactions": 4, "share_groups": 4}
+"""Of so many large systems of the profile `cluster`, one has each feature."""
+MANY: Final = 60
+"""More members than any group here has."""
+
+
+def names_of(count: int, first: str = "t") -> list[str]:
+    """The names of topics or groups."""
+    return [first, *(f"{first}{number}" for number in range(2, count + 1))]
+
+
+def draw_quorum(choices: Choices, bugs: Bugs, patience: int = 1) -> QuorumSettings:
+    """The size and the time limits of a quorum. With more patience, its nodes talk less."""
+    nodes, voters = choices.pick(QUORUM_SIZES, "nodes and voters")
+    election_timeout_ms = choices.between(20, 100, "election timeout in ms")
+    fetch_timeout_ms = patience * choices.between(50, 200, "fetch timeout in ms")
+    return QuorumSettings(
+        nodes=nodes,
+        voters=voters,
+        election_timeout_ms=election_timeout_ms,
+        election_backoff_max_ms=election_timeout_ms,
+        fetch_timeout_ms=fetch_timeout_ms,
+        fetch_wait_max_ms=choices.between(5, fetch_timeout_ms // 4, "fetch wait in ms"),
+        retry_backoff_ms=5,
+        entries_max=FETCH_SIZE,
+        seed=choices.choose(1 << 32, "random timeouts"),
+        switches=bugs.quorum,
+    )
+
+
+def topic_of(name: str, partitions: int, replicas: int) -> Topic:
+    """A topic. Its min.insync.replicas is not drawn, since each pair of numbers takes a spec that must be compiled."""
+    return Topic(name, partitions, replicas, (replicas + 1) // 2)
+
+
+def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: bool = True) -> Settings:
+    """A cluster with one partition. One with clients has more patience, and less often a quorum of controllers."""
+    patience, quorum = 2 if has_clients else 1, draw_quorum(choices, bugs, 4 if has_clients else 1)
+    quorum = replace(quorum, nodes=3, voters=3, fetch_wait_max_ms=max(quorum.fetch_timeout_ms // 3, 25))
+    has_quorum = choices.happens("the rarer kind of controllers", once_in=4) == has_clients
+    session_timeout_ms = patience * choices.between(50, 300, "session timeout in ms")
+    return Settings(
+        brokers,
+        one_partition(brokers, (brokers + 1) // 2),
+        disk=draw_disk(choices) if choices.happens("logs on disks", once_in=3) else None,
+        quorum=quorum if has_quorum or bugs.quorum != NO_BUGS.quorum else None,
+        seed=choices.choose(1 << 32, "placement of replicas"),
+        replica_fetch_wait_max_ms=patience * choices.between(20, 200, "fetch wait in ms"),
+        fetch_size=FETCH_SIZE,
+        replica_lag_time_max_ms=patience * choices.between(20, 200, "replica lag in ms"),
+        broker_session_timeout_ms=session_timeout_ms,
+        broker_heartbeat_interval_ms=session_timeout_ms // 2,
+        load_batches=choices.pick((1, 3, 50), "batches read at a time"),
+        switches=bugs.cluster,
+        producer_switches=bugs.state,
+    )
+
+
+def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profile: Profile) -> Topic:
+    """A topic that keeps its records, removes old or replaced ones, or may lose some."""
+    topic = topic_of(name, partitions, min(choices.pick((3, 3, 2), "replication factor"), brokers))
+    whole = ["whole"] * (3 if profile == "cluster" else 9)
+    kind = choices.pick((*whole, "retention", "compaction", "unclean"), "kind of topic")
+    retention_ms = choices.between(20, 400, "retention in ms") if kind == "retention" else None
+    return replace(
+        topic,
+        retention_ms=retention_ms,
+        is_compacted=kind == "compaction",
+        unclean_leader_election_enable=kind == "unclean",
+    )
+
+
+def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> ProducerSettings:
+    """The configuration of all producers of a run. In most runs, they are as careful as they can be."""
+    is_weak = choices.happens("weaker producers", once_in=8) if acks is None else acks != ACKS_ALL
+    timeout_ms, linger_ms = (
+        choices.pick((50, 150, 400, 1000), "request timeout in ms"),
+        choices.between(0, 10, "linger"),
+    )
+    return ProducerSettings(
+        acks=acks if acks is not None else choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL,
+        enable_idempotence=not is_weak,
+        batch_size=choices.pick((1, 1, 100, 300), "batch size"),
+        linger_ms=linger_ms,
+        buffer_memory=choices.pick((4000, 1000, 400), "buffer memory"),
+        max_block_ms=choices.between(50, 1000, "longest block in ms"),
+        max_in_flight_requests=choices.pick((5, 5, 5, 2, 1), "requests in flight"),
+        request_timeout_ms=timeout_ms,
+        delivery_timeout_ms=timeout_ms * choices.between(1, 8, "request timeouts until delivery") + linger_ms,
+        retry_backoff_ms=choices.between(1, 20, "backoff in ms"),
+        retry_backoff_max_ms=100,
+        metadata_max_age_ms=choices.between(50, 1000, "age of metadata in ms"),
+        switches=bugs.producer,
+    )
+
+
+def draw_clients(choices: Choices, cluster: Settings, bugs: Bugs, acks: int | None = None) -> System:
+    """A cluster with producers, and with consumers that read all topics."""
+    producer = draw_producer(choices, bugs, acks)
+    consumers = [
+        ConsumerSettings(
+            "earliest",
+            client_rack=choices.choose(cluster.brokers, "rack") if choices.flag("reads from followers") else None,
+            request_timeout_ms=producer.request_timeout_ms,
+            retry_backoff_ms=producer.retry_backoff_ms,
+            metadata_max_age_ms=producer.metadata_max_age_ms,
+            topics=tuple(topic.name for topic in cluster.topics),
+            switches=bugs.consumer,
+        )
+        for _ in range(choices.between(1, 2, "consumers"))
+    ]
+    return System(cluster, (producer,) * choices.between(1, 3, "producers"), tuple(consumers))
+
+
+def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: Bugs) -> GroupSettings:
+    """The protocol and the time limits of a group."""
+    protocol = choices.pick((*Protocol, Protocol.CONSUMER), "protocol")
+    heartbeat_interval_ms = choices.between(20, 60, "heartbeat interval in ms")
+    return GroupSettings(
+        protocol,
+        choices.pick(assignors_of(protocol), "assignor"),
+        group_id,
+        topics,
+        group_max_size=MANY,
+        session_timeout_ms=heartbeat_interval_ms * choices.between(3, 10, "heartbeats in a session timeout"),
+        heartbeat_interval_ms=heartbeat_interval_ms,
+        processing_ms=choices.between(10, 40, "time between polls in ms"),
+        max_poll_interval_ms=choices.between(100, 1000, "poll interval in ms"),
+        commits_old_positions=choices.flag("old positions are committed again"),
+        auto_commit_interval_ms=choices.between(20, 200, "commit interval in ms"),
+        offsets_check_interval_ms=choices.pick((NEVER, 100, 20), "interval between questions for all offsets in ms"),
+        request_timeout_ms=choices.between(20, 200, "request timeout in ms"),
+        retry_backoff_ms=10,
+        max_poll_records=choices.between(1, 20, "records of a poll"),
+        group_initial_rebalance_delay_ms=choices.choose(50, "delay of the first rebalance in ms"),
+        offsets_retention_ms=choices.between(200, 2000, "retention of offsets in ms"),
+        offsets_retention_check_interval_ms=100,
+        switches=bugs.group,
+    )
+
+
+def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) -> System:
+    """The same system with another group, which reads all topics. Only large groups may be full."""
+    cluster = system.cluster
+    name = f"g{len(cluster.groups) + 1}" if cluster.groups else "g"
+    group, members = (
+        draw_group(choices, name, tuple(t.name for t in cluster.topics), bugs),
+        choices.between(2, members_max, "members"),
+    )
+    is_modern, is_static = group.protocol is Protocol.CONSUMER, choices.flag("static members")
+    least = int(is_modern and choices.flag("two consumers with the same instance id"))
+    if members_max > 3 and choices.flag("no room for more members"):
+        group = replace(group, group_max_size=members if is_modern else max(2, members - 1))
+    consumer = ConsumerSettings(
+        "earliest", None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
+    )
+    consumers = (replace(consumer, group_instance_id=max(n, least) if is_static else None) for n in range(members))
+    return replace(
+        system, cluster=replace(cluster, groups=(*cluster.groups, group)), consumers=(*system.consumers, *consumers)
+    )
+
+
+def add_transactions(choices: Choices, system: System, options: RunOptions) -> System:
+    """The same system with two transactional ids, each of two processors. They read the first topic."""
+    bugs, cluster = options.bugs, system.cluster
+    replicas = min(cluster.brokers, 3)
+    group = replace(
+        draw_group(choices, "processors", (cluster.topics[0].name,), bugs),
+        enable_auto_commit=False,
+        offsets_check_interval_ms=NEVER,
+        offsets_retention_ms=NEVER,
+        offsets_retention_check_interval_ms=NEVER // 2,
+        processing_ms=choices.between(30, 60, "time between polls in ms"),
+        max_poll_interval_ms=choices.pick((200, 400, 2000), "poll interval in ms"),
+    )
+    log = topic_of(TRANSACTIONS_TOPIC, choices.between(1, 2, "partitions of the transaction log"), replicas)
+    transactions = TransactionSettings(
+        version=options.size.transactions or version_for(bugs) or choices.between(1, 2, "version of transactions"),
+        topic=replace(log, is_compacted=True),
+        output_topic=draw_topic(choices, OUTPUT_TOPIC, options.size.partitions or 2, cluster.brokers, options.profile),
+        group=group,
+        transaction_timeout_ms=choices.pick((400, 800, 2500), "transaction timeout in ms"),
+        transactional_id_expiration_ms=choices.pick((NEVER // 2, 500), "expiration of transactional ids in ms"),
+        request_timeout_ms=choices.between(60, 200, "request timeout in ms"),
+        retry_backoff_ms=10,
+        max_epoch=choices.pick((32_767, 3, 5), "last producer epoch"),
+        switches=bugs.transactions,
+    )
+    topics = (*cluster.topics, transactions.output_topic, transactions.topic, cluster.offsets_topic)
+    return replace(
+        system, cluster=replace(cluster, topics=topics, transactions=transactions), processors=("a", "b") * 2
+    )
+
+
+def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -> System:
+    """The same system with share groups of two or three members. They read the first topic."""
+    cluster = system.cluster
+    log = topic_of(SHARE_STATE_TOPIC, choices.between(1, 2, "partitions of the groups' state"), min(cluster.brokers, 3))
+    share = ShareSettings(
+        topic=replace(log, is_compacted=True),
+        record_lock_duration_ms=choices.pick((100, 300, 1000), "duration of a lock in ms"),
+        session_timeout_ms=choices.pick((200, 1000, 5000), "session timeout in ms"),
+        max_poll_records=choices.between(4, 20, "records of a poll"),
+        processing_ms=choices.between(10, 50, "time between polls in ms"),
+        request_timeout_ms=choices.between(40, 120, "request timeout in ms"),
+        metadata_max_age_ms=choices.pick((100, 300, 1000), "age of metadata in ms"),
+        switches=bugs.share,
+        topics=(cluster.topics[0].name,),
+    )
+    members = tuple(name for name in names_of(count, "s") for _ in range(choices.between(2, 3, "members")))
+    return replace(
+        system, cluster=replace(cluster, topics=(*cluster.topics, share.topic), share=share), share_members=members
+    )
+
+
+def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members_max: int) -> System:
+    """The same system with groups. In some runs, their requests arrive after they were given up."""
+    for _ in range(count):
+        system = add_group(choices, system, bugs, members_max)
+    return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=6))
+
+
+def draw_system(choices: Choices, options: RunOptions) -> System:
+    """The system of a run."""
+    bugs, size, profile = options.bugs, options.size, options.profile
+    brokers = size.brokers or choices.pick((3, 3, 3, 2, 4), "brokers")
+    if profile == "groups":
+        return draw_group_system(choices, options, brokers)
+    is_asked = any((*size[:3], size.transactions, size.share_groups)) or profile in ("transactions", "share_groups")
+    if is_asked or (profile == "cluster" and choices.flag("several partitions")):
+        return draw_large_system(choices, options, brokers)
+    is_unclean = choices.happens("unclean elections", once_in=6 if profile == "cluster" else 2)
+    if profile == "cluster" and size.brokers is None and choices.happens("one broker", once_in=8):
+        brokers = 1
+    topics = one_partition(brokers, (brokers + 1) // 2, is_unclean=is_unclean)
+    cluster = replace(draw_cluster(choices, bugs, brokers, has_clients=profile == "cluster"), topics=topics)
+    return draw_clients(choices, cluster, bugs) if profile == "cluster" else System(cluster)
+
+
+def draw_group_system(choices: Choices, options: RunOptions, brokers: int) -> System:
+    """Groups whose topics are on one more broker."""
+    size, cluster = options.size, draw_cluster(choices, options.bugs, brokers)
+    count = size.topics or choices.between(1, 2, "topics")
+    topics = (
+        replace(topic_of(it, size.partitions or max(4 // count, 1), 1), replicas=(brokers,)) for it in names_of(count)
+    )
+    log = replace(topic_of(OFFSETS_TOPIC, 1, brokers), is_compacted=True, replicas=tuple(range(brokers)))
+    system = System(replace(cluster, brokers=brokers + 1, topics=tuple(topics), offsets_topic=log))
+    return add_groups(choices, system, options.bugs, 1 if size.groups is None else size.groups, 5)
+
+
+def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> System:
+    """Topics of all kinds, with the features that are asked for. A run of `cluster` may have any other, too."""
+    bugs, size, profile = options.bugs, options.size, options.profile
+    is_special = bool(size.transactions or size.share_groups) or profile != "cluster"
+
+    def count_of(asked: int | None, feature: Profile, most: int) -> int:
+        if asked is not None or profile == feature:
+            return choices.between(1, most, feature) if asked is None else asked
+        is_drawn = profile != "replication" and choices.happens(feature, once_in=8 if is_special else ODDS[feature])
+        return choices.between(1, most, feature) if is_drawn else 0
+
+    transactions, shares = (
+        count_of(size.transactions, "transactions", 1),
+        count_of(size.share_groups, "share_groups", 2),
+    )
+    count = size.topics or (1 if transactions or shares else choices.between(1, 2, "topics"))
+    partitions = size.partitions or (2 if transactions or shares else max(4 // count, 1))
+    cluster = replace(
+        draw_cluster(choices, bugs, brokers),
+        topics=tuple(draw_topic(choices, name, partitions, brokers, profile) for name in names_of(count)),
+        offsets_topic=replace(topic_of(OFFSETS_TOPIC, 1 if transactions else 2, min(brokers, 3)), is_compacted=True),
+        log_cleanup_interval_ms=choices.between(50, 500, "cleanup interval in ms"),
+    )
+    acks = ACKS_ALL if transactions or shares else None
+    system = System(cluster) if profile == "replication" else draw_clients(choices, cluster, bugs, acks)
+    if is_special and profile != "replication":
+        system = replace(
+            system, producers=system.producers[:1], consumers=system.consumers[: choices.choose(2, "readers")]
+        )
+    system = add_groups(choices, system, bugs, count_of(size.groups, "groups", 2), 3)
+    system = add_transactions(choices, system, options) if transactions else system
+    return add_share_groups(choices, system, shares, bugs) if shares else system

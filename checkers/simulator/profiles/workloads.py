@@ -1,0 +1,67 @@
+"""Draws what the users of a system do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from logproof.checkers.simulation.choices import Choices
+from logproof.checkers.simulator.actions import Action, Every, Leader
+from logproof.checkers.simulator.bugs import Profile
+from logproof.checkers.simulator.workload import (
+    KEYS,
+    CreateTopic,
+    DeleteOffsets,
+    DeleteTopic,
+    GrowTopic,
+    Send,
+    Write,
+    WriteMetadata,
+)
+from logproof.model.deployment import System
+from logproof.model.protocol import ACKS_ALL, OUTPUT_TOPIC, Topic
+
+RECORDS_AT_ONCE_MAX = 12
+"""So many records an application sends at most before it waits for their outcome."""
+
+
+def draw_quorum_workload(choices: Choices) -> tuple[Action, ...]:
+    """Clients that write to the metadata log."""
+    return (WriteMetadata(when=Every(choices.between(1, 20, "interval of writes in ms"))),)
+
+
+def draw_workload(choices: Choices, system: System, profile: Profile) -> tuple[Action, ...]:
+    """Applications that write, and in some runs an operator who changes topics."""
+    topics = [it for it in system.cluster.topics if not it.name.startswith("__") and it.name != OUTPUT_TOPIC]
+    actions = list(draw_writes(choices, system, topics))
+    is_changeable = bool(system.producers or system.consumers) and sum(topic.partitions for topic in topics) > 1
+    if is_changeable and choices.happens("topics change", once_in=3 if profile == "cluster" else 10):
+        actions += draw_changes(choices, system, [it for it in system.cluster.topics if not it.name.startswith("__")])
+    if (
+        system.cluster.groups
+        and not system.processors
+        and choices.happens("the logs of groups are deleted", once_in=30)
+    ):
+        actions.append(DeleteTopic(when=Every(1000)))
+    return tuple(actions)
+
+
+def draw_writes(choices: Choices, system: System, topics: list[Topic]) -> Iterator[Action]:
+    """Records for each topic. Those for processors are few, so that transactions are small."""
+    is_busy = not (system.cluster.groups or system.processors or system.share_members)
+    interval_ms = len(topics) * choices.between(*((1, 10) if is_busy else (5, 30)), "interval of writes in ms")
+    for topic in topics:
+        if not system.producers:
+            kinds = (ACKS_ALL, *choices.subset((1,), "acks"))
+            yield from (Write(Leader(topic.name, None), acks, when=Every(len(kinds) * interval_ms)) for acks in kinds)
+        else:
+            records = range(1, 3 if system.processors else RECORDS_AT_ONCE_MAX + 1)
+            yield from (Send(topic.name, records, key, when=Every(2 * interval_ms)) for key in (None, KEYS))
+
+
+def draw_changes(choices: Choices, system: System, topics: list[Topic]) -> Iterator[Action]:
+    """Topics grow, are deleted and are created again, and the offsets of groups are deleted."""
+    interval_ms = len(topics) * choices.between(300, 1500, "interval of changes in ms")
+    for name in (topic.name for topic in topics):
+        yield from (GrowTopic(name, when=Every(interval_ms)), DeleteTopic(name, when=Every(interval_ms)))
+        yield CreateTopic(name, when=Every(interval_ms // 10))
+    yield from (DeleteOffsets(group.group_id, when=Every(interval_ms)) for group in system.cluster.groups)

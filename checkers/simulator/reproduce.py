@@ -1,0 +1,95 @@
+"""Repeats a plan, and looks for a violation of one property in it."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from dataclasses import dataclass, replace
+from enum import IntEnum
+from typing import Final
+
+from logproof.checkers.simulator.plan import Plan, Replay
+from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Checks, Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.violation import Violation
+
+HEALING_EVENTS: Final = 3000
+"""So many events without faults must be enough for a system of which little has happened."""
+HEALING_EVENTS_AT_ONCE: Final = 200
+"""It decides where healing ends, so saved runs depend on it."""
+
+
+class Stage(IntEnum):
+    """When a violation shows."""
+
+    AT_AN_EVENT = 0
+    IN_HISTORIES = 1
+    """In what clients have seen by the end of the plan, if somebody then reads all that is committed."""
+    AFTER_HEALING = 2
+    """When the messages and timers that are left have gone on without faults."""
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A plan, all of whose steps are possible, and what is wrong with it. `simulation` has performed it."""
+
+    plan: Plan
+    violation: Violation
+    stage: Stage
+    simulation: Simulation
+
+    def explain(self) -> Violation:
+        """The violation with all details."""
+        return self.simulation.explain(self.violation)
+
+
+@dataclass(frozen=True, slots=True)
+class Search:
+    """What to look for: a violation of a property, or with an empty name of any."""
+
+    name: str = ""
+    missing: tuple[int, ...] = ()
+    """The nodes without which the system must converge first."""
+    stages: tuple[Stage, ...] = tuple(Stage)
+    checks: Checks = ALL_CHECKS
+    healing_events: int | None = None
+
+    def reproduce(self, plan: Plan) -> Failure | None:
+        """Perform the steps that are possible. If the violation shows at an event, the plan ends there."""
+        simulation = Simulation(Scenario(plan.system, checks=self.checks))
+        simulation.wanted = self.name
+        replay, reported = Replay(simulation.state), simulation.state.violations
+        for step in plan.steps:
+            if replay.take(step) and self.name in reported:
+                break
+        for stage in self.stages:
+            found = self.look(simulation, replay, stage)
+            if violation := next((it for it in found if self.name in ("", it.property)), None):
+                end = bisect_left(replay.ends, violation.event) + 1 if stage is Stage.AT_AN_EVENT else None
+                return Failure(replace(plan, steps=tuple(replay.steps[:end])), violation, stage, simulation)
+        return None
+
+    def look(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
+        """All violations that show at a stage."""
+        if simulation.scheduler.error is not None and (stage or not simulation.has_failed()):
+            return []
+        if stage is Stage.IN_HISTORIES:
+            return list(simulation.find_in_histories(is_drained=False))
+        if stage is Stage.AFTER_HEALING:
+            replay.resume()
+            simulation.events_at_once = HEALING_EVENTS_AT_ONCE
+            simulation.heal(self.missing, loses_members=True, events_max=self.healing_events)
+        return simulation.violations
+
+
+def checks_for(check: str) -> Checks:
+    """The checks that are needed to find again what a kind of check has found."""
+    return ALL_CHECKS if check in ("spec", "journal", "quorum") else WITHOUT_SPECS
+
+
+def repeat(plan: Plan, checks: Checks = ALL_CHECKS) -> Simulation:
+    """Perform the steps of a plan that are possible."""
+    simulation = Simulation(Scenario(plan.system, checks=checks))
+    replay = Replay(simulation.state)
+    for step in plan.steps:
+        replay.take(step)
+    return simulation

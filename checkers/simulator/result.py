@@ -1,0 +1,79 @@
+"""What came of one run or of many: counts that add up, and the verdict that follows from them."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field, fields
+from typing import Final
+
+from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
+from logproof.checkers.quantity import quantity
+from logproof.checkers.simulator.coverage import Coverage
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.verdict import VerdictName
+from logproof.checkers.violation import Violation
+
+UNCHECKED_SHARE_MAX: Final = 0.5
+"""The verdict is unknown if the specs have not followed more than this share of the events, or if more than this share
+of the runs is idle or has an expected stall."""
+IDLE: Final = "no broker has heard of a leader yet"
+"""Why a run is too short to say anything."""
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """Its size does not grow with the number of runs. Of several violations, a sum has the first."""
+
+    runs: int = 0
+    events: int = 0
+    steps: int = 0
+    """The steps that specs have judged."""
+    batches: int = 0
+    """The batches that were committed."""
+    watched: int = 0
+    followed: int = 0
+    """The events for which a part of the system had a spec, and those through which it has followed; for all parts."""
+    idle_runs: int = 0
+    stalled_runs: int = 0
+    stopped_runs: int = 0
+    stalls: Counter[str] = field(default_factory=Counter)
+    """The injected faults because of which something was not checked at the end, with the number of runs."""
+    stops: Counter[str] = field(default_factory=Counter)
+    """Why a spec has stopped to follow, with the number of runs."""
+    gaps: Counter[NotExamined] = field(default_factory=Counter)
+    coverage: Coverage = field(default_factory=Coverage)
+    violation: Violation | None = None
+    plan: Plan | None = None
+    """The events up to the violation."""
+
+    def __add__(self, other: Result) -> Result:
+        first, counts = self if self.violation else other, fields(self)[:-2]
+        sums = {it.name: getattr(self, it.name) + getattr(other, it.name) for it in counts}
+        return Result(**sums, violation=first.violation, plan=first.plan)
+
+    @property
+    def followed_share(self) -> float:
+        """The share of the events that the specs have followed."""
+        return self.followed / self.watched if self.watched else 1.0
+
+    @property
+    def scope(self) -> Scope:
+        """What was examined, and what was not."""
+        examined = (
+            Examined(self.events, "event", f"of {quantity(self.runs, 'run')}"),
+            Examined(self.steps, "step", "against the specs"),
+            Examined(self.batches, "committed batch", plural="committed batches"),
+        )
+        followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
+        rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
+        stops = [NotExamined(f"later steps in {quantity(n, 'run')}", why, rule) for why, n in self.stops.items()]
+        is_enough = self.idle_runs + self.stalled_runs <= UNCHECKED_SHARE_MAX * self.runs
+        rule = "the injected faults explain it" if is_enough else ""
+        idle = [NotExamined(quantity(self.idle_runs, "run"), IDLE, rule)] if self.idle_runs else []
+        stalls = [NotExamined(f"the end of {quantity(n, 'run')}, in part", why, rule) for why, n in self.stalls.items()]
+        return Scope(examined, (*self.gaps, *idle, *stops, *stalls))
+
+    @property
+    def verdict(self) -> VerdictName:
+        """Holds, violated or unknown."""
+        return Conclusion(self.scope, is_violated=self.violation is not None).verdict

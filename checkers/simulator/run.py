@@ -1,0 +1,174 @@
+"""The state of one run, as faults, workloads and checks see it. `Simulation` drives it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from enum import Enum
+from functools import cached_property
+
+from logproof.checkers.simulation.choices import Choices
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.ledger import Ledger
+from logproof.checkers.simulator.links import Links
+from logproof.checkers.simulator.scheduler import Scheduler
+from logproof.checkers.violation import Violation
+from logproof.model.client.events import HandleRequest
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.deployment import Deployment, System
+from logproof.model.events import CLIENT, CONTROLLER
+from logproof.model.protocol import Topic
+from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.quorum.quorum import Quorum
+
+Amount = int | range
+"""A number, or the numbers from which one is drawn."""
+
+
+class Role(Enum):
+    """A kind of node."""
+
+    BROKERS = "brokers"
+    CONTROLLERS = "controllers"
+    CLIENTS = "clients"
+    """The applications, without the operator."""
+    MEMBERS = "members"
+    """The applications that are in a group of any kind. Only these can be restarted."""
+
+
+class Run:
+    """A system, its scheduler, and what is known of its past."""
+
+    deployment: Deployment
+    cluster: Cluster
+    quorum: Quorum
+    """A system of controllers alone has this, and neither a deployment nor a cluster."""
+
+    def __init__(self, description: System | QuorumSettings, choices: Choices) -> None:
+        """The system is yet to be created, with the observers of its checks."""
+        self.description, self.choices, self.scheduler = description, choices, Scheduler(choices)
+        self.has_cluster = isinstance(description, System)
+        self.events = self.scheduler.events
+        self.ledger = Ledger()
+        self.notes = Recorder()
+        """When faults began and ended, as a history has it."""
+        self.violations: dict[str, Violation] = {}
+        """The first violation of each rule."""
+        self.excuses: dict[str, str] = {}
+        """What was not checked, and the injected faults that explain why."""
+        self.sends = self.polls = 0
+        """How often applications have sent records, and how often the members of a recorded group have got some."""
+        self.applied = Counter[str]()
+        """How often each kind of action has happened."""
+        self.is_healed = False
+        self.arriving: HandleRequest | None = None
+        """The request at which a fault is triggered right now. A fault that takes it out sets this to None."""
+        self.lasting: list[Callable[[], object]] = []
+        """What ends each fault that lasts."""
+        self.noted_faults = 0
+        """How many of those a history tells of. It shows the crashes of clients in their own events."""
+        self._cuts: list[Links] = []
+
+    @property
+    def system(self) -> System:
+        """The description of a cluster. Raises TypeError for controllers alone."""
+        if not isinstance(self.description, System):
+            raise TypeError("this scenario has only controllers: no brokers, topics or clients")
+        return self.description
+
+    @property
+    def now(self) -> int:
+        """The time in ms since the start."""
+        return self.scheduler.now
+
+    def draw(self, amount: Amount, what: str) -> int:
+        """One of some numbers."""
+        return amount if isinstance(amount, int) else self.choices.pick(amount, what)
+
+    def report(self, violation: Violation) -> None:
+        """Note that the current event breaks a rule."""
+        if violation.property not in self.violations:
+            self.violations[violation.property] = replace(violation, event=len(self.events) + 1)
+
+    def find_topic(self, name: str | None) -> Topic:
+        """A topic as the system begins with it, by default its first. Raises ValueError if it has none of that name."""
+        settings = self.system.cluster
+        topics = {topic.name: topic for topic in (*settings.topics, settings.offsets_topic)}
+        if name is not None and name not in topics:
+            raise ValueError(f"there is no topic {name!r}; this system has {', '.join(topics)}")
+        return settings.topics[0] if name is None else topics[name]
+
+    # -- nodes
+
+    @cached_property
+    def roles(self) -> dict[Role, tuple[int, ...]]:
+        """The nodes of each kind."""
+        if not self.has_cluster:
+            return dict.fromkeys(Role, ()) | {Role.CONTROLLERS: tuple(self.quorum.nodes)}
+        clients, quorum = self.deployment, self.system.cluster.quorum
+        members = [*(it for it in clients.consumers if it.member is not None), *clients.processors]
+        return {
+            Role.BROKERS: tuple(range(len(self.cluster.brokers))),
+            Role.CONTROLLERS: tuple(range(CONTROLLER, CONTROLLER + (quorum.nodes if quorum else 1))),
+            Role.CLIENTS: tuple(n for n in clients.clients if n >= CLIENT and n != clients.operator),
+            Role.MEMBERS: tuple(it.number for it in (*members, *clients.share_members)),
+        }
+
+    def nodes(self, which: Iterable[Role | int] = tuple(Role)[:3]) -> list[int]:
+        """The numbers of some nodes. By default, all."""
+        return [node for it in which for node in ((it,) if isinstance(it, int) else self.roles[it])]
+
+    def name_of(self, node: int) -> str:
+        """A node for people, with the number that it has everywhere."""
+        if node < CLIENT:
+            return f"{'broker' if node < CONTROLLER else 'controller'} {node}"
+        clients = self.deployment
+        kinds: dict[str, Sequence[object]] = {
+            "producer": clients.senders,
+            "processor": clients.processors,
+            "share member": clients.share_members,
+        }
+        kind = next((name for name, some in kinds.items() if clients.clients.get(node) in some), "consumer")
+        return f"{'operator' if node == clients.operator else kind} {node}"
+
+    # -- faults that last
+
+    def begin_fault(
+        self, text: str | None, duration_ms: Amount | None, end: Callable[[], object]
+    ) -> Callable[[], None]:
+        """Note a fault that begins now, and end it after a time or with all others. Returns what ends it sooner.
+
+        Histories tell of it unless it has no text.
+        """
+
+        def finish() -> None:
+            if finish in self.lasting:
+                self.lasting.remove(finish)
+                end()
+                self.noted_faults -= text is not None
+                if text is not None and not self.noted_faults:
+                    self.note("heal", "all faults ended")
+
+        self.lasting.append(finish)
+        if text is not None:
+            self.noted_faults += 1
+            self.note("fault", text)
+        if duration_ms is not None:
+            self.scheduler.after(self.draw(duration_ms, "duration of a fault in ms"), finish)
+        return finish
+
+    def note(self, function: str, text: str) -> None:
+        """Add an event about faults to the history, after what the clients have seen so far."""
+        seen = len(self.deployment.seen) if self.has_cluster else 0
+        self.notes.note_fault(function, text, self.now, seen - 0.25)
+
+    def cut(self, links: Links) -> None:
+        """Let some more links lose every message."""
+        self._cuts.append(links)
+        self.scheduler.set_cuts(*self._cuts)
+
+    def connect(self, links: Links) -> None:
+        """Undo a `cut`."""
+        self._cuts.remove(links)
+        self.scheduler.set_cuts(*self._cuts)

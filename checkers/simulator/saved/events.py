@@ -1,0 +1,55 @@
+"""Events in files: the name of the event, its fields, the time in ms by its node's clock, and what settles."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any, Final
+
+import msgspec
+
+from logproof.checkers.files.json_input import Node
+from logproof.checkers.simulator.plan import Settles, Step
+from logproof.model.client.events import ClientEvent
+from logproof.model.cluster.events import BrokerEvent, ClusterEvent, PartitionEvent
+from logproof.model.events import Event
+from logproof.model.quorum.events import QuorumEvent
+
+IMPOSSIBLE: Final = "this event is impossible here"
+SETTLES: Final = {level.name.lower(): level for level in Settles}
+
+
+def leaves_of(kind: type[Event]) -> Iterator[type[Event]]:
+    """The events of a kind."""
+    for child in kind.__subclasses__():
+        yield from leaves_of(child) if child.__subclasses__() else (child,)
+
+
+@cache
+def kinds() -> Mapping[str, type[Event]]:
+    """All events by their names."""
+    roots = PartitionEvent, BrokerEvent, ClusterEvent, QuorumEvent, ClientEvent
+    return {str(kind.__struct_config__.tag): kind for root in roots for kind in leaves_of(root)}
+
+
+def step_as_json(step: Step) -> dict[str, Any]:
+    """A step as an object."""
+    settles = {"settles": step.settles.name.lower()} if step.settles else {}
+    return {**msgspec.to_builtins(step.event), "at": step.at, **settles}
+
+
+def read_step(node: Node) -> Step:
+    """A step. Raises UserError."""
+    found = node.mapping()
+    if "event" not in found or "at" not in found:
+        node.refuse('must have "event" and "at"')
+    if found["event"].text() not in kinds():
+        found["event"].refuse("is no event of the cluster")
+    if "settles" in found and found["settles"].text() not in SETTLES:
+        found["settles"].refuse(f"must be one of {', '.join(SETTLES)}")
+    settles = SETTLES[found["settles"].text()] if "settles" in found else Settles.NOTHING
+    fields = {name: field.value for name, field in found.items() if name not in ("at", "settles")}
+    try:
+        return Step(msgspec.convert(fields, kinds()[found["event"].text()]), found["at"].integer(), settles)
+    except msgspec.ValidationError as error:
+        node.refuse(str(error))

@@ -1,0 +1,184 @@
+"""The evidence in a saved run: its trace in the terms of a spec, and the history that its clients saw.
+
+Neither names anything of the reference cluster, so both can be judged after the cluster has changed. The steps of a
+trace are written as in counterexamples (`checkers.counterexample.file_format`). They leave out the history variables of
+the spec, which the cluster does not have.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from logproof.checkers.counterexample.faults import FAULT_ERRORS
+from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
+from logproof.checkers.counterexample.validation import TraceBuilder
+from logproof.checkers.files.json_input import Node
+from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.refinement import quorum_oracle
+from logproof.checkers.refinement.cluster_states import bounds_of
+from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle
+from logproof.checkers.refinement.guards import find_guard
+from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED
+from logproof.checkers.refinement.spec_judge import FOUND, SpecJudge
+from logproof.checkers.simulator.checks.anomalies import find_anomalies
+from logproof.checkers.simulator.history.recorder import build_history
+from logproof.checkers.simulator.reproduce import Failure, Stage
+from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_MAX, read
+from logproof.checkers.verdict import Trace, TraceStep, UserError, Violated
+from logproof.checkers.violation import Violation
+from logproof.model.cluster.settings import Settings
+from logproof.specs.groups.classic import protocol as classic_group
+from logproof.specs.groups.consumer import protocol as consumer_group
+from logproof.specs.kraft_replication import whole_protocol
+from logproof.specs.language import Record, Spec, SpecError
+from logproof.specs.language.instance import FIXED, Instance, Step, variants
+from logproof.specs.language.schema import show_path
+from logproof.specs.quorum import protocol as quorum
+
+
+class Subject(NamedTuple):
+    """A spec that judges runs, its history variables, and the largest bounds that a file may ask for."""
+
+    spec: Spec
+    history: tuple[str, ...]
+    bounds_max: Mapping[str, int]
+
+
+LARGEST_CLUSTER: Final = Settings(replica_fetch_wait_max_ms=1, fetch_size=FETCH_SIZE_MAX)
+OF_GROUPS: Final = {
+    "members": consumer_oracle.MEMBERS, "max_size": consumer_oracle.MEMBERS, "instances": consumer_oracle.INSTANCES,
+    "partitions": 16, "max_disturbances": 1_000_000,
+}  # fmt: skip
+SUBJECTS: Final[Mapping[str, Subject]] = {
+    subject.spec.name: subject
+    for subject in (
+        Subject(
+            whole_protocol.SPEC,
+            tuple(whole_protocol.HISTORY),
+            bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
+        ),
+        Subject(quorum.SPEC, (), quorum_oracle.BOUNDS),
+        Subject(classic_group.SPEC, ("disturbances",), OF_GROUPS | {"max_generation": classic_oracle.GENERATIONS}),
+        Subject(consumer_group.SPEC, ("disturbances",), OF_GROUPS | {"max_epoch": consumer_oracle.EPOCHS}),
+    )
+}
+
+
+def evidence_of(failure: Failure) -> dict[str, object]:
+    """The trace of the spec that has found a violation, or the history in which it is. A rule has neither."""
+    simulation, name = failure.simulation, failure.violation.property
+    judge, is_drained = simulation.judge_of(failure.violation), failure.stage is Stage.AFTER_HEALING
+    evidence: dict[str, object] = {"trace": judge and trace_as_json(judge), "history": None}
+    for check in simulation.checks if failure.violation.check == "clients" else ():
+        settings = {"drained": is_drained, "subscribed": bool(simulation.deployment.processors)}
+        for recorder in check.recorders():
+            if any(it.property == name for it in find_anomalies(recorder.build(), HistorySettings(**settings))):  # type: ignore[arg-type]
+                evidence["history"] = settings | {"events": list(recorder.objects())}
+    return evidence
+
+
+def trace_as_json(judge: SpecJudge) -> dict[str, object]:
+    """All steps that a system has told a judge. The last ones may be wrong."""
+    oracle = judge.oracle
+    names = {column: show_path(path) for path, column in oracle.places.items()}
+    default, row, steps = oracle.row_of(oracle.instance.struct.default()), judge.states.initial.copy(), list[object]()
+    initial = {names[column]: int(row[column]) for column in np.flatnonzero(row != default).tolist()}
+    for step in oracle.steps(judge.states.journal):
+        before = row.copy()
+        step.apply(row)
+        changed = {names[at]: (int(before[at]), int(row[at])) for at in np.flatnonzero(row != before).tolist()}
+        parameters = dict(oracle.instance.step(step.action, step.binding).parameters)
+        steps.append({"action": step.action.name, "parameters": parameters, "changed": changed})
+    return {"subject": oracle.instance.spec.name, "bounds": oracle.instance.bounds, "initial": initial, "steps": steps}
+
+
+class JudgedTrace(NamedTuple):
+    """A trace up to its first wrong step, and what is wrong with that step; nothing if the spec allows all steps."""
+
+    instance: Instance
+    trace: Trace
+    problem: str
+    guard: str = ""
+
+    @property
+    def violated(self) -> Violated:
+        """The verdict of a trace that has a wrong step."""
+        return Violated(str(self.trace.steps[-1].step), self.trace, self.problem)
+
+
+def judge_trace(node: Node) -> JudgedTrace:
+    """Let the spec take the steps of a saved trace, in plain Python. Raises UserError if it does not fit the spec."""
+    found = node.fields(("subject", "bounds", "initial", "steps"))
+    if found["subject"].text() not in SUBJECTS:
+        found["subject"].refuse(f"must be one of {', '.join(SUBJECTS)}")
+    subject = SUBJECTS[found["subject"].text()]
+    instance = read_instance(subject, found["bounds"])
+    claim = TraceBuilder(node.file, instance)
+    initial = state = claim.initial(read_integers(found["initial"]))
+    steps, problem = list[TraceStep](), ""
+    for place in found["steps"].items():
+        told = read_step(place)
+        steps.append(claim.entry(place.place, told))
+        after = take(instance, state, steps[-1].step)
+        if isinstance(after, str):
+            problem = after
+        else:
+            right = changes(fields_of(instance, state), fields_of(instance, after))
+            state, problem = after, describe_difference(told.changed, right, subject.history)
+        if problem:
+            break
+    guard = ""
+    if problem == FOUND[NOT_ALLOWED]:
+        step = steps[-1].step
+        action = next(action for action in instance.actions if action.name == step.action)
+        guard = find_guard(instance, state, action, tuple(value for _, value in step.parameters))
+    return JudgedTrace(instance, Trace(initial, tuple(steps)), problem, guard)
+
+
+def read_instance(subject: Subject, node: Node) -> Instance:
+    """The spec at the bounds of a file. Bounds that the file lacks have their defaults."""
+    bounds = {bound.name: bound.default for bound in subject.spec.bounds}
+    given = node.fields((), bounds)
+    for bound in subject.spec.bounds:
+        if bound.name in given:
+            bounds[bound.name], high = given[bound.name].integer(), subject.bounds_max.get(bound.name, bound.high)
+            if not bound.low <= bounds[bound.name] <= high:
+                given[bound.name].refuse(f"must be from {bound.low} to {high}")
+    instance = Instance(subject.spec, bounds, variants(subject.spec)[FIXED])
+    try:
+        _ = instance.packing, instance.actions
+    except SpecError as error:
+        raise UserError(f"{node.file}: {error}") from error
+    return instance
+
+
+def take(instance: Instance, state: Record, step: Step) -> Record | str:
+    """The state after a step, or why there is none."""
+    try:
+        after = instance.take(state, step)
+    except FAULT_ERRORS:
+        return FOUND[FAULT]
+    return FOUND[NOT_ALLOWED] if after is None else after
+
+
+def describe_difference(told: Mapping[str, Change], right: Mapping[str, Change], history: tuple[str, ...]) -> str:
+    """The fields that a step has changed in another way than the spec; nothing if there are none."""
+    differences = []
+    for path in {**right, **told}:
+        if told.get(path) != right.get(path) and path.partition("[")[0].partition(".")[0] not in history:
+            there = told[path][1] if path in told else right[path][0]
+            wanted = right[path][1] if path in right else told[path][0]
+            differences.append(f"{path} is {there}, where {wanted} would be right")
+    return f"the result differs: {'; '.join(differences)}" if differences else ""
+
+
+def judge_history(node: Node) -> tuple[int, list[Violation]]:
+    """The number of events of a saved history, and its anomalies. Version 2 has only events. Raises UserError."""
+    found = {"events": node} if isinstance(node.value, list) else node.fields(("events", "drained", "subscribed"))
+    settings = {"drained": False} | {name: read(value, bool) for name, value in found.items() if name != "events"}
+    events = [{name: field.value for name, field in event.mapping().items()} for event in found["events"].items()]
+    history = build_history(events, f"{node.file}: {found['events'].place}")  # type: ignore[arg-type]
+    return len(events), list(find_anomalies(history, HistorySettings(**settings)))  # type: ignore[arg-type]

@@ -1,0 +1,180 @@
+"""Saves a failing run of the reference cluster, and reads it again.
+
+A file has two parts. The settings and the events repeat the run, but only on a cluster that has the same events, which
+`cluster_version` says. The `evidence` is in the terms of the specs and of histories, and is judged without any cluster.
+docs/simulator.md lists the fields. Whoever edits a file is told the first wrong place.
+
+Version 1 had the format name of counterexamples, and neither `cluster_version`, nor `origin`, nor evidence. Its runs,
+and all of cluster version 1, are translated (`first_cluster`). Version 2 had no `violation`, and no events that settle.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from pathlib import Path
+from typing import Final, NamedTuple, get_args
+
+from logproof.checkers.counterexample import file_format
+from logproof.checkers.files.atomic_write import write_atomically
+from logproof.checkers.files.json_input import Node, read_json
+from logproof.checkers.simulator.bugs import KNOWN_RUNS
+from logproof.checkers.simulator.plan import Plan, Replay
+from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, checks_for
+from logproof.checkers.simulator.saved import first_cluster
+from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
+from logproof.checkers.simulator.saved.evidence import evidence_of
+from logproof.checkers.simulator.saved.old_properties import current_property
+from logproof.checkers.simulator.saved.settings import read_quorum, read_system
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.violation import CheckKind
+
+FORMAT: Final = "logproof-run"
+VERSION: Final = 3
+CLUSTER_VERSION: Final = 2
+"""Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
+KIND: Final = "cluster"
+JUDGES: Final = (*get_args(CheckKind), "quorum")
+COMMON: Final = "format", "version", "kind", "verdict", "judge", "property", "settings", "events"
+FIELDS: Final = {
+    1: (*COMMON, "clients"),
+    2: (*COMMON, "cluster_version", "origin", "trace", "history"),
+    3: (*COMMON, "cluster_version", "origin", "trace", "history", "violation"),
+}
+
+
+class Origin(NamedTuple):
+    """The options of `logproof simulate` that gave the run before it was shrunk."""
+
+    seed: int
+    events: int
+    mutant: str | None
+    recipe: str | None
+    subject: str = "cluster"
+    set: tuple[str, ...] = ()
+
+
+class SavedRun(NamedTuple):
+    """What can be read of a file without knowing the cluster that wrote it."""
+
+    judge: str
+    broken: str
+    """The name of the property."""
+    missing: tuple[int, ...]
+    origin: Origin | None
+    cluster_version: int
+    fields: dict[str, Node]
+
+    def read_plan(self) -> Plan:
+        """The run, if its cluster version is the present one or the first. Raises UserError like `read_run`."""
+        found, settings = self.fields, self.fields["settings"]
+        if self.cluster_version == 1:
+            return first_cluster.translate(found, is_quorum=self.judge == "quorum")
+        system = read_system(settings) if "cluster" in settings.mapping() else read_quorum(settings)
+        plan = Plan(system, tuple(map(read_step, found["events"].items())))
+        simulation = Simulation(Scenario(system, checks=()))
+        replay = Replay(simulation.state)
+        for place, step in zip(found["events"].items(), plan.steps, strict=True):
+            try:
+                is_possible = simulation.scheduler.error is not None or replay.take(step)
+            except (LookupError, TypeError, AttributeError, AssertionError):
+                is_possible = False
+            if not is_possible:
+                place.refuse(IMPOSSIBLE)
+        return plan
+
+    def replay(self) -> Failure | None:
+        """Perform the events again, and if need be a time without faults. None if the property holds in them now."""
+        healing_events = HEALING_EVENTS if self.fields["version"].integer() < VERSION else None
+        return Search(
+            self.broken, self.missing, checks=checks_for(self.judge), healing_events=healing_events
+        ).reproduce(self.read_plan())
+
+
+def known_run(bug: str) -> SavedRun | None:
+    """The run of a known bug, if one is kept."""
+    path = KNOWN_RUNS / f"{bug}.json"
+    return read_run(read_json(path)) if path.exists() else None
+
+
+# ------------------------------------------------------------------------------------------------------------- writing
+
+
+def save(failure: Failure, path: Path, origin: Origin | None = None) -> None:
+    """Write the file completely or not at all. Raises UserError if it can't be written."""
+    write_atomically(path, to_json(failure, origin).encode())
+
+
+def to_json(failure: Failure, origin: Origin | None = None) -> str:
+    """The text of the file."""
+    violation = failure.explain()
+    content = {
+        "format": FORMAT,
+        "version": VERSION,
+        "kind": KIND,
+        "verdict": "violated",
+        "judge": violation.check,
+        "property": violation.property,
+        "violation": violation.as_json(),
+        "origin": origin and origin._asdict(),
+        "cluster_version": CLUSTER_VERSION,
+        "settings": asdict(failure.plan.system),
+        "missing": violation.missing,
+        "events": list(map(step_as_json, failure.plan.steps)),
+        **evidence_of(failure),
+    }
+    return f"{lay_out(content)}\n"
+
+
+def lay_out(value: object, indent: str = "") -> str:
+    """JSON with a line for each item of a list, and for each field of an object that has a list. Tuples are not cut."""
+    inner = f"{indent}  "
+    if isinstance(value, list) and value:
+        items = ",\n".join(f"{inner}{json.dumps(item)}" for item in value)
+        return f"[\n{items}\n{indent}]"
+    if isinstance(value, dict) and any(isinstance(field, list) for field in value.values()):
+        items = ",\n".join(f"{inner}{json.dumps(name)}: {lay_out(field, inner)}" for name, field in value.items())
+        return f"{{\n{items}\n{indent}}}"
+    return json.dumps(value, default=lambda member: member.value)
+
+
+# ------------------------------------------------------------------------------------------------------------- reading
+
+
+def read_run(node: Node) -> SavedRun:
+    """A file of any version. Raises UserError, which shows the place, the value, and what is right."""
+    found = node.mapping()
+    is_first = "format" in found and found["format"].value == file_format.FORMAT
+    if "version" in found and found["version"].integer() > VERSION:
+        found["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
+    version = 1 if is_first else 2 if "version" in found and found["version"].value == 2 else VERSION
+    found = node.fields(FIELDS[version], ("missing",) if is_first else ("missing", "clients"))
+    for name, value in zip(
+        COMMON, (file_format.FORMAT if is_first else FORMAT, version, KIND, "violated"), strict=False
+    ):
+        found[name].require(value)
+    if found["judge"].value not in JUDGES:
+        found["judge"].refuse(f"must be one of {', '.join(JUDGES)}")
+    cluster_version, broken = 1 if is_first else found["cluster_version"].integer(), found["property"].text()
+    if version < VERSION:
+        has_brokers = not (isinstance(found["settings"].value, dict) and "voters" in found["settings"].value)
+        broken = current_property(broken, has_brokers=has_brokers)
+    if not broken:
+        found["property"].refuse("must name a property")
+    missing = tuple(number.integer() for number in found["missing"].items()) if "missing" in found else ()
+    origin = None if is_first else read_origin(found["origin"])
+    return SavedRun(found["judge"].text(), broken, missing, origin, cluster_version, found)
+
+
+def read_origin(node: Node) -> Origin | None:
+    """The options that gave a run, if the file knows them."""
+    if node.value is None:
+        return None
+    found = node.fields(Origin._fields[:4], Origin._fields[4:])
+    mutant, recipe = (None if found[name].value is None else found[name].text() for name in ("mutant", "recipe"))
+    seed = found["seed"].value  # seeds may have more than 64 bits
+    subject = found["subject"].text() if "subject" in found else "cluster"
+    sizes = tuple(text.text() for text in found["set"].items()) if "set" in found else ()
+    seed = seed if type(seed) is int else found["seed"].integer()
+    return Origin(seed, found["events"].integer(), mutant, recipe, subject, sizes)

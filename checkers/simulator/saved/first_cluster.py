@@ -1,0 +1,147 @@
+"""Translates saved runs of the first cluster, which had one partition, and whose events were lists.
+
+Its clients named no requests, and its brokers counted the changes of the partition. So the run is performed while it is
+translated, and each event gets what it would have met.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+from logproof.checkers.files.json_input import Node
+from logproof.checkers.refinement.cluster_events import batches_until
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.saved.events import IMPOSSIBLE, kinds
+from logproof.checkers.simulator.saved.settings import REPLICAS_MAX, read, read_quorum, read_system
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.client import events as client_events
+from logproof.model.client.network_client import NetworkClient
+from logproof.model.cluster import events
+from logproof.model.deployment import System
+from logproof.model.events import CLIENT, Event
+from logproof.model.protocol import InitProducerIdRequest, MetadataRequest
+
+RENAMED: Final[Mapping[str, str]] = {"take_answer": "take_refusal", "restart_uncleanly": "restart"}
+OF_TOPICS: Final[Mapping[str, Any]] = {"replicas": 3, "min_insync_replicas": 2, "unclean_leader_election_enable": False}
+"""The settings of the cluster that are now those of its topic, with their defaults."""
+
+
+def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
+    """The run in a file. Raises UserError at a wrong setting, or at the first event that is impossible."""
+    settings = read_quorum(fields["settings"]) if is_quorum else system_of(fields["settings"], fields.get("clients"))
+    run, now = Simulation(Scenario(settings, checks=())).state, 0
+    for place in fields["events"].items():
+        first, *rest = place.items() or [place]
+        name = f"quorum_{first.text()}" if is_quorum else first.text()
+        if name == "quorum" and rest:
+            name = f"quorum_{rest.pop(0).text()}"
+        numbers, is_possible = [number.integer() for number in rest], False
+        with suppress(LookupError, TypeError, AssertionError):
+            if run.has_cluster and (numbers[0] >= CLIENT or name == "end_wait"):
+                now = numbers[-1] if name in CLOCKED_CLIENT_EVENTS else now
+                for event in client_event_of(run, name, numbers):
+                    run.scheduler.perform_at(event, now)
+                is_possible = name in CLIENT_EVENTS
+            elif min(numbers) >= -1:
+                event, now = event_of(run, name, numbers, now)
+                is_possible = run.scheduler.perform_at(event, now)
+        if not is_possible and run.scheduler.error is None:
+            place.refuse(IMPOSSIBLE)
+    return Plan.of(settings, run.events)
+
+
+def system_of(settings: Node, clients: Node | None) -> System:
+    """The description of the cluster and its clients."""
+    given = settings.mapping()
+    replicas, least, is_unclean = (read(given[n], type(v)) if n in given else v for n, v in OF_TOPICS.items())
+    if not 1 <= replicas <= REPLICAS_MAX:
+        settings.refuse(f"replicas must be from 1 to {REPLICAS_MAX}")
+    topic = {"replication_factor": replicas, "min_insync_replicas": least, "replicas": list(range(replicas))}
+    cluster = {name: node.value for name, node in given.items() if name not in OF_TOPICS}
+    cluster |= {"brokers": replicas, "topics": [topic | {"unclean_leader_election_enable": is_unclean}]}
+    parts = (
+        {} if clients is None or clients.value is None else clients.fields((), ("producers", "consumers", "switches"))
+    )
+    system = {name: node.value for name, node in parts.items()}
+    cluster["producer_switches"] = system.pop("switches", {})
+    return read_system(Node(system | {"cluster": cluster}, settings.file, settings.place))
+
+
+def event_of(run: Run, name: str, numbers: list[int], now: int) -> tuple[Event, int]:
+    """An event of brokers or controllers, and its time. Only some events had one, as their last number."""
+    kind = kinds()[RENAMED.get(name, name)]
+    names = kind.__struct_fields__
+    fields = [0, *numbers] if names[0] == "partition" else list(numbers)
+    if name == "restart_uncleanly" and len(fields) == 1:
+        fields.append(0)
+    if len(fields) == len(names) + 1:
+        now = fields.pop()
+    if kind is events.ReadMetadata and run.has_cluster:
+        known = run.cluster.partitions[0].replicas[fields[0]].state.partition_epoch
+        fields[1] = batches_until(run.cluster, fields[0], known + fields[1])
+    if kind is events.Register and fields[2] < 0:
+        return events.Register(fields[0], fields[1], None), now
+    return kind(*fields), now
+
+
+CLOCKED_CLIENT_EVENTS: Final = {
+    "send",
+    "poll",
+    "take_produce_response",
+    "take_consumer_response",
+    "take_leader",
+    "disconnect",
+}
+CLIENT_EVENTS: Final = {
+    *CLOCKED_CLIENT_EVENTS,
+    "handle_produce",
+    "handle_consumer",
+    "end_wait",
+    "ask_leader",
+    "tell_leader",
+}
+
+
+def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
+    """The events that do what one of a client did. The caller performs each before it asks for the next."""
+    if name == "end_wait":
+        yield events.ExpireRequests(numbers[0])
+        return
+    client = run.deployment.clients[numbers[0]]
+    if name == "send":
+        yield client_events.Send(client.number, numbers[1])
+    elif name == "poll":
+        yield client_events.Wake(client.number)
+    elif name == "disconnect":
+        yield client_events.Disconnect(client.number, numbers[1])
+    elif name == "take_leader":
+        knows = (n for n, it in run.cluster.partitions[0].replicas.items() if it.state.leader_epoch >= numbers[2])
+        yield client_events.Wake(client.number)
+        yield from answer_at_once(client, MetadataRequest, next(knows, 0))
+    elif name not in {"ask_leader", "tell_leader"}:
+        yield from next_of_connection(client, numbers[1:3] if "produce" in name else [], has_arrived="take" in name)
+    yield from answer_at_once(client, InitProducerIdRequest, 0)
+
+
+def answer_at_once(client: NetworkClient, kind: type, broker: int) -> Iterator[Event]:
+    """Let a broker answer a request that the first clients did not need to send."""
+    for number in [n for n, it in client.exchanges.items() if isinstance(it.request, kind) and it.done is not None]:
+        yield client_events.HandleRequest(client.number, number, broker)
+        yield client_events.TakeAnswer(client.number, number)
+
+
+def next_of_connection(client: NetworkClient, line: list[int], *, has_arrived: bool) -> Iterator[Event]:
+    """The arrival of the oldest request or response on a producer's connection, or of one about records."""
+    for number, it in client.exchanges.items():
+        is_meant = [it.broker, it.connection] == line if line else hasattr(it.request, "partitions")
+        if is_meant and (it.response is not None if has_arrived else not it.has_arrived):
+            yield (
+                client_events.TakeAnswer(client.number, number)
+                if has_arrived
+                else client_events.HandleRequest(client.number, number, it.broker)
+            )
+            return

@@ -1,0 +1,74 @@
+"""A run as a value: what exists, what its users do, what goes wrong, and what must hold."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from logproof.checkers.quantity import quantity
+from logproof.checkers.simulator.actions import Action
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.checks.clients import Clients, Writes
+from logproof.checkers.simulator.checks.groups import Groups
+from logproof.checkers.simulator.checks.rules import Rules
+from logproof.checkers.simulator.checks.share_groups import ShareGroups
+from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs, QuorumSpec
+from logproof.checkers.simulator.checks.transactions import Transactions
+from logproof.checkers.simulator.options import EVENTS
+from logproof.model.deployment import System
+from logproof.model.quorum.node import Settings as QuorumSettings
+
+Checks = tuple[type[Check], ...]
+SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, GroupSpecs
+"""The checks that let compiled specs follow each step."""
+WITHOUT_SPECS: Final[Checks] = Rules, Clients, Writes, Groups, Transactions, ShareGroups
+ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS
+
+
+@dataclass(frozen=True, slots=True)
+class Scenario:
+    """What `Simulation` runs. The system is a cluster with its clients, or a quorum of controllers alone.
+
+    Each check that applies to the system watches the run. Convergence after the faults is always checked.
+    """
+
+    system: System | QuorumSettings
+    workload: Sequence[Action] = ()
+    faults: Sequence[Action] = ()
+    checks: Checks = ALL_CHECKS
+    events: int = EVENTS
+    """`Simulation.run` heals after so many events, or when all actions are done."""
+    heals_without: tuple[int, ...] | None = None
+    """Unless this is None, a majority must converge first. The minority is drawn from all nodes but these."""
+
+    is_drawn: bool = False
+    """Then its actions are only chances, which need not come. And in the end, a member of each larger group is lost."""
+
+    def describe(self) -> Iterator[tuple[str, str]]:
+        """The system, the workload and the faults, for people."""
+        yield "system", ", ".join(describe_system(self.system))
+        yield "workload", "; ".join(map(str, self.workload)) or "none"
+        yield "faults", "; ".join(map(str, self.faults)) or "none"
+
+
+def describe_system(system: System | QuorumSettings) -> Iterator[str]:
+    """What a system consists of."""
+    if not isinstance(system, System):
+        yield f"{quantity(system.nodes, 'controller')}, {system.voters} of them voters"
+        return
+    cluster = system.cluster
+    yield quantity(cluster.brokers, "broker")
+    yield "logs in memory" if cluster.disk is None else "logs on disks"
+    yield "a single controller" if cluster.quorum is None else f"a quorum of {cluster.quorum.voters} controllers"
+    for topic in (it for it in cluster.topics if not it.name.startswith("__")):
+        kinds = ("retention", topic.retention_ms), ("compacted", topic.is_compacted)
+        special = [
+            name for name, is_on in (*kinds, ("unclean elections", topic.unclean_leader_election_enable)) if is_on
+        ]
+        sizes = quantity(topic.partitions, "partition"), quantity(topic.replication_factor, "replica")
+        yield f"topic {topic.name} ({', '.join((*sizes, *special))})"
+    yield from (f"group {group.group_id} ({group.protocol.value})" for group in cluster.all_groups)
+    if cluster.transactions is not None:
+        yield f"transactions of version {cluster.transactions.version}"
+    yield from (f"share group {name}" for name in dict.fromkeys(system.share_members))

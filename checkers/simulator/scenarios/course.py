@@ -1,0 +1,116 @@
+"""What came of a consumer group while something disturbed it, and what that has cost.
+
+Left out: stops that are shorter than the time between two polls. Nobody notices them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from logproof.checkers.simulator.scenarios.questions import PROTOCOLS, SECOND, Disturbance, Settings
+from logproof.checkers.simulator.scenarios.readers import Readers, Stretch
+
+MARGIN: Final = 0.08
+"""A window shows the group before anything happens, and again afterwards, for this share of the time between."""
+TICKS_S: Final = (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600)
+
+
+@dataclass(frozen=True, slots=True)
+class Course:
+    """What came of a scenario."""
+
+    settings: Settings
+    disturbances: Sequence[Disturbance]
+    readers: Readers
+    end_ms: int
+
+    @property
+    def protocol(self) -> str:
+        """The protocol of the group, for people."""
+        return PROTOCOLS[self.settings.protocol]
+
+    @property
+    def assignor(self) -> str:
+        """The assignor of the group, for people."""
+        return self.settings.assignor.removeprefix("server-")
+
+    @property
+    def start_ms(self) -> int:
+        """When the first thing happens."""
+        return self.disturbances[0].at_ms
+
+    def stretches(self, partition: int, start: int, end: int) -> list[Stretch]:
+        """What happens to a partition from one time to another one."""
+        return list(self.readers.partitions[partition].stretches(start, end, self.settings.processing_ms))
+
+    def uncommitted_ms(self) -> int:
+        """The longest time for which no consumer could commit anything."""
+        times = [self.start_ms, *(at for at in self.readers.commits if at > self.start_ms), self.end_ms]
+        return max(b - a for a, b in pairwise(times))
+
+    def last_change(self) -> int:
+        """When the last partition has got its last owner, or is read again."""
+        ends = [disturbance.at_ms + disturbance.duration_ms for disturbance in self.disturbances]
+        for partition in range(self.settings.partitions):
+            ends += [stretch.start for stretch in self.stretches(partition, self.start_ms, self.end_ms)]
+        return max(ends)
+
+
+class Window(NamedTuple):
+    """The time that a drawing shows, and the time that it calls 0."""
+
+    start: int
+    end: int
+    zero: int
+
+    def ticks(self, count_max: int) -> range:
+        """The times with a label: every so many seconds, from 0 on, and about `count_max` at the most."""
+        least = (self.end - self.start) / count_max
+        tick_s = next((tick for tick in TICKS_S if tick * SECOND >= least), TICKS_S[-1])
+        return range(self.zero, self.end, tick_s * SECOND)
+
+
+def window_of(courses: Sequence[Course]) -> Window:
+    """The time from shortly before the first disturbance until all groups are stable again."""
+    zero = courses[0].start_ms
+    last = max(course.last_change() for course in courses)
+    margin = max(round((last - zero) * MARGIN), SECOND)
+    return Window(zero - margin, min(last + margin, courses[0].end_ms), zero)
+
+
+@dataclass(frozen=True, slots=True)
+class Cost:
+    """What a scenario costs a group, summed over all partitions."""
+
+    moved: int
+    """How often a partition went to another consumer."""
+    ownerless_ms: int
+    """For how long nobody owned a partition."""
+    still_ms: int
+    """For how long nobody read a partition."""
+    longest_ms: int
+    """The longest time for which nobody read a certain partition."""
+    repeated: int
+    """How many records were read twice."""
+
+
+def cost_of(course: Course, partitions: Iterable[int] | None = None) -> Cost:
+    """What some partitions, or all of them, have cost from the first disturbance on."""
+    start = course.start_ms
+    moved, ownerless, repeated, still = 0, 0, 0, [0]
+    for number in range(course.settings.partitions) if partitions is None else partitions:
+        reading = course.readers.partitions[number]
+        repeated += sum(repetition.records for repetition in reading.repetitions if repetition.at >= start)
+        owners = [span.client for span in reading.owners if span.end is None or span.end >= start]
+        moved += sum(a != b for a, b in pairwise(owners))
+        still.append(0)
+        for stretch in course.stretches(number, start, course.end_ms):
+            if stretch.is_read:
+                still.append(0)
+            else:
+                still[-1] += stretch.duration_ms
+                ownerless += 0 if stretch.client else stretch.duration_ms
+    return Cost(moved, ownerless, sum(still), max(still), repeated)

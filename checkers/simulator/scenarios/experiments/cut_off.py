@@ -1,0 +1,262 @@
+"""What clients on both sides of a partition of the network see, for given settings of Apache Kafka.
+
+On each side there is an application that sends records, one after the other, and one that reads. A request counts as
+answered if the client learns a result while the partition lasts. Every response to a reader says where the log ends, as
+KafkaConsumer.endOffsets does. From this, the history checkers decide whether the log looked like a single copy.
+
+The run is always the same: messages take 1 ms, and the partition is the only fault.
+
+Source: Gilbert and Lynch (2002), for what availability and consistency mean; Apache Kafka's documentation of acks,
+min.insync.replicas, unclean.leader.election.enable, and client.rack with a replica selector (KIP-392).
+Left out: the quorum of controllers. The controller is on the side of the majority.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.formats.json_lines_writer import Event as HistoryEvent
+from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.simulator.actions import Action, At, Every
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.faults.network import Isolate
+from logproof.checkers.simulator.history.recorder import Entry, Recorder
+from logproof.checkers.simulator.ledger import read_log
+from logproof.checkers.simulator.run import Role, Run
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.workload import Send
+from logproof.model.client.applications import Delivered, Sent
+from logproof.model.client.events import TakeAnswer
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.network_client import IDS_PER_MS
+from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import Settings, one_partition
+from logproof.model.deployment import Deployment, System
+from logproof.model.events import CLIENT
+from logproof.model.protocol import ACKS_ALL, Error, FetchResponse
+
+CUT_MS, HEAL_MS, INTERVAL_MS = 500, 2_500, 100
+READERS: Final = 1 << 20
+"""The processes that read the end of the log are numbered from here."""
+REPLICAS: Final = 3
+LEADER: Final = 0
+"""The leader at first."""
+SEND_INTERVAL_MS: Final = 10
+"""Each application sends a record so often, unless it waits for the outcome of the last one."""
+PRODUCERS, CONSUMERS = (CLIENT, CLIENT + 1), (CLIENT + 2, CLIENT + 3)
+"""The clients of the small side, and of the large one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Partition:
+    """A network that falls apart."""
+
+    name: str
+    alone: int
+    """The broker on the small side."""
+    lagging: bool = False
+    """Whether the followers had stopped to fetch before, so that the leader was the only member of the ISR."""
+
+
+PARTITIONS = (
+    Partition("the leader is cut off", LEADER),
+    Partition("a follower is cut off", LEADER + 1),
+    Partition("the leader is cut off after its followers have fallen behind", LEADER, lagging=True),
+)
+
+
+class EndRead(NamedTuple):
+    """A reader has learnt where the log ends."""
+
+    place: int
+    """How much the applications had seen."""
+    since: int
+    """The same when it asked."""
+    since_ms: int
+    now: int
+    client: int
+    end_offset: int
+
+
+class EndReads(Check):
+    """Keeps what readers learn of the end of the log."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.ends: list[EndRead] = []
+        run.scheduler.interceptors[TakeAnswer] = [self.admit]
+
+    def admit(self, event: TakeAnswer) -> bool:
+        """A response is about to arrive."""
+        seen, since_ms = self.run.deployment.seen, event.correlation_id // IDS_PER_MS
+        exchange = self.run.deployment.clients[event.client].exchanges.get(event.correlation_id)
+        response = exchange and exchange.response
+        for part in response.partitions if isinstance(response, FetchResponse) else ():
+            if part.error is Error.NONE and part.preferred_read_replica is None:
+                since = bisect_left(seen, since_ms, key=lambda item: item.now)
+                self.ends.append(EndRead(len(seen), since, since_ms, self.run.now, event.client, part.high_watermark))
+        return True
+
+
+class Side(NamedTuple):
+    """For how much of the partition the clients on one side were served, from 0 to 1."""
+
+    writes: float
+    reads: float
+
+
+@dataclass(frozen=True, slots=True)
+class Outcomes:
+    """What came of a partition."""
+
+    small: Side
+    """The side of the broker that was cut off."""
+    large: Side
+    lost: int
+    """How many acknowledged records are not in the log afterwards."""
+    outdated: int
+    """How many reads did not know of a record that had been acknowledged before they began."""
+    is_linearizable: bool
+    """What the history checkers say of everything that the clients saw."""
+
+    @property
+    def contradicts_cap(self) -> bool:
+        """Whether clients on both sides could write and read, and the log still looked like a single copy."""
+        return self.is_linearizable and min(*self.small, *self.large) > 0
+
+
+def faults_of(partition: Partition, *, is_cut: bool) -> Iterator[Action]:
+    """The cuts. One application of each kind is on the small side."""
+    small = partition.alone, PRODUCERS[0], CONSUMERS[0]
+    if partition.lagging:
+        yield Isolate(LEADER, CUT_MS - CUT_MS // 5 + 1, Role.BROKERS, when=At(CUT_MS // 5))
+    if is_cut:
+        yield Isolate(small, HEAL_MS - CUT_MS, tuple(Role), when=At(CUT_MS))
+
+
+@dataclass(frozen=True, slots=True)
+class Configuration:
+    """Settings of a topic and its clients, by Kafka's names."""
+
+    acks: int = ACKS_ALL
+    min_insync_replicas: int = 2
+    unclean_leader_election_enable: bool = False
+    follower_reads: bool = False
+    """Whether each reader prefers a replica on its own side (client.rack with a replica selector)."""
+
+    def describe(self) -> str:
+        """The settings that matter, in a few words."""
+        parts = [f"acks={'all' if self.acks == ACKS_ALL else self.acks}"]
+        if self.acks == ACKS_ALL:
+            parts.append(f"min ISR {self.min_insync_replicas}")
+        parts += ["unclean elections"] * self.unclean_leader_election_enable + ["follower reads"] * self.follower_reads
+        return ", ".join(parts)
+
+    def settings(self) -> Settings:
+        """The settings of the cluster."""
+        return Settings(
+            topics=one_partition(REPLICAS, self.min_insync_replicas, is_unclean=self.unclean_leader_election_enable),
+            replica_fetch_wait_max_ms=50,
+            fetch_size=100,
+        )
+
+    def system(self, partition: Partition) -> System:
+        """The cluster with its clients, which give up after 100 ms."""
+        producer = ProducerSettings(
+            acks=self.acks,
+            enable_idempotence=self.acks == ACKS_ALL,
+            linger_ms=0,
+            request_timeout_ms=100,
+            delivery_timeout_ms=100,
+            retry_backoff_ms=10,
+        )
+        racks = (partition.alone, REPLICAS - 1) if self.follower_reads else (None, None)
+        readers = (
+            ConsumerSettings("earliest", rack, request_timeout_ms=100, retry_backoff_ms=10, fetch_max_wait_ms=40)
+            for rack in racks
+        )
+        return System(self.settings(), (producer, producer), tuple(readers))
+
+
+CONFIGURATIONS = (
+    Configuration(),
+    Configuration(min_insync_replicas=1),
+    Configuration(acks=1, min_insync_replicas=1),
+    Configuration(min_insync_replicas=1, unclean_leader_election_enable=True),
+    Configuration(follower_reads=True),
+)
+
+
+def cut_off(partition: Partition, configuration: Configuration, *, is_cut: bool = True) -> Outcomes:
+    """Run the cluster until everybody knows everything again after the partition.
+
+    Without `is_cut`, all messages get through, which the theorem must notice.
+    """
+    workload = [
+        Send(producer=producer, when=Every(SEND_INTERVAL_MS, is_exact=True, from_ms=(turn + 1) * SEND_INTERVAL_MS // 2))
+        for turn, producer in enumerate(reversed(PRODUCERS))
+    ]
+    faults = list(faults_of(partition, is_cut=is_cut))
+    simulation = Simulation(Scenario(configuration.system(partition), workload, faults, (EndReads,)))
+    simulation.run_for(HEAL_MS + CUT_MS)
+    simulation.heal()
+    assert not simulation.violations, "the cluster doesn't recover"
+    return outcomes_of(simulation)
+
+
+def outcomes_of(simulation: Simulation) -> Outcomes:
+    """What the clients saw in a run that is over."""
+    cluster, ends = simulation.deployment, simulation.check(EndReads).ends
+    acknowledged = list(acknowledgements(cluster))
+    there = {int(record.value or b"") for record in read_log(simulation.cluster.partitions[0])}
+    history = Recorder((*simulation.recorder.entries, *place_ends(ends))).build()
+    return Outcomes(
+        side_of(cluster, ends, PRODUCERS[0], CONSUMERS[0]),
+        side_of(cluster, ends, PRODUCERS[1], CONSUMERS[1]),
+        lost=sum(ticket not in there for _, _, ticket in acknowledged),
+        outdated=sum(
+            any(at < end.since and offset >= end.end_offset for at, offset, _ in acknowledged) for end in ends
+        ),
+        is_linearizable=check_history(history, CheckOptions(settings=HistorySettings(drained=True))).verdict == "holds",
+    )
+
+
+def acknowledgements(cluster: Deployment) -> Iterator[tuple[int, int, int]]:
+    """When each record was acknowledged, its offset, and its number."""
+    for place, item in enumerate(cluster.seen):
+        if isinstance(item, Delivered) and item.delivery.outcome is Outcome.ACKNOWLEDGED:
+            for index, ticket in enumerate(item.delivery.tickets):
+                yield place, item.delivery.base_offset + index, ticket
+
+
+def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consumer: int) -> Side:
+    """For how much of the partition a producer and a consumer were served. Requests that began before don't count."""
+    began = {ticket: item.now for item in cluster.seen if isinstance(item, Sent) for ticket in item.tickets}
+    writes = [
+        item.now
+        for item in cluster.seen
+        if isinstance(item, Delivered)
+        and (item.client, item.delivery.outcome) == (producer, Outcome.ACKNOWLEDGED)
+        and began[item.delivery.tickets[0]] >= CUT_MS
+    ]
+    reads = [end.now for end in ends if end.client == consumer and end.since_ms >= CUT_MS]
+    return Side(served_share(writes), served_share(reads))
+
+
+def served_share(answers_ms: Sequence[int]) -> float:
+    """The share of the partition's intervals of `INTERVAL_MS` in which there was an answer."""
+    served = {(now - CUT_MS) // INTERVAL_MS for now in answers_ms if CUT_MS <= now < HEAL_MS}
+    return len(served) * INTERVAL_MS / (HEAL_MS - CUT_MS)
+
+
+def place_ends(ends: Sequence[EndRead]) -> Iterator[Entry]:
+    """Each read of the end of the log as two events, as `client_entries` has them, and as a process of its own."""
+    for process, end in enumerate(ends, READERS):
+        yield end.since - 0.75, end.since_ms, HistoryEvent("invoke", process, "end_offset", ["t-0"])
+        yield end.place - 0.25, end.now, HistoryEvent("ok", process, "end_offset", {"t-0": end.end_offset})

@@ -1,0 +1,116 @@
+"""Measures the parts of the latency on the reference cluster, for `model.theory.latency`. Times are in µs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from math import log
+from statistics import fmean
+from typing import Final, NamedTuple
+
+from logproof.checkers.simulation.choices import Choices, choices_from_seed
+from logproof.checkers.simulator.scenarios.experiments.timing import NEVER, producer_settings, start
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.client.applications import Polled
+from logproof.model.client.events import HandleRequest
+from logproof.model.client.network_client import IDS_PER_MS
+from logproof.model.cluster.partition import Partition
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import ACKS_ALL, Answer, Error, Produced, ProduceRequest, ProduceResponse, RequestId
+from logproof.model.theory.latency import BACKOFF_GROWTH_MAX, Load, latency_of
+from logproof.model.theory.performance import Hardware
+
+DRAWS: Final = 1 << 20
+BATCHES, BATCHES_MIN, REFUSALS, RESOLUTION = 400, 20, 40, 10
+WORK_MAX: Final = 200_000
+"""In units of what one small record costs the simulation."""
+REFUSAL: Final = ProduceResponse(Error.NONE, (Produced(Error.NOT_ENOUGH_REPLICAS),))
+
+
+class Measured(NamedTuple):
+    """The mean times of a record. Their sum is the latency from end to end."""
+
+    producer: float
+    """Until it is sent for the last time: batching, waiting and retries."""
+    network: float
+    replication: float
+
+
+class WatchedLeader:
+    """Lets the leader refuse a share of the requests, and notes when each offset gets how far."""
+
+    def __init__(self, simulation: Simulation, refused: float, choices: Choices) -> None:
+        self.simulation, self.refused, self.choices = simulation, refused, choices
+        self.leader = simulation.cluster.partitions[0].replicas[0]
+        self.sent, self.appended, self.committed = list[int](), list[int](), list[int]()
+        simulation.scheduler.interceptors[HandleRequest] = [self.admit]
+        simulation.state.ledger.on_commit.append(self.commit)
+
+    def commit(self, _partition: Partition, batch: EncodedBatch) -> None:
+        """The high watermark has passed a batch."""
+        self.committed += [self.simulation.now] * (batch.header.next_offset - len(self.committed))
+
+    def admit(self, event: HandleRequest) -> bool:
+        """Refuse or handle each batch that arrives."""
+        simulation, client = self.simulation, self.simulation.deployment.clients[event.client]
+        last = client.exchanges.get(event.correlation_id)
+        if last is None or last.has_arrived or not isinstance(last.request, ProduceRequest):
+            return True
+        for number, exchange in client.in_order(event.correlation_id):
+            if not exchange.has_arrived and self.choices.choose(DRAWS, "refusal") < self.refused * DRAWS:
+                exchange.has_arrived = True
+                simulation.cluster.answers.append(Answer(event.broker, RequestId(client.number, number), REFUSAL))
+            elif simulation.perform(HandleRequest(client.number, number, event.broker)):
+                records = self.leader.log.end_offset - len(self.appended)
+                self.sent += [number // IDS_PER_MS] * records
+                self.appended += [simulation.now] * records
+        simulation.deployment.send_answers()
+        simulation.scheduler.schedule_effects()
+        return False
+
+
+def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0) -> Measured:
+    """Send so many records at random times, and follow each until the consumer has it."""
+    choices = choices_from_seed(seed)
+    settings = producer_settings(
+        acks=ACKS_ALL if load.acks_all else 1,
+        batch_size=load.batch_bytes,
+        in_flight=load.in_flight,
+        linger_us=round(load.linger),
+    )
+    backoff = round(load.backoff)
+    settings = replace(settings, retry_backoff_ms=backoff, retry_backoff_max_ms=BACKOFF_GROWTH_MAX * backoff)
+    simulation = start(hardware, settings, load.replicas, seed + 1)
+    watched, cluster = WatchedLeader(simulation, load.refused, choices), simulation.deployment
+    given, read = list[int](), list[int]()
+    sender = cluster.senders[0]
+
+    def send(at: float) -> None:
+        sender.producer.send(0, len(given), Record(0, simulation.now, None, bytes(load.record_bytes)))
+        given.append(simulation.now)
+        sender.run(simulation.now)
+        simulation.scheduler.schedule_effects()
+        if len(given) < records:
+            at -= log((1 + choices.choose(DRAWS, "time until the next record")) / DRAWS) / load.rate
+            simulation.scheduler.after(round(at) - simulation.now, partial(send, at))
+
+    send(simulation.now)
+    while len(read) < records:
+        simulation.run_events(100)
+        read += [item.now for item in cluster.seen if isinstance(item, Polled) for _ in item.records]
+        cluster.seen.clear()
+    began, ended = fmean(given), fmean(read)
+    sent, appended, committed = map(fmean, (watched.sent, watched.appended, watched.committed))
+    return Measured(sent - began, appended - sent + ended - committed, committed - appended)
+
+
+def records_to_measure(load: Load, hardware: Hardware) -> int:
+    """How many records give a fair mean; 0 if that would take more than a few seconds, or if µs are too coarse."""
+    found = latency_of(load, hardware)
+    batches = max(BATCHES / found.records_per_batch**0.5, BATCHES_MIN, REFUSALS / load.refused if load.refused else 0)
+    records = round(batches * found.records_per_batch)
+    seconds = (records / load.rate + sum(found.parts)) / 1e6
+    work = records * (1 + load.record_bytes / 2000) + (10 * batches + 20 * seconds) * load.replicas
+    is_fine = hardware.latency >= RESOLUTION and load.rate <= 1 and load.batch_bytes < NEVER / 1000
+    return records if is_fine and found.busy < 1 and work <= WORK_MAX else 0

@@ -1,0 +1,95 @@
+"""Questions of people who run consumer groups, each with a short course of events that answers it.
+
+The groups have Apache Kafka's own timeouts, and a second of theirs is a second of simulated time. Nothing is drawn but
+latencies of up to 10 ms, so that only the named events disturb the group.
+
+Source: Apache Kafka's documentation of the consumer's settings and of group.consumer.heartbeat.interval.ms.
+Left out: checks. They watch the random runs of the same code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.simulator.actions import Action, At, Every, Leader
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.faults.clients import CloseConsumer, Stall
+from logproof.checkers.simulator.faults.network import Network
+from logproof.checkers.simulator.faults.nodes import Kill, Pause, Stop
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.scenarios.course import Course
+from logproof.checkers.simulator.scenarios.questions import SECOND, START_MS, Question, Settings
+from logproof.checkers.simulator.scenarios.readers import Readers
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.workload import Write
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.cluster.settings import KAFKA
+from logproof.model.cluster.settings import Settings as ClusterSettings
+from logproof.model.deployment import System
+from logproof.model.events import CLIENT
+from logproof.model.protocol import OFFSETS_TOPIC, Topic
+
+STORE: Final = 3
+"""The broker that has the topic. Nothing happens to it."""
+GOLDEN_RATIO: Final = 0.618
+"""Its multiples spread the heartbeats of consumers evenly, as those of a group that has run for long."""
+WRITING_MS: Final = 12 * SECOND
+"""Records come from so long before the first event on, which is longer than the time between two commits."""
+RECORD_INTERVAL_MS: Final = 200
+"""Every partition gets a record so often. Applications poll as often."""
+FAULTS: Final[Mapping[str, Callable[..., Action]]] = {
+    "pause": Pause,
+    "stall": Stall,
+    "close": CloseConsumer,
+    "kill": Kill,
+}
+
+
+def system_of(settings: Settings, brokers: ClusterSettings = KAFKA) -> System:
+    """Three brokers with the log of a group, a fourth one with its topic, and its consumers."""
+    topic = Topic("t", settings.partitions, 1, 1, replicas=(STORE,))
+    log = Topic(OFFSETS_TOPIC, is_compacted=True, replicas=tuple(range(STORE)))
+    consumer = ConsumerSettings("earliest", fetch_max_wait_ms=500, group_id=settings.group_id)
+    instances = (number if settings.static_members else None for number in range(settings.members))
+    cluster = replace(brokers, brokers=STORE + 1, topics=(topic,), groups=(settings,), offsets_topic=log)
+    return System(cluster, (), tuple(replace(consumer, group_instance_id=instance) for instance in instances))
+
+
+class WatchedReaders(Check):
+    """Notes who reads which partition of the only group."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.readers = Readers(run.system.cluster.topics[0].partitions, RECORD_INTERVAL_MS, lambda: run.now)
+
+    def observe_group(self, _group_id: str) -> GroupObserver:
+        """See `Observer`."""
+        return self.readers
+
+
+def play(question: Question, settings: Settings) -> Course:
+    """Let a group go through what answers a question. `settings.members` are there from the beginning."""
+    disturbances = question.disturbances(settings.members)
+    settings = replace(
+        settings,
+        members=settings.members + question.joining,
+        static_members=question.static_members,
+        processing_ms=RECORD_INTERVAL_MS,
+    )
+    starts = {CLIENT + k: round(GOLDEN_RATIO * k % 1 * settings.heartbeat_interval_ms) for k in range(settings.members)}
+    starts |= {it.node: it.at_ms for it in disturbances if it.kind == "join"}
+    faults = (
+        Network(timeout_ms=SECOND),
+        *(Stop(client, max(at_ms, 1)) for client, at_ms in starts.items()),
+        *(FAULTS[it.kind](it.node, it.duration_ms, when=At(it.at_ms)) for it in disturbances if it.kind != "join"),
+    )
+    every = Every(RECORD_INTERVAL_MS, is_exact=True, from_ms=START_MS - WRITING_MS)
+    workload = [Write(Leader("t", index), 1, None, when=every) for index in range(settings.partitions)]
+    simulation = Simulation(Scenario(system_of(settings), workload, faults, (WatchedReaders,)))
+    end_ms = max(it.at_ms + it.duration_ms for it in disturbances) + 40 * SECOND
+    simulation.run_for(end_ms)
+    return Course(settings, disturbances, simulation.check(WatchedReaders).readers, end_ms)

@@ -1,0 +1,78 @@
+"""A step of the spec that a cluster must take next, as part of a schedule."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+from logproof.checkers.refinement.cluster_events import DELIVERIES, event_of
+from logproof.checkers.refinement.cluster_states import oracle_for
+from logproof.checkers.refinement.oracle import Oracle
+from logproof.checkers.simulator.checks.specs import PartitionSpecs
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.violation import Property
+from logproof.model.cluster.events import LoseFetch
+from logproof.model.cluster.settings import Settings, one_partition
+from logproof.model.cluster.switches import Switches
+from logproof.model.deployment import System
+from logproof.specs.language.instance import Step
+
+FOLLOWS = Property("REP-8", "schedule_is_followed", "the cluster takes each step that the spec allows", "schedule")
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedStep:
+    """A step of the spec that a cluster must take next."""
+
+    action: str
+    arguments: tuple[int, ...]
+    journal: list[int]
+    """How an entry of the journal begins that tells of this step."""
+    is_refusal: bool = False
+    """Whether a fetch is lost because the receiver of its message refuses it."""
+
+    def __str__(self) -> str:
+        return f"{self.action}({', '.join(map(str, self.arguments))})"
+
+    def perform(self, run: Simulation) -> bool:
+        """Let the cluster take the step. Returns False if it took none, or another one first."""
+        journal = run.judges[0].states.journal
+        before = len(journal)
+        if self.is_refusal:
+            is_done = any(run.scheduler.perform_at(kind(0, self.arguments[0]), 0) for kind in (*DELIVERIES, LoseFetch))
+        else:
+            is_done = run.scheduler.perform_at(event_of(run.cluster, self.action, self.arguments), 0)
+        return is_done and journal[before : before + len(self.journal)] == self.journal
+
+
+def planned_steps(steps: Iterable[Step], oracle: Oracle) -> list[PlannedStep]:
+    """Steps of the spec as steps of a schedule. The oracle must be one of the same spec."""
+    planned = []
+    for step in steps:
+        arguments = tuple(value for _, value in step.parameters)
+        planned.append(PlannedStep(step.action, arguments, [oracle.numbers[step.action], *arguments]))
+    return planned
+
+
+def settings_of(bounds: Mapping[str, int], switches: Switches) -> System:
+    """A cluster of the size that the bounds of the spec say. It takes one step for each event."""
+    cluster = Settings(
+        bounds["replicas"],
+        one_partition(bounds["replicas"], bounds["min_insync_replicas"]),
+        switches=switches,
+        fetch_size=bounds["fetch_size"],
+        replica_fetch_wait_max_ms=0 if bounds["parked_fetches"] else None,
+        one_step_per_event=True,
+    )
+    return System(cluster)
+
+
+def begin(bounds: Mapping[str, int], switches: Switches) -> Simulation:
+    """Such a cluster with its spec, before its first event."""
+    return Simulation(Scenario(settings_of(bounds, switches), checks=(PartitionSpecs,)))
+
+
+def oracle_of(bounds: Mapping[str, int]) -> Oracle:
+    """The judge of such a cluster."""
+    return oracle_for(settings_of(bounds, Switches()).cluster, bounds["replicas"], bounds["min_insync_replicas"])

@@ -1,0 +1,178 @@
+"""Finds a few events that suffice for a failure.
+
+The events that matter lie far apart. So first all events of a client or of a kind are left out at once. Then stretches
+of events are made to settle, so that the deliveries that follow from them need no events of their own. Delta debugging
+leaves out what else is not needed. A single controller and logs in memory are tried, too.
+
+Source: Zeller and Hildebrandt, Simplifying and isolating failure-inducing input (2002).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from itertools import combinations
+from typing import Final
+
+from msgspec import structs
+
+from logproof.checkers.simulator.options import SHRINK_BUDGET
+from logproof.checkers.simulator.plan import Plan, Settles, Step
+from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, Stage, checks_for
+from logproof.checkers.simulator.scenario import Checks
+from logproof.checkers.violation import Violation
+from logproof.model.cluster.events import CheckSessions, ReadMetadata
+from logproof.model.deployment import System
+from logproof.model.events import CLIENT, CONTROLLER
+from logproof.model.quorum.events import QuorumEvent
+
+FEW: Final = 25
+"""A plan of so many steps is read easily, so none of them is made to settle."""
+COSTS: Final = {Stage.AT_AN_EVENT: 50, Stage.IN_HISTORIES: 400, Stage.AFTER_HEALING: HEALING_EVENTS // 2}
+"""What an attempt takes from the budget besides the events of its plan."""
+
+Progress = Callable[[int, float], None]
+"""Is told how many steps are left, and which share of the budget is used."""
+
+
+def shrink(
+    plan: Plan, violation: Violation, budget: int = SHRINK_BUDGET, progress: Progress | None = None, checks: Checks = ()
+) -> Failure | None:
+    """The same failure with few steps; None if the plan alone does not show it. About `budget` events are performed."""
+    search = Search(violation.property, violation.missing, checks=checks or checks_for(violation.check))
+    if (failure := search.reproduce(plan)) is None:
+        return None
+    fast = replace(search, stages=(failure.stage,), healing_events=HEALING_EVENTS)
+    candidates = (replace(fast, checks=some) for some in (*((check,) for check in search.checks), search.checks))
+    if (fastest := next((it for it in candidates if it.reproduce(failure.plan)), None)) is None:
+        return failure
+    shrinker = Shrinker(failure.plan, fastest, budget, progress)
+    shrinker.run()
+    return next(filter(None, map(search.reproduce, reversed(shrinker.plans))))
+
+
+class Shrinker:
+    """The shortest failing plan so far, and the ways to find a shorter one."""
+
+    def __init__(self, plan: Plan, search: Search, budget: int, progress: Progress | None) -> None:
+        self.plan, self.search, self.budget, self.progress = plan, search, budget, progress
+        self.plans = [plan]
+        """The best plan after each round. With more time to heal, the last ones may turn out to be right."""
+        self.used, self.events = 0, len(plan)
+
+    def run(self) -> None:
+        """Shrink until nothing helps, or the budget is used."""
+        self.cut_end()
+        while self.used < self.budget:
+            before = len(self.plan)
+            for system in simpler_systems(self.plan):
+                self.attempt(system, is_simpler=True)
+            self.leave_out_kinds()
+            for level in (Settles.CLUSTER, Settles.EVERYTHING):
+                self.in_stretches(leave_out, smallest=max(len(self.plan) // 16, 1))
+                if len(self.plan) > FEW:
+                    self.in_stretches(lambda steps, level=level: settle(steps, level), max(len(self.plan) // 64, 1))  # type: ignore[misc]
+                    self.leave_out_kinds()
+            self.in_stretches(leave_out, smallest=max(len(self.plan) // 200, 1))
+            any(self.attempt(merged) for merged in merge_reads(self.plan))
+            self.plans.append(self.plan)
+            if len(self.plan) == before:
+                return
+
+    def attempt(self, plan: Plan, *, is_simpler: bool = False) -> bool:
+        """Go on with a plan if it still fails, and is shorter or otherwise simpler."""
+        if self.used >= self.budget or plan == self.plan:
+            return False
+        self.used += self.events + COSTS[self.search.stages[0]]
+        found = self.search.reproduce(plan)
+        is_better = found is not None and (is_simpler or len(found.plan) < len(self.plan))
+        if found is not None and is_better:
+            self.plan, self.events = found.plan, min(len(found.simulation.events), 10 * len(found.plan))
+        if self.progress is not None:
+            self.progress(len(self.plan), min(self.used / self.budget, 1))
+        return is_better
+
+    def attempt_steps(self, steps: Iterator[Step] | tuple[Step, ...]) -> bool:
+        """The same for other steps of the same system."""
+        return self.attempt(replace(self.plan, steps=tuple(steps)))
+
+    def cut_end(self) -> None:
+        """Find a beginning of the plan that is enough. One that fails at an event ends there already."""
+        steps = self.plan.steps
+        if self.search.stages[0] is not Stage.AT_AN_EVENT:
+            any(self.attempt_steps(steps[: len(steps) * part // 16]) for part in range(16))
+
+    def leave_out_kinds(self) -> None:
+        """Leave out all steps of a client, of a partition, or of a kind."""
+        for key in (
+            client_of,
+            partition_of,
+            kind_of,
+            lambda step: (client_of(step), partition_of(step), kind_of(step)),
+        ):
+            for value, count in Counter(map(key, self.plan.steps)).most_common():
+                if value is not None and count > max(len(self.plan) // 200, 1):
+                    self.attempt_steps(step for step in self.plan.steps if key(step) != value)
+
+    def in_stretches(self, change: Callable[[tuple[Step, ...]], tuple[Step, ...]], smallest: int) -> None:
+        """Change shorter and shorter stretches of the plan, from its end to its beginning."""
+        size = len(self.plan)
+        while size >= smallest:
+            end = len(self.plan)
+            while end > 0:
+                steps, start = self.plan.steps, max(end - size, 0)
+                self.attempt_steps(steps[:start] + change(steps[start:end]) + steps[end:])
+                end = min(start, len(self.plan))
+            size = min(size, len(self.plan)) // 2
+
+
+def leave_out(_steps: tuple[Step, ...]) -> tuple[Step, ...]:
+    """None of some steps."""
+    return ()
+
+
+def settle(steps: tuple[Step, ...], level: Settles) -> tuple[Step, ...]:
+    """The same steps, each of which settles. The deliveries that this replaces become impossible, and drop out."""
+    return tuple(step if step.settles >= level else step._replace(settles=level) for step in steps)
+
+
+def client_of(step: Step) -> int | None:
+    """The client at which a step happens, if any."""
+    return step.event.actor if step.event.actor >= CLIENT else None
+
+
+def partition_of(step: Step) -> int | None:
+    """The partition that a step is about, if any."""
+    return getattr(step.event, "partition", None)
+
+
+def kind_of(step: Step) -> object:
+    """The API of a request, and otherwise the type of the event."""
+    return step.api or type(step.event)
+
+
+def simpler_systems(plan: Plan) -> Iterator[Plan]:
+    """The same steps of brokers and clients with logs in memory, or with a single controller in place of a quorum."""
+    if not isinstance(system := plan.system, System):
+        return
+    if system.cluster.quorum is not None:
+        steps = list[Step]()
+        for step in (it for it in plan.steps if not isinstance(it.event, QuorumEvent)):
+            changes = {"controller": CONTROLLER} if hasattr(step.event, "controller") else {}
+            event = CheckSessions(CONTROLLER, 0) if isinstance(step.event, CheckSessions) else step.event
+            steps.append(step._replace(event=structs.replace(event, **changes)))
+        yield Plan(replace(system, cluster=replace(system.cluster, quorum=None)), tuple(steps))
+    if system.cluster.disk is not None:
+        yield replace(plan, system=replace(system, cluster=replace(system.cluster, disk=None)))
+
+
+def merge_reads(plan: Plan) -> Iterator[Plan]:
+    """All ways to let a broker read at one time, the earlier or the later one, what it reads at two times in a row."""
+    reads = [(place, step.event) for place, step in enumerate(plan.steps) if isinstance(step.event, ReadMetadata)]
+    for (first, one), (second, other) in combinations(reads, 2) if len(plan) < 4 * FEW else ():
+        for kept, left_out in ((first, second), (second, first)) if one.broker == other.broker else ():
+            merged = plan.steps[kept]._replace(event=ReadMetadata(one.broker, one.count + other.count))
+            yield replace(
+                plan, steps=tuple(merged if n == kept else it for n, it in enumerate(plan.steps) if n != left_out)
+            )

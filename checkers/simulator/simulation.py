@@ -1,0 +1,299 @@
+"""Runs a scenario. This is the entry point: whatever simulates the reference cluster does so with this class."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Final, TypeVar
+
+from logproof.checkers.conclusion import NotExamined
+from logproof.checkers.history.history import History
+from logproof.checkers.refinement.oracle import WrongStep
+from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.simulation.choices import choices_from_seed
+from logproof.checkers.simulator.actions import Action
+from logproof.checkers.simulator.checks.check import Check, combine
+from logproof.checkers.simulator.coverage import coverage_of_run
+from logproof.checkers.simulator.disks import storage_of
+from logproof.checkers.simulator.healing import ClusterHealing, QuorumHealing
+from logproof.checkers.simulator.history.clients import client_entries, read_all
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.history.transactions import transaction_entries
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.result import Result
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.scheduler import PROMPT
+from logproof.checkers.verdict import VerdictName
+from logproof.checkers.violation import Violation
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.observer import Observer
+from logproof.model.deployment import Deployment, System
+from logproof.model.events import Event
+from logproof.model.quorum.quorum import Quorum
+
+C = TypeVar("C", bound=Check)
+EVENTS_AT_ONCE: Final = 50
+"""After so many events, a run looks whether it is over."""
+NEWS_MIN: Final = 4000
+"""While a run goes on, a spec is called only for so many numbers in its journal. The rest is judged in the end."""
+
+
+class Simulation:
+    """A scenario and a seed. The same two give the same run, byte for byte."""
+
+    def __init__(self, scenario: Scenario, seed: int = 0) -> None:
+        """Begin at time 0, when no partition has a leader. Raises ValueError if the system contradicts itself."""
+        run = self.state = Run(scenario.system, choices_from_seed(seed))
+        self.scenario, self.scheduler, self.events = scenario, run.scheduler, run.events
+        self.checks = [kind(run) for kind in scenario.checks if kind.applies_to(run)]
+        observer = combine(Observer, [run.ledger, *self.checks])
+        if isinstance(scenario.system, System):
+            run.deployment = Deployment(scenario.system, observer, storage_of(scenario.system.cluster.disk))
+            run.cluster, run.scheduler.shell = run.deployment.cluster, run.deployment
+        else:
+            run.quorum = run.scheduler.shell = Quorum(scenario.system, observer.observe_quorum())
+        run.ledger.is_running = True
+        for check in self.checks:
+            check.begin()
+        self.healing = (
+            ClusterHealing(run, self.checks, self._advance) if run.has_cluster else QuorumHealing(run, self._advance)
+        )
+        self._actions = (*scenario.workload, *scenario.faults)
+        self._counts = [0] * len(self._actions)
+        """How often each has happened."""
+        self._refused: dict[SpecJudge, tuple[WrongStep, Violation]] = {}
+        self._final: list[Violation] = []
+        self.events_at_once = EVENTS_AT_ONCE
+        self.wanted = ""
+        """If this names a property, the violation of another one does not end the run."""
+        self._checked: int | None = None
+        """How many events the run had when it was checked as a whole."""
+        for number, action in enumerate(self._actions):
+            action.when.arm(run, partial(self._fire, number))
+
+    @property
+    def now(self) -> int:
+        """The simulated time in ms."""
+        return self.scheduler.now
+
+    @property
+    def cluster(self) -> Cluster:
+        """The brokers and the controllers."""
+        return self.state.cluster
+
+    @property
+    def deployment(self) -> Deployment:
+        """The cluster with its clients."""
+        return self.state.deployment
+
+    def check(self, kind: type[C]) -> C:
+        """The check of a kind that watches this run."""
+        return next(check for check in self.checks if isinstance(check, kind))
+
+    # -- what happens
+
+    def apply(self, action: Action) -> bool:
+        """Let users do something now, or let a fault begin, whatever its trigger. Returns whether that was possible."""
+        is_possible = action.apply(self.state)
+        self.state.applied[type(action).__name__] += is_possible
+        self._checked = None if is_possible else self._checked
+        return is_possible
+
+    def _fire(self, number: int) -> bool:
+        is_possible = self.apply(self._actions[number])
+        self._counts[number] += is_possible
+        return is_possible
+
+    def perform(self, event: Event) -> bool:
+        """Carry out a single event of the model now. Returns whether it was possible."""
+        return self.scheduler.perform(event)
+
+    def run_for(self, duration_ms: int) -> None:
+        """Let simulated time pass."""
+        self.scheduler.schedule_effects()
+        self.scheduler.run(until_ms=self.now + duration_ms)
+
+    def run_events(self, count: int) -> None:
+        """Let so many events happen."""
+        self.scheduler.schedule_effects()
+        self.scheduler.run(len(self.events) + count)
+
+    def run_until(self, condition: Callable[[], object], within_ms: int = 60_000) -> None:
+        """Let events happen until a condition is true. Raises TimeoutError if it is not within a simulated time."""
+        end_ms = self.now + within_ms
+        self.scheduler.schedule_effects()
+        while not condition():
+            if self.now >= end_ms:
+                raise TimeoutError(f"the condition is still false after {within_ms:,} ms of simulated time")
+            self.scheduler.run(len(self.events) + 1, end_ms)
+
+    def _advance(self, events_max: int, is_over: Callable[[], bool]) -> bool:
+        end = len(self.events) + events_max
+        while len(self.events) < end and not is_over():
+            self.run_events(min(self.events_at_once, end - len(self.events)))
+            if self._look(is_last=False):
+                return False
+        return not self._look(is_last=True)
+
+    def run(self) -> Simulation:
+        """Run the whole scenario: its events under faults, and then the healing. It ends at the first violation."""
+        times = [action.when.times for action in self._actions]
+
+        def is_over() -> bool:
+            is_done = times == self._counts and not self.state.lasting
+            return is_done or self.healing.is_hopeless()
+
+        if self._advance(self.scenario.events, is_over) and not self._is_idle():
+            protected = self.scenario.heals_without
+            self.heal(
+                () if protected is None else self.healing.draw_missing(protected), loses_members=self.scenario.is_drawn
+            )
+        return self
+
+    def end_faults(self) -> None:
+        """End the faults that last: nodes go on or start again, and links are connected. Triggers still fire."""
+        for end in tuple(self.state.lasting):
+            end()
+
+    def heal(
+        self, missing: tuple[int, ...] = (), *, loses_members: bool = False, events_max: int | None = None
+    ) -> None:
+        """End the faults and the workload, let the system converge, and check what the clients have seen.
+
+        The nodes that are not `missing` must converge first. With `loses_members`, one consumer of each group of three
+        or more never comes back.
+        """
+        run, healing = self.state, self.healing
+        run.is_healed, self.scheduler.fates = True, PROMPT
+        self.end_faults()
+        stuck = healing.converge(missing, events_max) if missing else None
+        if stuck is None and not self._look(is_last=False):
+            if loses_members:
+                healing.lose_members()
+            stuck = healing.converge((), events_max)
+        self._final = [] if stuck is None else [stuck]
+        if stuck is None and not self._look(is_last=True):
+            excuses = healing.find_excuses()
+            run.excuses |= excuses
+            self._final = list(self.find_in_histories(is_drained=not excuses))
+        self._checked = len(self.events)
+
+    # -- what came of it
+
+    @property
+    def judges(self) -> list[SpecJudge]:
+        """The specs that follow parts of the system."""
+        return [judge for check in self.checks for judge in check.judges]
+
+    def _look(self, *, is_last: bool) -> bool:
+        """Let the specs judge what is new. Returns whether they or a rule have found anything so far."""
+        for check in self.checks:
+            for judge in check.judges:
+                is_due = is_last or len(judge.states.journal) > judge.judged + NEWS_MIN
+                if is_due and judge not in self._refused and (wrong := judge.find_wrong_step(is_last=is_last)):
+                    self._refused[judge] = wrong, judge.violation_of(wrong)
+        names = [*self.state.violations, *(violation.property for _, violation in self._refused.values())]
+        return self.scheduler.error is not None or (self.wanted in names if self.wanted else bool(names))
+
+    def has_failed(self) -> bool:
+        """Whether a spec or a rule has found something so far."""
+        self._look(is_last=True)
+        return bool(self._refused or self.state.violations)
+
+    def _is_idle(self) -> bool:
+        return self.state.has_cluster and not any(broker.metadata_offset for broker in self.cluster.brokers)
+
+    def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
+        """What is wrong with what the clients have seen so far. `is_drained`: they could read everything."""
+        for check in self.checks:
+            yield from (replace(found, event=len(self.events)) for found in check.finish(is_drained=is_drained))
+
+    @property
+    def violations(self) -> list[Violation]:
+        """All that has been found, the earliest first, and without the details of refused steps."""
+        self._look(is_last=True)
+        found = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
+        found = [*sorted(found, key=lambda violation: violation.event), *self._final]
+        if not found and self.scheduler.error is not None:
+            raise self.scheduler.error
+        return found
+
+    def judge_of(self, violation: Violation) -> SpecJudge | None:
+        """The spec that has found one of `violations`, if a spec has."""
+        return next((judge for judge, (_, found) in self._refused.items() if found is violation), None)
+
+    def explain(self, violation: Violation) -> Violation:
+        """One of `violations`, with all details."""
+        judge = self.judge_of(violation)
+        return judge.describe(self._refused[judge][0]) if judge and violation.check == "spec" else violation
+
+    @property
+    def violation(self) -> Violation | None:
+        """The first thing that is wrong."""
+        return next(map(self.explain, self.violations), None)
+
+    @property
+    def verdict(self) -> VerdictName:
+        """Holds, violated or unknown. It holds only after `heal`; `result.scope` says what was not checked."""
+        return self.result.verdict
+
+    @property
+    def plan(self) -> Plan:
+        """The events so far."""
+        return Plan.of(self.scenario.system, self.events)
+
+    @property
+    def result(self) -> Result:
+        """What came of the run."""
+        violation, judges, count = self.violation, self.judges, len(self.events)
+        stopped = [judge.states for judge in judges if judge.states.stopped]
+        return Result(
+            runs=1,
+            events=count,
+            steps=sum(judge.judgement.steps for judge in judges),
+            batches=self.state.ledger.batches,
+            watched=count * len(judges),
+            followed=count * len(judges) - sum(count - max(states.earlier, default=0) for states in stopped),
+            idle_runs=int(self._is_idle()),
+            stalled_runs=int(bool(self.state.excuses)),
+            stopped_runs=int(bool(stopped)),
+            stalls=Counter(dict.fromkeys(self.state.excuses.values(), 1)),
+            stops=Counter(dict.fromkeys((states.stopped for states in stopped), 1)),
+            gaps=Counter(() if violation else self._find_gaps()),
+            coverage=coverage_of_run(judges, self.events),
+            violation=violation,
+            plan=None if violation is None else Plan.of(self.scenario.system, self.events[: violation.event]),
+        )
+
+    def _find_gaps(self) -> Iterator[NotExamined]:
+        if self._checked != len(self.events) and not self._is_idle():
+            yield NotExamined("convergence and the histories of clients", "the run does not end with `heal`")
+        if not self.checks:
+            yield NotExamined("all but convergence", "the scenario has no check that applies to its system")
+        yield from (NotExamined(str(action), "it has not happened") for action in self.unapplied)
+
+    @property
+    def unapplied(self) -> list[Action]:
+        """The actions of a written scenario that have never happened."""
+        pairs = zip(self._actions, self._counts, strict=True) if not self.scenario.is_drawn else ()
+        return [action for action, count in pairs if not count]
+
+    @property
+    def recorder(self) -> Recorder:
+        """What producers, consumers without a group and processors have seen, and when faults began and ended.
+
+        After `heal`, another consumer reads all that producers have written.
+        """
+        run = self.state
+        if run.deployment.processors:
+            return Recorder((*transaction_entries(run.deployment, run.ledger, run.ledger.keys), *run.notes.entries))
+        seen = [*run.deployment.seen, *(read_all(run.deployment, run.ledger, self.now) if run.is_healed else ())]
+        return Recorder((*client_entries(seen, run.ledger.keys), *run.notes.entries))
+
+    @property
+    def history(self) -> History:
+        """The same as a history, for `logproof.check_history`."""
+        return self.recorder.build()

@@ -1,0 +1,119 @@
+"""Tells a failing run as a Kafka engineer would: who sends what to whom, and what that changes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Final
+
+from logproof.checkers.quantity import quantity
+from logproof.checkers.simulator.plan import Replay
+from logproof.checkers.simulator.reproduce import Failure, Stage
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scenario import Scenario, describe_system
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.story.events import describe_event, is_routine
+from logproof.checkers.simulator.story.states import States, changes_between, states_of
+from logproof.checkers.violation import NOWHERE, Place, Violation
+from logproof.model.client.events import HandleRequest, TakeAnswer
+from logproof.model.events import CONTROLLER, Event
+
+ENDING: Final = "the faults end, and the system goes on for {}"
+
+
+@dataclass(frozen=True, slots=True)
+class Line:
+    """Something that happens, and what has changed by the next line."""
+
+    number: int | None
+    """That of the step in the plan, from 1. None if it only follows from the step before."""
+    at: int
+    text: str
+    node: int | None
+    sender: int | None
+    changes: tuple[tuple[int, str], ...] = ()
+    """The nodes that have changed, and how."""
+    states: States | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Story:
+    """A failure for people. `nodes` has the name of each node that takes part."""
+
+    violation: Violation
+    system: str
+    nodes: dict[int, str]
+    lines: tuple[Line, ...]
+
+    @property
+    def steps(self) -> int:
+        """How many steps its plan has."""
+        return sum(line.number is not None for line in self.lines)
+
+
+class Narrator:
+    """Performs the events of a plan, and notes those that are worth telling."""
+
+    def __init__(self, run: Run, focus: str) -> None:
+        """`focus` is the partition of the violation, if it has one."""
+        self.run, self.focus, self.lines, self.before = run, focus, list[Line](), states_of(run)
+        self.arrivals: dict[tuple[int, int], int] = {}
+        """The broker at which each request has arrived."""
+        self.has_settled = False
+        """Whether the last line has events that are not told."""
+        self.number: int | None = None
+        """That of the step that is being taken, until its own event is told."""
+
+    def perform(self, event: Event, now: int) -> bool:
+        """See `Replay`. The routine that follows from a step shows only in what it changes."""
+        if self.number is None and is_routine(self.run, event):
+            self.has_settled = True
+            return self.run.scheduler.perform_at(event, now)
+        text, node, sender = describe_event(self.run, event)
+        if isinstance(event, HandleRequest):
+            self.arrivals[event.client, event.correlation_id] = event.broker
+        elif isinstance(event, TakeAnswer):
+            sender = self.arrivals.get((event.client, event.correlation_id), sender)
+        states = states_of(self.run)
+        if not self.run.scheduler.perform_at(event, now):
+            return False
+        self.begin_line(Line(self.number, now, text, node, sender), states)
+        self.number = None
+        return True
+
+    def begin_line(self, line: Line | None, states: States) -> None:
+        """End the last line in some states, and begin another one."""
+        if self.lines:
+            changes = (it for it in changes_between(self.before, states) if not self.is_detail(*it[:2], states))
+            self.lines[-1] = replace(
+                self.lines[-1], changes=tuple((n, f"{s}: {it}") for n, s, it in changes), states=states
+            )
+        self.before, self.has_settled = states, False
+        self.lines += filter(None, [line])
+
+    def is_detail(self, node: int, subject: str, states: States) -> bool:
+        """Whether a change is only replication that has gone well: of followers, or of the logs of coordinators."""
+        if node >= CONTROLLER or subject == self.focus or self.run.ledger.place_of(subject) is NOWHERE:
+            return False
+        is_told = subject in self.lines[-1].text and not self.has_settled
+        return not is_told and (subject.startswith("__") or not states[node][subject][0].startswith("leads"))
+
+
+def tell_story(failure: Failure) -> Story:
+    """Repeat a failing plan, and tell what happens."""
+    run = Simulation(Scenario(failure.plan.system, checks=())).state
+    place = failure.violation.place
+    narrator = Narrator(run, str(Place(place.topic, place.partition)))
+    replay = Replay(run, narrator.perform)
+    for narrator.number, step in enumerate(failure.plan.steps, 1):
+        replay.take(step)
+    if failure.stage is Stage.AFTER_HEALING:
+        absent = [run.name_of(node) for node in failure.violation.missing if node in run.nodes()]
+        text = ENDING.format(quantity(len(failure.simulation.events) - len(run.events), "event"))
+        text += f", without {' and '.join(absent)}" if absent else ""
+        narrator.begin_line(Line(None, run.now, text, None, None), states_of(run))
+        run = failure.simulation.state
+    narrator.begin_line(None, states_of(run))
+    lines = tuple(narrator.lines)
+    involved = {node for it in lines for node in (it.node, it.sender, *(changed for changed, _ in it.changes))}
+    nodes = {node: run.name_of(node) for node in sorted(node for node in involved if node is not None)}
+    return Story(failure.explain(), ", ".join(describe_system(failure.plan.system)), nodes, lines)

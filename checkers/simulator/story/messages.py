@@ -1,0 +1,132 @@
+"""Requests and responses in a line: Kafka's names, partitions as `orders-0`, and only the fields that say something."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from enum import Enum
+from typing import Any, Final
+
+from msgspec import Struct
+from msgspec.structs import asdict
+
+from logproof.checkers.simulator.requests import api_of
+from logproof.checkers.simulator.run import Run
+from logproof.model import protocol
+from logproof.model.group.partitions import partitions_of
+from logproof.model.log.records.batch import records
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.validation import split_batches
+from logproof.model.protocol import Error, Request, Response
+
+SILENT: Final = frozenset({
+    "timeout_ms", "timeouts_ms", "max_wait_ms", "partition_max_bytes", "spare", "user_data", "require_stable",
+    "brokers", "current_leader", "max_records", "log_start_offset", "is_read_committed", "version",
+})  # fmt: skip
+"""The fields that a story leaves out."""
+SETS: Final = frozenset({"owned", "assignment", "partitions"})
+"""The fields that are sets of partitions, if they are numbers."""
+LISTED_MAX: Final = 6
+
+
+def name_partition(run: Run, number: int) -> str:
+    """A partition as `orders-0`."""
+    return str(run.ledger.places.get(number, f"unknown partition {number}"))
+
+
+def name_partitions(run: Run, bits: int) -> str:
+    """A set of partitions."""
+    return listed([name_partition(run, number) for number in partitions_of(bits)])
+
+
+def listed(items: Sequence[object]) -> str:
+    """The first few of some things."""
+    return f"[{', '.join(map(str, items[:LISTED_MAX]))}{', ...' * (len(items) > LISTED_MAX)}]"
+
+
+def describe_request(run: Run, request: Request) -> str:
+    """Such as `Produce(acks=all, orders-0: messages [0, 1], producer 0/0, sequence 0)`."""
+    return f"{api_of(request)}({', '.join(fields_of(run, request))})"
+
+
+def describe_response(run: Run, request: Request, response: Response) -> str:
+    """Such as `Produce response: orders-0: base_offset=0`."""
+    if isinstance(response, protocol.MetadataResponse):
+        parts = (part for topic in response.topics if not topic.name.startswith("__") for part in topic.partitions)
+        fields = [f"leaders {listed([f'{name_partition(run, it.partition)}: {it.leader.broker}' for it in parts])}"]
+    elif isinstance(response, protocol.ProduceResponse | protocol.FetchResponse | protocol.OffsetsResponse):
+        pairs = zip(partitions_in(request), response.partitions, strict=False)
+        fields = [f"{name_partition(run, p)}: {', '.join(fields_of(run, part)) or 'ok'}" for p, part in pairs]
+        fields += [response.error.name] * bool(response.error)
+    else:
+        fields = [", ".join(fields_of(run, response)) or "ok"]
+    return f"{api_of(request)} response: {'; '.join(fields)}"
+
+
+def partitions_in(request: Request) -> Iterable[int]:
+    """The partitions for which the response to a request has results."""
+    if isinstance(request, protocol.ProduceRequest):
+        return (partition for partition, _ in request.batches)
+    if isinstance(request, protocol.TransactionalProduceRequest | protocol.WriteTxnMarkerRequest):
+        return (request.partition,)
+    return (part.partition for part in asdict(request).get("partitions", ()))
+
+
+def fields_of(run: Run, message: Struct | Any) -> Iterator[str]:
+    """The fields of a message, or of a part of one, that have a value."""
+    for name, value in (asdict(message) if isinstance(message, Struct) else message._asdict()).items():
+        is_absent = value in (None, (), b"", "", Error.NONE if name == "error" else -1) or value is False
+        if name == "acks":
+            yield f"acks={'all' if value == protocol.ACKS_ALL else value}"
+        elif name == "committed":
+            yield "commit" if value else "abort"
+        elif name not in SILENT and not is_absent and value != (-1, -1):
+            yield describe_field(run, name, value)
+
+
+def describe_field(run: Run, name: str, value: Any) -> str:
+    """One field."""
+    if name in ("partition", "error"):
+        return name_partition(run, value) if name == "partition" else value.name
+    if isinstance(value, bytes):
+        return describe_batches(value)
+    if name == "batches":
+        parts = (
+            describe_batches(it)
+            if isinstance(it, bytes)
+            else f"{name_partition(run, it[0])}: {describe_batches(it[1])}"
+            for it in value
+        )
+        return ", ".join(parts)
+    if name == "producer":
+        return "producer id {}, epoch {}".format(*value)
+    return f"{name}={describe_value(run, name, value)}"
+
+
+def describe_value(run: Run, name: str, value: Any) -> str:
+    """The value of a field."""
+    if isinstance(value, dict):
+        return listed([f"member {member}: {name_partitions(run, bits)}" for member, bits in value.items()])
+    if isinstance(value, Struct) or hasattr(value, "_asdict"):
+        return " ".join(fields_of(run, value))
+    if isinstance(value, tuple | frozenset):
+        return listed(
+            [describe_value(run, "", item) for item in (sorted(value) if isinstance(value, frozenset) else value)]
+        )
+    if isinstance(value, protocol.Topic | Enum):
+        return str(value.name)
+    return name_partitions(run, value) if name in SETS and isinstance(value, int) else str(value)
+
+
+def describe_batches(data: bytes) -> str:
+    """The messages in some batches. One that a producer sends also has its id, its epoch and its sequence number."""
+    batches = [EncodedBatch.of(it) for _, it in split_batches(data)]
+    values = [
+        "marker" if batch.header.is_control else (record.value or b"").decode(errors="replace")
+        for batch in batches
+        for record in records(batch.data)
+    ]
+    first = batches[0].header
+    if first.leader_epoch >= 0:
+        return f"messages {listed(values)} from offset {first.base_offset}"
+    producer = f", producer id {first.producer_id}, epoch {first.producer_epoch}, sequence {first.base_sequence}"
+    return f"messages {listed(values)}{producer * (first.producer_id >= 0)}"

@@ -1,0 +1,128 @@
+"""What each node knows, in words, and how that changes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import groupby
+
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.story.messages import listed, name_partition, name_partitions
+from logproof.model.client.applications import Consumer
+from logproof.model.cluster.broker import Broker
+from logproof.model.cluster.controller_quorum import ControllerQuorum
+from logproof.model.cluster.replica import Replica
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import HostedGroup
+from logproof.model.quorum.node import Node
+
+Facts = tuple[str, tuple[str, ...]]
+"""A subject, such as a partition or a group, and what a node knows of it. Each fact has its place in the tuple."""
+States = dict[int, dict[str, tuple[str, ...]]]
+"""The subjects of each node."""
+
+
+def states_of(run: Run) -> States:
+    """What all nodes know now."""
+    if not run.has_cluster:
+        return {number: dict(of_controller(node)) for number, node in run.quorum.nodes.items()}
+    controllers = run.cluster.controllers
+    nodes = controllers.quorum.nodes if isinstance(controllers, ControllerQuorum) else {}
+    states = {broker.number: dict(of_broker(run, broker)) for broker in run.cluster.brokers}
+    states |= {number: dict(of_controller(node)) for number, node in nodes.items()}
+    states.setdefault(controllers.newest, {}).update(of_metadata(run))
+    consumers = (client for client in run.deployment.clients.values() if isinstance(client, Consumer))
+    return states | {consumer.number: dict(of_consumer(run, consumer)) for consumer in consumers}
+
+
+def changes_between(before: States, after: States) -> Iterator[tuple[int, str, str]]:
+    """The facts that are new, for each node and subject. The metadata is the same whichever controller is active."""
+    metadata = {
+        name: facts for subjects in before.values() for name, facts in subjects.items() if "metadata of" in name
+    }
+    for node, subjects in after.items():
+        for name, facts in subjects.items():
+            old = before.get(node, {}).get(name) or metadata.get(name, ())
+            if news := [fact for fact in facts if fact and fact not in old]:
+                yield node, name, ", ".join(news)
+
+
+def of_controller(node: Node) -> Iterator[Facts]:
+    """Its part in the quorum."""
+    role = f"{node.role.name.lower()} in epoch {node.epoch}"
+    log = f"log ends at {node.log.end_offset}", f"high watermark {node.high_watermark}"
+    vote = "" if node.voted is None else f"voted for {node.voted} in epoch {node.epoch}"
+    yield "quorum", (role, vote, *log, f"voters {sorted(node.log.voters)}")
+
+
+def of_metadata(run: Run) -> Iterator[Facts]:
+    """What is committed in the metadata log."""
+    metadata = run.cluster.metadata
+    yield "metadata of brokers", (f"fenced {sorted(metadata.fenced)}",)
+    for number, state in metadata.partitions.items():
+        leader = f"{'no leader' if state.leader is None else f'leader {state.leader}'} in epoch {state.leader_epoch}"
+        yield (
+            f"metadata of {name_partition(run, number)}",
+            (leader, f"ISR {sorted(state.isr)}", f"ELR {sorted(state.elr)}"),
+        )
+
+
+def of_broker(run: Run, broker: Broker) -> Iterator[Facts]:
+    """Its replicas, and the groups and transactions that it coordinates."""
+    for number, replica in broker.replicas.items():
+        yield name_partition(run, number), of_replica(replica)
+    for context in broker.groups.contexts.values():
+        for name, hosted in context.coordinator.groups.items():
+            yield f"group {name}", of_group(run, hosted)
+    for coordinator in broker.transactions.coordinators.values() if broker.transactions else ():
+        for name, entry in coordinator.entries.items():
+            known = entry.current
+            producer = f"producer id {known.producer_id}, epoch {known.epoch}"
+            yield (
+                f"transactional id {name}",
+                (known.state.name, producer, f"partitions {name_partitions(run, known.partitions)}"),
+            )
+    for (name, number), share in broker.shares.shares.items() if broker.shares else ():
+        offsets = f"start offset {share.start_offset}", f"acquired {listed(sorted(share.locks))}"
+        yield f"share group {name} in {name_partition(run, number)}", offsets
+
+
+def of_replica(replica: Replica) -> tuple[str, ...]:
+    """Its role and its log, by leader epochs."""
+    state, stretches = replica.state, list[str]()
+    for epoch, batches in groupby(replica.log.batches, lambda batch: batch.header.leader_epoch):
+        first, *others = (batch.header for batch in batches)
+        last = (others or [first])[-1].next_offset - 1
+        stretches.append(f"{first.base_offset}{f'-{last}' * (last > first.base_offset)} of epoch {epoch}")
+    role = "leads" if replica.leads else f"follows {state.leader}" if replica.follows else "neither leads nor follows"
+    is_open = replica.leads and replica.last_stable_offset < replica.high_watermark
+    return (
+        f"{role} in epoch {state.leader_epoch}",
+        f"log [{'..., ' * (len(stretches) > 3)}{', '.join(stretches[-3:])}]",
+        f"high watermark {replica.high_watermark}",
+        f"last stable offset {replica.last_stable_offset}" * is_open,
+    )
+
+
+def of_group(run: Run, hosted: HostedGroup) -> tuple[str, ...]:
+    """A group as its coordinator knows it."""
+    group = hosted.group
+    if isinstance(group, ConsumerGroup):
+        phase, assigned = f"epoch {group.epoch}", {number: it.assigned for number, it in group.members.items()}
+    else:
+        phase = f"generation {group.generation} is {group.state.name}"
+        assigned = {number: it.assignment for number, it in group.members.items()}
+    members = [f"{number}: {name_partitions(run, bits)}" for number, bits in assigned.items()]
+    offsets = [f"{name_partition(run, number)}: {it.offset}" for number, it in sorted(hosted.offsets.committed.items())]
+    return phase, f"members {listed(members)}", f"committed offsets {listed(offsets)}"
+
+
+def of_consumer(run: Run, consumer: Consumer) -> Iterator[Facts]:
+    """Its membership and its positions."""
+    if (member := consumer.member) is not None:
+        identity = f"member {member.member_id} in generation {member.generation}" * (member.generation > 0)
+        yield f"group {member.settings.group_id}", (identity, f"owns {name_partitions(run, member.owned)}")
+    for number, position in consumer.fetcher.positions.items():
+        yield (
+            name_partition(run, number),
+            (f"position {position.offset}" * (position.offset > 0),),
+        )

@@ -1,0 +1,126 @@
+"""What the users of a system do while it runs. Consumers, members of groups and processors work by themselves."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from logproof.checkers.refinement.cluster_states import RECORDS
+from logproof.checkers.simulator.actions import Action, Leader
+from logproof.checkers.simulator.run import Amount, Run
+from logproof.model.client import events as client_events
+from logproof.model.cluster.events import Produce
+from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC
+from logproof.model.quorum.events import Append
+
+KEYS: Final = range(6)
+"""The keys of records, unless others are asked for."""
+
+
+@dataclass(frozen=True)
+class Send(Action):
+    """An application sends records with one key, if it knows the outcome of all that it has sent before.
+
+    Records of a compacted topic always have a key. Without `producer`, an idle one is drawn.
+    """
+
+    topic: str | None = None
+    records: Amount = 1
+    key: Amount | None = None
+    producer: int | None = None
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        idle = [it.number for it in run.deployment.senders if not it.pending and self.producer in (None, it.number)]
+        idle = list(filter(run.scheduler.is_running, idle))
+        if not idle:
+            return False
+        topic = run.find_topic(self.topic)
+        keys = KEYS if self.key is None and topic.is_compacted else self.key
+        producer, key = run.choices.pick(idle, "producer"), None if keys is None else run.draw(keys, "key")
+        run.sends += 1
+        return run.scheduler.perform(client_events.Send(producer, run.draw(self.records, "records"), topic.name, key))
+
+
+@dataclass(frozen=True)
+class Write(Action):
+    """A producer that is not simulated writes a record to any broker that believes to lead. It waits for nothing."""
+
+    target: Leader
+    acks: int = ACKS_ALL
+    limit: int | None = RECORDS
+    """So many records are written at most, for each partition of the cluster."""
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        partition, cluster = self.target.partition(run), run.cluster
+        if partition is None or (self.limit and cluster.context.values >= self.limit * len(cluster.partitions)):
+            return False
+        leaders = [number for number, replica in partition.replicas.items() if replica.leads]
+        return bool(leaders) and run.scheduler.perform(
+            Produce(partition.id, run.choices.pick(leaders, "leader"), 1 if self.acks == 1 else -1)
+        )
+
+
+@dataclass(frozen=True)
+class WriteMetadata(Action):
+    """In a system of controllers alone, a client writes an entry to any node that believes to lead."""
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        leaders = [number for number, node in run.quorum.nodes.items() if node.leads]
+        return bool(leaders) and run.scheduler.perform(Append(run.choices.pick(leaders, "leader")))
+
+
+@dataclass(frozen=True)
+class CreateTopic(Action):
+    """The operator creates a topic of the system again, if it was deleted."""
+
+    topic: str
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        topic = run.find_topic(self.topic)
+        return topic.name not in run.cluster.metadata.topics and run.scheduler.perform(
+            client_events.CreateTopic(run.deployment.operator, topic)
+        )
+
+
+@dataclass(frozen=True)
+class GrowTopic(Action):
+    """The operator adds a partition to a topic, unless it has so many more than at first."""
+
+    topic: str
+    more_max: int = 2
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        count = len(run.cluster.metadata.topics.get(self.topic, ()))
+        return 0 < count < run.find_topic(self.topic).partitions + self.more_max and run.scheduler.perform(
+            client_events.GrowTopic(run.deployment.operator, self.topic, count + 1)
+        )
+
+
+@dataclass(frozen=True)
+class DeleteTopic(Action):
+    """The operator deletes a topic, which may be `__consumer_offsets`."""
+
+    topic: str = OFFSETS_TOPIC
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        return run.find_topic(self.topic).name in run.cluster.metadata.topics and run.scheduler.perform(
+            client_events.DeleteTopic(run.deployment.operator, self.topic)
+        )
+
+
+@dataclass(frozen=True)
+class DeleteOffsets(Action):
+    """The operator asks some broker to delete all offsets of a group."""
+
+    group_id: str
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        broker = run.choices.choose(len(run.cluster.brokers), "broker")
+        return run.scheduler.perform(client_events.DeleteOffsets(run.deployment.operator, self.group_id, broker))

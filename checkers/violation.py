@@ -1,0 +1,72 @@
+"""What a check of a running system finds: which guarantee is broken, where, and how."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass
+from typing import Final, Literal
+
+CheckKind = Literal["spec", "journal", "rule", "clients", "convergence", "time", "schedule"]
+"""Who has found a violation. `journal`: the system has changed without a step of its spec. `clients`: it is in what
+applications have seen. `time`: the system has not converged within its time limit."""
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """Where a violation is. What does not apply is None."""
+
+    topic: str | None = None
+    partition: int | None = None
+    """The index of the partition in its topic."""
+    group: str | None = None
+    member: str | None = None
+
+    def __str__(self) -> str:
+        topic = self.topic if self.partition is None else f"{self.topic}-{self.partition}"
+        return ", ".join(filter(None, (topic, self.group and f"group {self.group}", self.member)))
+
+
+NOWHERE: Final = Place()
+
+
+@dataclass(frozen=True, slots=True)
+class Violation:
+    """A property that does not hold. Two runs most likely show the same bug if they violate the same property."""
+
+    guarantee: str
+    """Its id, such as REP-1."""
+    property: str
+    """The name of a rule or an anomaly, or of the action of a spec that refuses a step."""
+    place: Place
+    expected: str
+    found: str
+    check: CheckKind = "rule"
+    event: int = 0
+    """How many events the run had by then. If a system does not converge, those before its faults ended."""
+    step: str = ""
+    """The step that a spec refuses, with its arguments."""
+    guard: str = ""
+    """The condition of the spec that refuses it, with its file and line."""
+    missing: tuple[int, ...] = ()
+    """The nodes without which the system does not converge."""
+
+    def __str__(self) -> str:
+        place = f" at {self.place}" if str(self.place) else ""
+        return f"{self.guarantee} ({self.property}){place}: {self.found}"
+
+    def as_json(self) -> dict[str, object]:
+        """All fields."""
+        return asdict(self)
+
+
+@dataclass(frozen=True, slots=True)
+class Property:
+    """Something that must hold in every run, and the guarantee that rests on it."""
+
+    guarantee: str
+    name: str
+    expected: str
+    check: CheckKind = "rule"
+
+    def violated(self, found: str, place: Place = NOWHERE) -> Violation:
+        """A violation of it."""
+        return Violation(self.guarantee, self.name, place, self.expected, found, self.check)

@@ -1,0 +1,83 @@
+"""The simulator of the reference cluster, for tests of your own. docs/simulator.md explains it.
+
+simulation = Simulation(Scenario(cluster_with("orders"), workload=[Send(when=Every(10))]))
+simulation.run_for(500)
+simulation.apply(Isolate(Leader("orders")))
+simulation.run_for(1000)
+simulation.heal()
+assert simulation.verdict == "holds", explain(simulation)
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.simulator.actions import (
+    Action,
+    ActiveController,
+    AnyOf,
+    At,
+    Coordinator,
+    Every,
+    Leader,
+    OnRequest,
+    When,
+)
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.clusters import cluster_with
+from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, DeliverLate, Stall, TakeOver
+from logproof.checkers.simulator.faults.network import (
+    DelayRequest,
+    DelayResponse,
+    Isolate,
+    LoseRequest,
+    Network,
+    SplitNetwork,
+)
+from logproof.checkers.simulator.faults.nodes import FailDisk, JumpClock, Kill, Pause, Stop
+from logproof.checkers.simulator.faults.operations import (
+    ChangeVoters,
+    CleanLog,
+    ElectLeader,
+    Reassign,
+    Resign,
+    RestartInTurn,
+    ShutDown,
+    TakeSnapshot,
+)
+from logproof.checkers.simulator.run import Role
+from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
+from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.story import tell_story
+from logproof.checkers.simulator.workload import (
+    CreateTopic,
+    DeleteOffsets,
+    DeleteTopic,
+    GrowTopic,
+    Send,
+    Write,
+    WriteMetadata,
+)
+from logproof.checkers.violation import Property, Violation
+from logproof.model.protocol import Topic
+from logproof.reports.run_story import describe_violation, story_lines
+
+__all__ = [
+    "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AnyOf", "At", "ChangeVoters",
+    "Check", "CleanLog", "CloseConsumer", "Coordinator", "CreateTopic", "DelayRequest", "DelayResponse",
+    "DeleteOffsets", "DeleteTopic", "DeliverLate", "ElectLeader", "Every", "FailDisk", "GrowTopic", "Isolate",
+    "JumpClock", "Kill", "Leader", "LoseRequest", "Network", "OnRequest", "Pause", "Property", "Reassign", "Resign",
+    "RestartInTurn", "Role", "Scenario", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop", "TakeOver",
+    "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain",
+]  # fmt: skip
+
+
+def explain(simulation: Simulation, shrink_budget: int = 200_000) -> str:
+    """Why a run has its verdict: the violation and the story of the shrunk run, or else what was examined."""
+    result = simulation.result
+    if result.violation is None or result.plan is None:
+        return "\n".join((result.verdict, *result.scope.lines()))
+    small = shrink(result.plan, result.violation, shrink_budget, checks=simulation.scenario.checks)
+    if small is None:
+        return "\n".join(describe_violation(result.violation))
+    story = tell_story(small)
+    return "\n".join((*describe_violation(story.violation), "", *story_lines(story, 200)))

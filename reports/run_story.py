@@ -1,0 +1,95 @@
+"""The story of a failing run of the reference cluster: as text, as JSON, and as a space-time diagram."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import dropwhile, groupby
+from textwrap import wrap
+
+from logproof.checkers.printable import printable
+from logproof.checkers.quantity import quantity
+from logproof.checkers.simulator.story import Line, Story
+from logproof.checkers.violation import Violation
+from logproof.reports.pages.space_time import Row, SpaceTime, place_of
+from logproof.specs.guarantees import GUARANTEES
+
+WIDTH = 120
+
+
+def describe_violation(violation: Violation, *, is_brief: bool = False) -> Iterator[str]:
+    """What is wrong, in a few lines. The brief form has only what differs from run to run."""
+    place = f" at {violation.place}" if str(violation.place) else ""
+    yield f"violated: {violation.guarantee} ({violation.property}){place}"
+    parts = (
+        ("guarantee", "" if is_brief else GUARANTEES[violation.guarantee].statement),
+        ("step", violation.step),
+        ("expected", "" if is_brief else violation.expected),
+        ("found", violation.found),
+        ("refused by", violation.guard),
+    )
+    for name, text in (part for part in parts if part[1]):
+        yield from wrap(printable(text), WIDTH, initial_indent=f"  {name + ':':<12}", subsequent_indent=" " * 14)
+
+
+def headline_of(story: Story, line: Line) -> str:
+    """Who does what."""
+    nodes = [story.nodes[node] for node in (line.sender, line.node) if node is not None]
+    return f"{' -> '.join(nodes)}: {line.text}" if nodes else line.text
+
+
+def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
+    """What has changed. Brokers that have changed in the same way are named together."""
+    nodes: dict[str, list[int]] = {}
+    for node, text in line.changes:
+        nodes.setdefault(text, []).append(node)
+    for text, numbers in nodes.items():
+        for kind, same in groupby(numbers, lambda number: story.nodes[number].rpartition(" ")[0]):
+            named = list(map(str, same))
+            yield f"{kind}{'s' * (len(named) > 1)} {', '.join(named)}", text
+
+
+def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
+    """The steps, or only so many of the last ones, each with what follows from it and what it changes."""
+    yield from wrap(printable(f"{quantity(story.steps, 'event')} of {story.system}:"), WIDTH, subsequent_indent="  ")
+    skipped = 0 if last is None else max(story.steps - last, 0)
+    if skipped:
+        yield f"     (--full shows the first {skipped:,}, too)"
+    for line in dropwhile(lambda line: (line.number or 0) <= skipped and skipped > 0, story.lines):
+        start = "" if line.number is None else f"{line.number:>4} {line.at:>6} ms"
+        yield from wrap(
+            printable(headline_of(story, line)), WIDTH, initial_indent=f"{start:<16}", subsequent_indent=" " * 18
+        )
+        for nodes, text in changes_of(story, line):
+            yield from wrap(
+                printable(f"{nodes}, {text}"), WIDTH, initial_indent=f"{'':<20}", subsequent_indent=" " * 22
+            )
+
+
+def story_as_json(story: Story) -> list[dict[str, object]]:
+    """The lines of a story."""
+    return [
+        {"event": line.number, "at": line.at, "node": line.node, "sender": line.sender, "text": line.text}
+        | {"changes": [{"node": node, "text": text} for node, text in line.changes]}
+        for line in story.lines
+    ]
+
+
+def lay_out_story(story: Story) -> SpaceTime:
+    """A line for each node, and a row for each line of the story."""
+    places = {node: place_of(index) for index, node in enumerate(story.nodes)}
+    rows = [Row("initially", (), (), None, has_arrow=False, changes=(), states=("",) * len(places))]
+    for line in story.lines:
+        discs = {places[node] for node, _ in line.changes}
+        ends = [places[node] for node in (line.sender, line.node) if node is not None]
+        arrow = (ends[0], ends[1]) if len(set(ends)) == 2 else None
+        subjects = ((line.states or {}).get(node, {}) for node in places)
+        states = (
+            "; ".join(f"{name}: {', '.join(filter(None, it))}" for name, it in known.items() if any(it))
+            for known in subjects
+        )
+        text = f"{f'{line.at} ms: ' * (line.number is not None)}{headline_of(story, line)}"
+        rings = tuple(sorted(set(ends) - discs))
+        rows.append(
+            Row(text, tuple(sorted(discs)), rings, arrow, bool(arrow), tuple(changes_of(story, line)), tuple(states))
+        )
+    return SpaceTime(tuple(story.nodes.values()), tuple(rows), None)

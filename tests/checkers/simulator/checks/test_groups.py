@@ -1,0 +1,104 @@
+"""The history of a group's consumers blames nobody for what Kafka allows, and shows what it forbids."""
+
+from __future__ import annotations
+
+import pytest
+
+from logproof.checkers.simulator.checks.groups import Groups
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.client.classic_member import ClassicMember
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
+from logproof.model.client.fetcher import ConsumedRecord, Records
+from logproof.model.client.group_member import GroupMember, Identity
+from logproof.model.cluster.partition import batch_of
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import Error, OffsetCommitRequest, OffsetCommitResponse, PartitionOffset
+from logproof.simulator import cluster_with
+from tests.model.client.answers import new_fetcher
+
+COOPERATIVE = Settings(protocol=Protocol.COOPERATIVE)
+
+
+class Watched:
+    """The checks of a group whose topic has one partition. `observer` is what its members tell."""
+
+    def __init__(self):
+        self.simulation = Simulation(Scenario(cluster_with("t", members=2), checks=(Groups,)))
+        self.check = self.simulation.check(Groups)
+        self.observer, self.history = self.check.observe_group("g"), self.check.groups["g"].history
+
+    def found(self, *, is_drained=False):
+        return [it.property for it in (*self.simulation.violations, *self.check.finish(is_drained=is_drained))]
+
+
+def owner(history, client: int, member: int, generation: int) -> ClassicMember:
+    """A consumer that has got partition 0 in a generation."""
+    consumer = ClassicMember(Identity(client, range(member, 99), client), COOPERATIVE, history, new_fetcher())
+    consumer.member_id, consumer.generation, consumer.owned = member, generation, 1
+    history.take(consumer, 1)
+    return consumer
+
+
+def commit(consumer: ClassicMember, number: int, offset: int, error: Error = Error.NONE) -> None:
+    """Send a commit, and get its answer."""
+    history, request = (
+        consumer.observer,
+        OffsetCommitRequest(consumer.member_id, None, consumer.generation, (PartitionOffset(0, offset),)),
+    )
+    history.send(consumer, number, request)
+    history.receive(consumer, number, request, OffsetCommitResponse(error))
+
+
+def test_a_static_member_restarts_in_an_older_generation() -> None:
+    """The coordinator has died before anybody got partitions in generation 5, so the new one returns to 2."""
+    group = Watched()
+    history = group.observer
+    old = owner(history, client=200, member=0, generation=2)
+    old.generation = 5
+    commit(old, 1, offset=25)
+    history.stop(old)
+    commit(owner(history, client=200, member=1, generation=2), 2, offset=25)
+    assert group.found() == []
+
+
+def test_a_former_owner_commits_after_the_next_one() -> None:
+    group = Watched()
+    history = group.observer
+    old = owner(history, client=200, member=0, generation=2)
+    history.lose(old, 1)
+    commit(owner(history, client=201, member=1, generation=3), 1, offset=25)
+    commit(old, 2, offset=25)
+    assert "zombie_write" in group.found()
+
+
+@pytest.mark.parametrize(("position", "complaints"), [(38, []), (39, ["handover_is_exact"])])
+def test_the_last_commit_is_the_last_that_was_sent(position: int, complaints: list[str]) -> None:
+    """It is refused, and an earlier one is answered later. The consumer may only not read after it."""
+    group = Watched()
+    history = group.observer
+    consumer = owner(history, client=200, member=0, generation=2)
+    commit(consumer, 1, offset=38, error=Error.ILLEGAL_GENERATION)
+    consumer.committed = {0: 26}
+    consumer.fetcher.add(0, position)
+    history.hand_over(consumer, 1)
+    assert group.found() == complaints
+
+
+def test_records_that_nobody_has_polled_are_missed_in_the_end() -> None:
+    group = Watched()
+    group.history.produce(group.simulation.cluster.partitions[0], batch_of(0).at(0, 0))
+    assert group.found() == []
+    assert group.found(is_drained=True) == ["unseen"]
+
+
+@pytest.mark.parametrize("kind", [ClassicMember, ConsumerProtocolMember])
+def test_a_consumer_that_dies_has_not_processed_the_records_of_its_last_poll(kind: type[GroupMember]) -> None:
+    group = Watched()
+    history = group.observer
+    consumer = kind(Identity(200, range(99), None), Settings(), history, new_fetcher())
+    consumer.add_partitions(1)
+    history.poll(consumer, [Records(0, (ConsumedRecord(0, b""),))])
+    consumer.stop()
+    history.poll(consumer, [])
+    assert [event.type for _, event in group.history.recorder.events() if event.function == "poll"] == ["invoke"]

@@ -1,0 +1,46 @@
+"""Simulated consumer groups are judged by a spec and by what applications see, and what is planted is found."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.profiles import draw_scenario, simulate
+from logproof.checkers.simulator.reproduce import Search
+from logproof.model.group.settings import Protocol
+
+GROUPS = RunOptions("groups")
+
+
+def test_groups_survive_faults() -> None:
+    results = [simulate(seed, replace(GROUPS, events=300)) for seed in range(30)]
+    assert [None] * 30 == [result.violation for result in results]
+    clusters = [result.scenario.system.cluster for result in results]
+    assert set(Protocol) == {one.groups[0].protocol for one in clusters}
+    assert {True, False} == {one.disk is None for one in clusters} == {one.quorum is None for one in clusters}
+    assert sum(result.result.steps for result in results) > 6_000
+
+
+@pytest.mark.deep
+def test_thousands_of_groups_survive_faults() -> None:
+    wrong = Counter(
+        str(result.violation) for result in (simulate(seed, GROUPS) for seed in range(2000)) if result.violation
+    )
+    assert wrong == Counter()
+
+
+@pytest.mark.parametrize("bug", ["high_watermark_is_furthest", "stale_fetch_response"])
+def test_the_log_of_a_group_has_its_own_judge(bug: str) -> None:
+    """The brokers have a known bug of replication, and do what the brokers of a right run have done."""
+    runs = (simulate(seed, replace(GROUPS, bugs=bugs_of(bug))).violation for seed in range(30))
+    assert next(filter(None, runs)).guarantee.startswith("REP")
+
+
+def test_a_group_that_never_had_a_coordinator_is_no_sign_of_a_bug() -> None:
+    """Otherwise, shrinking a group that never becomes stable would leave nothing."""
+    assert Search().reproduce(Plan(draw_scenario(0, GROUPS).system)) is None

@@ -1,0 +1,80 @@
+"""The run that is kept of each known bug shows it, by the judge that should, and only because of the bug."""
+
+from __future__ import annotations
+
+import pytest
+
+from logproof.checkers.files.json_input import parse_json
+from logproof.checkers.simulator.bugs import KNOWN_RUNS, PROFILES, bugs_of
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.profiles import simulate
+from logproof.checkers.simulator.reproduce import Search
+from logproof.checkers.simulator.saved.file import known_run
+from logproof.checkers.simulator.saved.settings import read_quorum, read_system
+from logproof.checkers.simulator.story import tell_story
+from logproof.reports.run_story import story_lines
+
+WITHOUT_A_RUN = {
+    "deposed_controller_refuses",
+    "in_flight_limit_per_connection",
+    "doubtful_batches_written_again",
+    "retries_go_first",
+    "other_partitions_keep_sequences",
+    "follower_out_of_range_resets",
+    "preferred_replica_kept",
+    "old_batch_confirmed_at_once",
+    "any_first_sequence",
+    "observer_refuses_pre_votes",
+    "truncation_below_high_watermark",
+    "leader_epoch_not_persisted",
+}
+"""The bugs of which no run is kept, since random runs hardly ever show them."""
+SHOWN_BY = {
+    "revocation_forgotten": "coordinator_handle_heartbeat",
+    "old_assignment_applied": "consumer_",
+    "named_partitions_taken_for_all": "consumer_revoke",
+    "refusal_means_no_offset": "committed_offset_regression",
+    "returning_member_needs_room": "coordinator_handle_heartbeat",
+    "any_answer_ends_leaving": "consumer_",
+    "own_revocation_awaited": "coordinator_handle_heartbeat",
+    "processing_while_revoking": "handover_is_exact",
+    "commit_needs_current_epoch": "owners_may_commit",
+    "missed_generation_ignored": "consumer_handle_join_response",
+    "generation_of_user_data_ignored": "two_owners",
+    "member_ids_not_checked": "group_keeps_its_size",
+    "commit_of_prefetched_records": "lost_write",
+    "unfenced_commit": "zombie_write",
+    "one_batch_remembered": "duplicate",
+    "last_batch_only": "duplicate",
+    "position_not_validated": "no_record_is_skipped",
+    "abandoned_join_replaces_member": "static_members_keep_their_place",
+}
+
+
+WITH_A_RUN = [name for name in PROFILES if name not in WITHOUT_A_RUN]
+
+
+@pytest.mark.parametrize("mutant", WITH_A_RUN)
+@pytest.mark.slow
+def test_a_known_bug_is_found_in_its_run_and_told(mutant: str) -> None:
+    failure = known_run(mutant).replay()
+    assert SHOWN_BY.get(mutant, "") in failure.violation.property
+    assert max(map(len, story_lines(tell_story(failure)))) <= 120
+
+
+@pytest.mark.parametrize("mutant", WITH_A_RUN)
+@pytest.mark.slow
+def test_the_same_events_are_right_without_the_bug(mutant: str) -> None:
+    text = (KNOWN_RUNS / f"{mutant}.json").read_text().replace(f'"{mutant}": true', f'"{mutant}": false')
+    saved, fields = known_run(mutant), parse_json(text.encode(), mutant).mapping()
+    plan = saved.read_plan()
+    system = (read_system if "cluster" in fields["settings"].mapping() else read_quorum)(fields["settings"])
+    assert system != plan.system
+    assert Search(missing=saved.missing).reproduce(Plan(system, plan.steps)) is None
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("mutant", WITH_A_RUN)
+def test_random_runs_find_every_known_bug(mutant: str) -> None:
+    assert any(simulate(seed, RunOptions(PROFILES[mutant], bugs_of(mutant))).violations for seed in range(1000))

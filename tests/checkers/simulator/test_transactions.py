@@ -1,0 +1,62 @@
+"""Runs with transactions: both versions hold, and do enough to mean something."""
+
+from collections import Counter
+
+import pytest
+
+from logproof.checkers.simulator.checks.transactions import Transactions
+from logproof.checkers.simulator.options import RunOptions, Size
+from logproof.checkers.simulator.profiles import simulate
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.client.applications import Sent
+from logproof.model.client.producer_batch import Outcome
+from logproof.simulator import Every, Send, cluster_with
+from tests.command_line import logproof
+
+
+@pytest.mark.parametrize("version", [1, 2])
+@pytest.mark.parametrize("seeds", [range(1, 3), pytest.param(range(1000), marks=pytest.mark.deep)], ids=str)
+def test_each_input_is_processed_once(version, seeds):
+    outcomes = Counter()
+    for seed in seeds:
+        result = simulate(seed, RunOptions(events=1000, size=Size(transactions=version)))
+        assert (seed, result.violation) == (seed, None)
+        attempts = result.deployment.supervisor.attempts
+        outcomes.update(attempt.transaction.outcome for attempt in attempts)
+    assert min(outcomes[Outcome.ACKNOWLEDGED], outcomes[Outcome.FAILED]) > 0
+
+
+def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
+    """Its producer has no answer yet, and all replicas lose it."""
+    run = Simulation(Scenario(cluster_with(consumers=0, transactions=2), [Send(when=Every(20, times=10))])).run()
+    system = run.deployment
+    first = next(
+        attempt for attempt in system.supervisor.attempts if attempt.transaction.outcome is Outcome.ACKNOWLEDGED
+    )
+    system.supervisor.told[:] = [told for told in system.supervisor.told if told.item is first]
+    values = {int(record.value) for _, records in first.inputs for record in records}
+    system.seen[:] = [next(it for it in system.seen if isinstance(it, Sent))._replace(tickets=range(max(values) + 1))]
+    for partition in system.cluster.partitions.values():
+        for replica in partition.replicas.values():
+            replica.start_at(0)
+    assert list(run.check(Transactions).finish(is_drained=False)) == []
+
+
+def test_the_command_says_which_version_it_has_run():
+    code, lines = logproof("simulate", "cluster", "--set", "transactions=1", "--events", "200")
+    assert (code, any("transactions of version 1" in line for line in lines)) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        ("simulate cluster --set transactions=3", "must be a number from 0 to 2"),
+        ("simulate groups --set transactions=2", "transactions and share groups are for `simulate cluster`"),
+        ("record mock --recipe hanging-transaction", "needs a known bug"),
+    ],
+)
+def test_what_can_not_run_is_refused(capsys, tmp_path, monkeypatch, arguments, said):
+    monkeypatch.chdir(tmp_path)
+    assert logproof(*arguments.split())[0] == 2
+    assert said in capsys.readouterr().err
