@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from typing import Annotated, Any, ClassVar, Final, Protocol, TypeVar
+from typing import Annotated, Any, Final, Protocol, TypeVar
 
 from msgspec import Meta, Struct
 from msgspec.structs import asdict
@@ -36,17 +36,12 @@ Count = Annotated[int, Meta(ge=1, le=100_000)]
 
 
 def snake_case(name: str) -> str:
-    """The name of a class as that of a method."""
+    """The name of a class as files have it."""
     return re.sub(r"(?<!^)(?=[A-Z])", "_", name).lower()
 
 
 class Event(Struct, frozen=True, gc=False, tag=snake_case, tag_field="event", forbid_unknown_fields=True):
     """Something that happens at one node."""
-
-    method: ClassVar[str]
-
-    def __init_subclass__(cls) -> None:
-        cls.method = snake_case(cls.__name__)
 
     def __str__(self) -> str:
         fields = ", ".join(f"{name}={value}" for name, value in asdict(self).items())
