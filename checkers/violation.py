@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Final, Literal
 
-CheckKind = Literal["spec", "journal", "rule", "clients", "convergence", "time", "schedule"]
+CheckKind = Literal["spec", "journal", "rule", "service", "clients", "convergence", "time", "schedule"]
 """Who has found a violation. `journal`: the system has changed without a step of its spec. `clients`: it is in what
-applications have seen. `time`: the system has not converged within its time limit."""
+applications have seen. `service`: a response or a coordinator does not fit the log that a spec has judged. `time`: the
+system has not converged within its time limit."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,6 +44,8 @@ class Journal(ABC):
         """For each step, where it ends in the journal, and how many events had ended before it."""
         self.stopped = ""
         """Why the system is not judged from the end of the journal on, if it is not."""
+        self.in_part: tuple[int, str] | None = None
+        """After how many events, and why, the journal has ended while the spec goes on to judge single steps."""
 
     def add(self, step: Sequence[int]) -> None:
         """Append a step."""

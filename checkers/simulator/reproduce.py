@@ -83,7 +83,7 @@ class Search:
 
 def checks_for(check: str) -> Checks:
     """The checks that are needed to find again what a kind of check has found."""
-    return ALL_CHECKS if check in ("spec", "journal", "quorum") else WITHOUT_SPECS
+    return ALL_CHECKS if check in ("spec", "journal", "service", "quorum") else WITHOUT_SPECS
 
 
 def repeat(plan: Plan, checks: Checks = ALL_CHECKS) -> Simulation:

@@ -33,6 +33,8 @@ class Result:
     watched: int = 0
     followed: int = 0
     """The events for which a part of the system had a spec, and those through which it has followed; for all parts."""
+    followed_in_part: int = 0
+    """Those of `followed` in which the spec of a group has judged only its coordinators."""
     idle_runs: int = 0
     stalled_runs: int = 0
     stopped_runs: int = 0
@@ -40,6 +42,8 @@ class Result:
     """The injected faults because of which something was not checked at the end, with the number of runs."""
     stops: Counter[str] = field(default_factory=Counter)
     """Why a spec has stopped to follow, with the number of runs."""
+    narrowings: Counter[str] = field(default_factory=Counter)
+    """Why the spec of a group has gone on with only its coordinators, with the number of runs."""
     gaps: Counter[NotExamined] = field(default_factory=Counter)
     coverage: Coverage = field(default_factory=Coverage)
     violation: Violation | None = None
@@ -67,6 +71,9 @@ class Result:
         followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
         rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
         stops = [NotExamined(f"later steps in {quantity(n, 'run')}", why, rule) for why, n in self.stops.items()]
+        rule = "the spec has judged each step of their coordinators, and the other checks what they did"
+        for why, n in self.narrowings.items():
+            stops.append(NotExamined(f"later steps of a group's consumers in {quantity(n, 'run')}", why, rule))
         is_enough = self.idle_runs + self.stalled_runs <= UNCHECKED_SHARE_MAX * self.runs
         rule = "the injected faults explain it" if is_enough else ""
         idle = [NotExamined(quantity(self.idle_runs, "run"), IDLE, rule)] if self.idle_runs else []

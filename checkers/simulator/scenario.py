@@ -12,18 +12,19 @@ from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.clients import Clients, Writes
 from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.checks.rules import Rules
+from logproof.checkers.simulator.checks.services import Services
 from logproof.checkers.simulator.checks.share_groups import ShareGroups
-from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs, QuorumSpec
+from logproof.checkers.simulator.checks.specs import ClientSpecs, GroupSpecs, PartitionSpecs, QuorumSpec
 from logproof.checkers.simulator.checks.transactions import Transactions
 from logproof.checkers.simulator.options import EVENTS
 from logproof.model.deployment import System
 from logproof.model.quorum.node import Settings as QuorumSettings
 
 Checks = tuple[type[Check], ...]
-SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, GroupSpecs
+SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, ClientSpecs, GroupSpecs
 """The checks that let compiled specs follow each step."""
 WITHOUT_SPECS: Final[Checks] = Rules, Clients, Writes, Groups, Transactions, ShareGroups
-ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS
+ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS, Services
 
 
 @dataclass(frozen=True, slots=True)

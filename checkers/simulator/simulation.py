@@ -250,6 +250,7 @@ class Simulation:
         """What came of the run."""
         violation, judges, count = self.violation, self.judges, len(self.events)
         stopped = [judge.states for judge in judges if judge.states.stopped]
+        in_part = [judge.states.in_part for judge in judges if judge.states.in_part and not judge.states.stopped]
         return Result(
             runs=1,
             events=count,
@@ -257,6 +258,8 @@ class Simulation:
             batches=self.state.ledger.batches,
             watched=count * len(judges),
             followed=count * len(judges) - sum(count - max(states.earlier, default=0) for states in stopped),
+            followed_in_part=sum(count - since for since, _ in in_part),
+            narrowings=Counter(dict.fromkeys((why for _, why in in_part), 1)),
             idle_runs=int(self._is_idle()),
             stalled_runs=int(bool(self.state.excuses)),
             stopped_runs=int(bool(stopped)),

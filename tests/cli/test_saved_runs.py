@@ -78,7 +78,7 @@ def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None
 @pytest.mark.parametrize(
     ("path", "value", "message"),
     [
-        (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 512"),
+        (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 4096"),
         (("trace", "subject"), "own.py:SPEC", "must be one of whole_replication, quorum"),
         (("trace", "steps", 0, "action"), "vote", "trace.steps[0].action = vote: "),
         (("version",), 4, "version = 4: a newer logproof has written this file"),

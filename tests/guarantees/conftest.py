@@ -24,7 +24,7 @@ from logproof.testing.pytest_plugin import kept_file
 from logproof.testing.spec_assertion import explore_everything
 from tests.guarantees.machines import Violated as RunViolated
 from tests.guarantees.mutants import find_mutant
-from tests.guarantees.plugin import SUPPORTS
+from tests.guarantees.plugin import BROKEN, SUPPORTS
 
 
 @pytest.fixture
@@ -61,22 +61,42 @@ def verify(request, mutant):
 
 
 @pytest.fixture
-def drive(request, mutant):
+def is_long(request):
+    """Whether there is time for many random runs."""
+    return request.config.getoption("hypothesis_profile") == "long"
+
+
+def fail_with_story(request, failure):
+    """Save a run, and fail with its story."""
+    file, told = kept_file(request, ".json"), tell_story(failure)
+    saved_run.save(failure, file)
+    request.node.user_properties.append((BROKEN, told.violation.guarantee))
+    story = "\n".join((*describe_violation(told.violation), *story_lines(told, 200)))
+    pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
+
+
+@pytest.fixture
+def fail_with_run(request):
+    """Fail because of the result of a run. It is shrunk first, unless only the verdict is of interest."""
+
+    def fail(result):
+        if getattr(request.config.option, "shrink", True) and (small := shrink(result.plan, result.violation, 100_000)):
+            fail_with_story(request, small)
+        request.node.user_properties.append((BROKEN, result.violation.guarantee))
+        pytest.fail(str(result.violation), pytrace=False)
+
+    return fail
+
+
+@pytest.fixture
+def drive(request, mutant, is_long, fail_with_run):
     """Let Hypothesis drive a machine: a few seeded runs, or many random ones with `--hypothesis-profile long`.
 
     The events of a run that fails are shrunk, which leaves less than shrinking its steps would. With a known bug, the
     run that is kept of it comes last, since few bugs show in so few runs.
     """
 
-    def fail(small):
-        file = kept_file(request, ".json")
-        saved_run.save(small, file)
-        told = tell_story(small)
-        story = "\n".join((*describe_violation(told.violation), *story_lines(told, 200)))
-        pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
-
     def run(machine):
-        is_long = request.config.getoption("hypothesis_profile") == "long"
         few = {} if is_long else {"max_examples": 6, "stateful_step_count": 30, "derandomize": True}
         limits = settings(
             deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck), database=None, **few
@@ -87,10 +107,9 @@ def drive(request, mutant):
         except RunViolated as violation:
             found = violation.result
         if found is not None:
-            small = shrink(found.plan, found.violation, 100_000)
-            fail(small) if small else pytest.fail(str(found.violation), pytrace=False)
+            fail_with_run(found)
         if bug and (kept := saved_run.known_run(bug)) and (failure := kept.replay()):
-            fail(failure)
+            fail_with_story(request, failure)
         request.node.user_properties.append((SUPPORTS, True))
 
     return run

@@ -11,6 +11,8 @@ from logproof.specs.guarantees import AREAS, GUARANTEES
 ID = re.compile(r"[A-Z]+-\d+")
 SUPPORTS = "supports its guarantees"
 """The property of a test that has shown something to hold, and not only caught a planted bug."""
+BROKEN = "breaks this guarantee"
+"""The property of a failed test whose violation names a guarantee. Without it, all in the test's id have failed."""
 
 settings.register_profile("long", max_examples=200, stateful_step_count=80)
 
@@ -44,7 +46,8 @@ def summary_lines(reports):
     """A line for each area that has tests among the reports."""
     tests, failed, supported = defaultdict(set), set(), set()
     for report in reports:
-        for name in guarantees_of(report.nodeid):
+        broken = dict(report.user_properties).get(BROKEN)
+        for name in [broken] if broken else guarantees_of(report.nodeid):
             tests[GUARANTEES[name].area].add(report.nodeid)
             if report.failed:
                 failed.add(name)

@@ -8,7 +8,7 @@ from logproof.specs.guarantees import GUARANTEES
 from tests.command_line import logproof
 from tests.guarantees.cases import BY_DEFAULT, CHECKS, checks_of, guarantees_of, is_default
 from tests.guarantees.mutants import find_mutant
-from tests.guarantees.plugin import SUPPORTS, summary_lines
+from tests.guarantees.plugin import BROKEN, SUPPORTS, summary_lines
 
 
 @pytest.mark.parametrize("check", checks_of(None))
@@ -50,6 +50,13 @@ def test_the_summary_counts_what_holds_and_names_the_rest():
     ]
     (line,) = summary_lines(reports)
     assert " ".join(line.split()) == "client algorithms 1 of 3 hold, 3 tests; FAILED: CLI-2; not tried: CLI-3"
+
+
+def test_the_summary_blames_only_the_guarantee_that_a_violation_names():
+    failed = report("CLI-1 CLI-2 a", "failed")
+    failed.user_properties.append((BROKEN, "CLI-3"))
+    (line,) = summary_lines([failed])
+    assert line.endswith("FAILED: CLI-3; not tried: CLI-1 CLI-2")
 
 
 def test_an_unknown_mutant_is_refused_with_near_names():

@@ -7,7 +7,7 @@ partitions are beyond its bounds. From then on it judges each step of a coordina
 
 from __future__ import annotations
 
-from collections.abc import Sequence, Sized
+from collections.abc import Sized
 from functools import partial
 from typing import Final
 
@@ -49,14 +49,12 @@ def active_group(cluster: Cluster, group_id: str) -> Group | None:
 class GroupFollower(GroupObserver):
     """Follows one group. The group must tell `observers`."""
 
-    def __init__(self, settings: Settings, events: Sized, others: Sequence[GroupObserver] = ()) -> None:
-        """Nothing has happened yet. The `others` are told all that the spec is."""
-        self.settings, self.events, self.others = settings, events, others
+    def __init__(self, settings: Settings, events: Sized) -> None:
+        """Nothing has happened yet."""
+        self.settings, self.events = settings, events
         self.journal, self.coordinator_judge = journal_of(settings, events), CoordinatorJudge()
-        self.observers = ObserverList(self, self.journal, *others)
+        self.observers = ObserverList(self, self.journal)
         self.position_observers: dict[int, PositionObserver] = {}
-        self.journal_end: tuple[int, str] | None = None
-        """After how many events the journal has ended, and why."""
 
     def begin(self, system: Deployment) -> None:
         """The cluster and its clients have been created."""
@@ -68,9 +66,9 @@ class GroupFollower(GroupObserver):
 
     def end_journal(self, reason: str) -> None:
         """Follow only the coordinators from now on. The steps that wait for their commit are still judged."""
-        if self.journal_end is None:
-            self.journal_end, self.journal.has_ended = (len(self.events), reason), True
-            self.observers.tell(self, self.coordinator_judge, *self.others)
+        if self.journal.in_part is None:
+            self.journal.in_part = len(self.events), reason
+            self.observers.tell(self, self.coordinator_judge)
 
     def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:
         """A request is about to reach a broker, or (None) has done so."""

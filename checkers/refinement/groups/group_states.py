@@ -36,13 +36,11 @@ class GroupStates(GroupObserver, Journal):
         """The steps of a coordinator since it last appended to the log."""
         self.epochs, self.end_offset, self.epoch = {0: 0}, 0, 0
         """The leader epochs of the committed batches by their end offsets, and both for the last one."""
-        self.has_ended = False
-        """Whether the spec follows only the coordinator from now on, without a journal."""
 
     @property
     def is_readable(self) -> bool:
         """Whether the journal has all that the group has done."""
-        return not self.undecided and not self.has_ended
+        return not self.undecided and self.in_part is None
 
     def step(self, action: str, arguments: tuple[int, ...], *parts: Part) -> list[int]:
         """A step as the journal has it."""

@@ -21,14 +21,9 @@ class ObserverList(GroupObserver):
 
     def tell(self, *observers: GroupObserver) -> None:
         """Tell these from now on, and no others. The first one may call this while it is being told."""
-        self.observers = observers
         for name, listeners in self.listeners.items():
             usual = getattr(GroupObserver, name)
             listeners[:] = [getattr(it, name) for it in observers if getattr(type(it), name) is not usual]
-
-    def dismiss(self, observer: GroupObserver) -> None:
-        """Tell an observer nothing more."""
-        self.tell(*(it for it in self.observers if it is not observer))
 
 
 def tell(listeners: list[Callable[..., None]], *news: Any) -> None:

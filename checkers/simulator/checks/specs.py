@@ -1,44 +1,34 @@
-"""Lets an instance of its compiled spec follow each partition, each group, and the controllers."""
+"""Lets an instance of its compiled spec follow each partition, group, producer and consumer, and the controllers."""
 
 from __future__ import annotations
 
-from collections.abc import Sized
-from functools import partial
-from typing import Final
-
+from logproof.checkers.refinement.clients.consumer_states import ConsumerStates
+from logproof.checkers.refinement.clients.producer_states import ProducerStates
 from logproof.checkers.refinement.cluster_states import PartitionStates
-from logproof.checkers.refinement.groups.classic_oracle import GENERATIONS, INSTANCES, classic_oracle
-from logproof.checkers.refinement.groups.classic_states import ClassicGroupStates
-from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consumer_oracle
-from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates
-from logproof.checkers.refinement.groups.group_states import GroupStates
-from logproof.checkers.refinement.groups.observer_list import ObserverList
+from logproof.checkers.refinement.groups.follower import PARTITIONS, GroupFollower
 from logproof.checkers.refinement.quorum_oracle import NODES, oracle_for
 from logproof.checkers.refinement.quorum_states import QuorumStates
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_judge import Journal, SpecJudge
 from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.checks.convergence import members_of
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.violation import Place, Property
-from logproof.model.client.group_member import GroupMember
-from logproof.model.cluster.cluster import Cluster
+from logproof.model.client.applications import Consumer, Sender
 from logproof.model.cluster.controller_quorum import ControllerQuorum
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.deployment import System
 from logproof.model.events import CONTROLLER, Message
-from logproof.model.group.coordinator.coordinator import Group
-from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import OFFSETS_TOPIC, Request
+from logproof.model.protocol import OFFSETS_TOPIC, GroupRequest, Request, RequestId
 from logproof.model.quorum.events import RefuseFetch
 from logproof.model.quorum.messages import Fetch
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.quorum.observer import Observer as QuorumObserver
 
 ANSWERED = Property("QUO-6", "held_fetches_are_answered", "a deposed controller refuses the fetches that it holds back")
-PARTITIONS_MAX: Final = 16
-"""So many partitions the specs of groups can have."""
+COORDINATOR = Property(
+    "GRP-1", "coordinators_keep_to_the_spec", "each step of a coordinator is one that the spec allows", "service"
+)
 
 
 class PartitionSpecs(Check):
@@ -118,87 +108,93 @@ class QuorumSpec(Check):
 # --------------------------------------------------------------------------------------------------------------- groups
 
 
-def states_of(system: System, group: Settings, events: Sized) -> GroupStates | None:
-    """What tells the spec of each step. None unless the group reads the first few partitions of the cluster."""
-    first = system.cluster.topics[: len(group.topics)]
-    count, members = (
-        sum(topic.partitions for topic in first),
-        [c for c in system.consumers if c.group_id == group.group_id],
-    )
-    has_room = 0 < count <= PARTITIONS_MAX and all((c.group_instance_id or 0) < INSTANCES for c in members)
-    if not has_room or {topic.name for topic in first} != set(group.topics):
-        return None
-    if group.protocol is Protocol.CONSUMER:
-        return ConsumerGroupStates(consumer_oracle(min(group.group_max_size, MEMBERS), count), events)
-    return ClassicGroupStates(classic_oracle(count, is_cooperative=group.protocol is Protocol.COOPERATIVE), events)
-
-
-class GroupFollower(GroupObserver):
-    """Watches a group before its spec does, and dismisses that where it can't follow."""
-
-    def __init__(self, settings: Settings, states: GroupStates) -> None:
-        self.settings, self.states, self.audience = settings, states, ObserverList(self, states)
-
-    def dismiss(self, reason: str) -> None:
-        """Let the spec judge nothing more."""
-        if not self.states.stopped:
-            self.states.stopped = reason
-            self.audience.dismiss(self.states)
-
-    def start(self, consumer: GroupMember) -> None:
-        """A consumer may be about to use another member id."""
-        is_old = len(self.states.step_ends) > 2 * GENERATIONS
-        if consumer.spare_ids[0] >= MEMBERS or is_old:
-            self.dismiss("a group has had more members or generations than the spec")
-
-    def join(self, consumer: GroupMember) -> None:
-        """The same."""
-        self.start(consumer)
-
-    def ask_in_vain(self, _request: Request) -> None:
-        """The specs have no such requests."""
-        self.dismiss("a request about membership has arrived after it was given up")
-
-
 class GroupSpecs(Check):
-    """`classic_group` or `consumer_group` for each group."""
+    """`classic_group` or `consumer_group` for each group, also for that of the processors of transactions."""
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        found = ((group, states_of(run.system, group, run.events)) for group in run.system.cluster.groups)
-        self.groups = {group.group_id: GroupFollower(group, states) for group, states in found if states is not None}
+        self.groups = {it.group_id: GroupFollower(it, run.events) for it in run.system.cluster.all_groups}
+        self.shown: GroupFollower | None = None
+        """The group without a journal whose request is being handled."""
+        self.partitions: list[str] = []
         run.ledger.on_commit.append(self.commit_first)
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and bool(run.system.cluster.all_groups)
 
     def begin(self) -> None:
         """See `Check`."""
         for name, group in self.groups.items():
-            group.states.consumers_now = partial(members_of, self.run.deployment, group.settings)
-            group.states.group_now = partial(active_group, self.run.cluster, name)
-            self.judges.append(SpecJudge("group", group.states, 1, Place(group=name)))
-            self.judges[-1].ids = {"partition": list(map(str, self.run.ledger.places.values()))}
+            group.begin(self.run.deployment)
+            self.judges.append(SpecJudge("group", group.journal, 1, Place(group=name)))
+            self.judges[-1].ids = {"partition": self.partitions}
 
     def observe_group(self, group_id: str) -> GroupObserver:
         """The journal of a group."""
-        return self.groups[group_id].audience if group_id in self.groups else GroupObserver()
+        return self.groups[group_id].observers if group_id in self.groups else GroupObserver()
 
     def create_partition(self, partition: Partition) -> None:
-        """The specs of groups have fixed partitions, and a log that stays."""
-        for group in self.groups.values() if self.run.ledger.is_running else ():
-            if partition.state.topic.name in (*group.settings.topics, OFFSETS_TOPIC):
-                group.dismiss("the topics of a group have changed")
+        """A journal has room for some partitions."""
+        self.partitions.append(str(self.run.ledger.places[partition.id]))
+        for group in self.groups.values() if partition.id >= PARTITIONS else ():
+            if partition.state.topic.name in group.settings.topics:
+                group.end_journal("a group reads more partitions than a journal can have")
 
     def delete_partition(self, partition: Partition) -> None:
-        """The same."""
-        self.create_partition(partition)
+        """Groups may lose their log."""
+        for group in self.groups.values() if partition.state.topic.name == OFFSETS_TOPIC else ():
+            group.end_journal("the log of a group was deleted, or had an unclean election")
+            group.journal.undecided.clear()
+
+    def elect_uncleanly(self, partition: Partition) -> None:
+        """Groups may lose the end of their log."""
+        self.delete_partition(partition)
 
     def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
         """Tell groups what counts of their own records."""
         for name, group in self.groups.items() if partition.state.topic.name == OFFSETS_TOPIC else ():
             if partition is self.run.cluster.offsets_partition(name):
-                group.audience.commit(batch.header.leader_epoch, batch.header.next_offset)
+                group.journal.commit(batch.header.leader_epoch, batch.header.next_offset)
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Show a request to the spec of a group that has no journal any more."""
+        del request_id, now
+        if isinstance(request, GroupRequest) and (group := self.groups.get(request.group_id)) and group.journal.in_part:
+            self.shown = group
+            group.show(self.run.cluster, broker, request)
+
+    def finish_request(self, broker: int, request_id: RequestId) -> None:
+        """That spec has judged the steps of the request, and those of timers before it."""
+        del request_id
+        if (group := self.shown) is not None:
+            self.shown = None
+            group.show(self.run.cluster, broker, None)
+            for problem in group.coordinator_judge.wrong[:1]:
+                place = Place(group=group.settings.group_id, member=f"broker {broker}")
+                self.run.report(COORDINATOR.violated(problem, place))
 
 
-def active_group(cluster: Cluster, group_id: str) -> Group | None:
-    """A group as the coordinator knows it that can commit something."""
-    coordinator = cluster.active_coordinator(group_id)
-    return None if coordinator is None else coordinator.groups[group_id].group
+# -------------------------------------------------------------------------------------------------------------- clients
+
+
+class ClientSpecs(Check):
+    """`specs.clients.producer` for each idempotent producer, and `specs.clients.consumer` for each consumer.
+
+    It must begin before `GroupSpecs`.
+    """
+
+    def begin(self) -> None:
+        """See `Check`."""
+        run = self.run
+        for number, client in run.deployment.clients.items():
+            states: Journal
+            if isinstance(client, Sender) and client.producer.settings.enable_idempotence:
+                system, states = "producer", ProducerStates(client.producer, run.events)
+            elif isinstance(client, Consumer):
+                system = "consumer"
+                client.fetcher.observer = states = ConsumerStates(run.events)
+            else:
+                continue
+            self.judges.append(SpecJudge(system, states, place=Place(member=run.name_of(number))))

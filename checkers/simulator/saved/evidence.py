@@ -18,8 +18,9 @@ from logproof.checkers.counterexample.validation import TraceBuilder
 from logproof.checkers.files.json_input import Node
 from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.refinement import quorum_oracle
+from logproof.checkers.refinement.clients import consumer_states, producer_states
 from logproof.checkers.refinement.cluster_states import bounds_of
-from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle
+from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower
 from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED
 from logproof.checkers.refinement.spec_judge import FOUND, SpecJudge
@@ -30,8 +31,8 @@ from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_
 from logproof.checkers.verdict import Trace, TraceStep, UserError, Violated
 from logproof.checkers.violation import Violation
 from logproof.model.cluster.settings import Settings
-from logproof.specs.groups.classic import protocol as classic_group
-from logproof.specs.groups.consumer import protocol as consumer_group
+from logproof.specs.clients import consumer, producer
+from logproof.specs.groups import changing_topics
 from logproof.specs.kraft_replication import whole_protocol
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.instance import FIXED, Instance, Step, variants
@@ -50,7 +51,7 @@ class Subject(NamedTuple):
 LARGEST_CLUSTER: Final = Settings(replica_fetch_wait_max_ms=1, fetch_size=FETCH_SIZE_MAX)
 OF_GROUPS: Final = {
     "members": consumer_oracle.MEMBERS, "max_size": consumer_oracle.MEMBERS, "instances": consumer_oracle.INSTANCES,
-    "partitions": 16, "max_disturbances": 1_000_000,
+    "partitions": follower.PARTITIONS, "max_disturbances": 1_000_000,
 }  # fmt: skip
 SUBJECTS: Final[Mapping[str, Subject]] = {
     subject.spec.name: subject
@@ -60,9 +61,11 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
             tuple(whole_protocol.HISTORY),
             bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
         ),
-        Subject(quorum.SPEC, (), quorum_oracle.BOUNDS),
-        Subject(classic_group.SPEC, ("disturbances",), OF_GROUPS | {"max_generation": classic_oracle.GENERATIONS}),
-        Subject(consumer_group.SPEC, ("disturbances",), OF_GROUPS | {"max_epoch": consumer_oracle.EPOCHS}),
+        Subject(quorum.SPEC, (), quorum_oracle.bounds_of()),
+        Subject(producer.SPEC, (), {"partitions": producer_states.PARTITIONS}),
+        Subject(consumer.SPEC, (), {"positions": consumer_states.POSITIONS}),
+        Subject(changing_topics.CLASSIC, ("disturbances",), OF_GROUPS | {"max_generation": classic_oracle.GENERATIONS}),
+        Subject(changing_topics.CONSUMER, ("disturbances",), OF_GROUPS | {"max_epoch": consumer_oracle.EPOCHS}),
     )
 }
 

@@ -30,6 +30,7 @@ JUDGES = {
     "convergence": "it never recovers",
     "time": "a time limit",
     "rule": "a rule",
+    "service": "a rule",
 }
 HEADINGS = ("bug", "published as", "found by", "runs", "events", "what is wrong")
 WIDTHS = max(map(len, PARTS)), 22, max(map(len, JUDGES.values())), 4, 6, 40

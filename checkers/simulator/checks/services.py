@@ -1,0 +1,87 @@
+"""Lets the rules of `refinement.services` judge each request and response of the brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from logproof.checkers.refinement.cluster_states import PartitionStates
+from logproof.checkers.refinement.services.logs import Logs
+from logproof.checkers.refinement.services.rules import ServiceRules
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import NOWHERE, Property
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import Request, RequestId, Response
+
+
+class Services(Check):
+    """It reads the logs as `PartitionSpecs` has judged them, and must come after that."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.logs = Logs()
+        self.rules = ServiceRules(self.logs, self.complain)
+        self.where: tuple[int | None, int | None] = None, None
+        """The node and the partition that are being judged."""
+
+    def complain(self, guarantee: str, rule: str, problem: str) -> None:
+        """The name of a rule says what is expected."""
+        run, (node, partition) = self.run, self.where
+        place = NOWHERE if partition is None else run.ledger.places[partition]
+        place = replace(place, member=None if node is None else run.name_of(node))
+        run.report(Property(guarantee, rule, rule.replace("_", " "), "service").violated(problem, place))
+
+    def begin(self) -> None:
+        """See `Check`."""
+        self.logs.cluster = self.run.cluster
+        self.rules.topics.start()
+        for partition in self.run.cluster.partitions.values():
+            self.create_partition(partition)
+
+    def create_partition(self, partition: Partition) -> None:
+        """Note the journal of a partition."""
+        if self.run.ledger.is_running:
+            self.where = None, partition.id
+            self.rules.topics.create_partition(partition)
+            if isinstance(partition.observer, PartitionStates):
+                self.logs.journals[partition.id] = partition.observer
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Judge a batch."""
+        self.where = None, partition.id
+        self.rules.append(partition, batch)
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Note outcomes of transactions, and markers."""
+        self.rules.transactions.commit(partition, batch)
+
+    def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
+        """Judge retention and compaction."""
+        self.where = replica.number, replica.partition
+        self.rules.records.clean(replica, before, now)
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Judge the memory of a coordinator."""
+        self.where = broker, None
+        self.rules.receive_request(broker, request_id, request, now)
+
+    def finish_request(self, broker: int, request_id: RequestId) -> None:
+        """Judge what a coordinator has written."""
+        del request_id
+        self.where = broker, None
+        self.rules.finish_request()
+
+    def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
+        """Judge a response."""
+        self.where = broker, None
+        self.rules.send_response(broker, request_id, response)
+
+    def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
+        """A controller is judged whenever it checks the sessions."""
+        del epoch, now
+        if broker is None:
+            self.where = None, None
+            self.rules.topics.check_controller(controller)

@@ -1,0 +1,58 @@
+"""Seeded runs of every profile, with all checks. A failure counts against the guarantee that its violation names.
+
+pytest tests/guarantees/test_runs.py
+pytest tests/guarantees/test_runs.py --hypothesis-profile long    # twenty times as many, from fresh seeds
+"""
+
+import pytest
+from hypothesis import Phase, given, settings
+from hypothesis import strategies as st
+
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import simulate
+from tests.guarantees.plugin import SUPPORTS
+
+OF_BROKERS = "REP-1 REP-2 REP-3 REP-4 REP-5 REP-6 REP-7 REP-8"
+PROFILES = {
+    "replication": (12, OF_BROKERS),
+    "controllers": (12, "QUO-1 QUO-2 QUO-3 QUO-4 QUO-5 QUO-6"),
+    "cluster": (48, f"{OF_BROKERS} LOG-1 LOG-6 LOG-7 LOG-9 OFF-4 TXN-1"),
+    "groups": (40, "GRP-1 GRP-2 GRP-3 GRP-4 OFF-1 OFF-2 OFF-3"),
+    "transactions": (14, "TXN-1 TXN-2 TXN-3 TXN-4 TXN-5"),
+    "share_groups": (14, "GRP-6"),
+}
+"""How many runs each has, and the guarantees that its checks decide."""
+RUNS_OF_A_TEST, LONGER = 2, 20
+FOLLOWED_SHARE_MIN = 0.95
+CASES = [
+    pytest.param(profile, first, id=f"{guarantees} {profile} {first}")
+    for profile, (runs, guarantees) in PROFILES.items()
+    for first in range(0, runs, RUNS_OF_A_TEST)
+]
+
+
+def fresh_seeds():
+    """Others with each call, unless `--hypothesis-seed` is given."""
+    seeds = []
+
+    @settings(max_examples=LONGER * RUNS_OF_A_TEST, phases=[Phase.generate], database=None)
+    @given(st.binary(min_size=4, max_size=4))
+    def draw(seed):
+        seeds.append(int.from_bytes(seed))
+
+    draw()
+    return seeds
+
+
+@pytest.mark.parametrize(("profile", "first"), CASES)
+def test_seeded_runs(profile, first, request, is_long, fail_with_run):
+    seeds = fresh_seeds() if is_long else range(first, first + RUNS_OF_A_TEST)
+    followed = watched = 0
+    for seed in seeds:
+        print(f"to repeat, in Python: simulate({seed}, RunOptions({profile!r}))")
+        result = simulate(seed, RunOptions(profile)).result
+        if result.violation is not None:
+            fail_with_run(result)
+        followed, watched = followed + result.followed, watched + result.watched
+    assert followed >= FOLLOWED_SHARE_MIN * watched
+    request.node.user_properties.append((SUPPORTS, True))
