@@ -45,6 +45,10 @@ class NotExamined:
     rule: str = ""
     """Why the part can't matter. This comes from outside what is examined: a format, an option, an injected fault."""
 
+    def __str__(self) -> str:
+        """The reason, after the part unless it is a whole sentence."""
+        return self.reason if self.reason[:1].isupper() and self.reason.endswith(".") else f"{self.what}: {self.reason}"
+
 
 @dataclass(frozen=True, slots=True)
 class Scope:

@@ -144,6 +144,7 @@ MOVED: Final[Mapping[str, str]] = {
     "checkers.history.columns": "checkers.history.builder",
     "checkers.history.findings.severity": "checkers.history.severity",
     "checkers.history.formats.detect": "checkers.history.detect",
+    "checkers.history.stated_rules": "checkers.evidence.history_rules",
     "checkers.refinement.steps": "checkers.counterexample.refinement",
     "reports.api": "api",
     "reports.cli.history_verdict": "reports.history_verdict",

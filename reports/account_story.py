@@ -5,13 +5,15 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import cast
 
 from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.accounting.pipelines import Throughput
 from logproof.checkers.history.accounting.table import Balance
 from logproof.checkers.history.check_history import CheckResult
 from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.labels import format_name
+from logproof.checkers.history.history import Json
+from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.quantity import quantity
 
 ROWS_MAX, JUMPS_MAX = 12, 3
@@ -74,10 +76,34 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
     yield from map(tell_jump, account.jumps[: None if everything else JUMPS_MAX])
     if not everything and len(account.jumps) > JUMPS_MAX:
         yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--all shows them)."
+    yield from _tell_repeats(account, None if everything else 1)
     if account.unknown_sends:
         yield f"There {_are(account.unknown_sends, 'send')} with an unknown outcome."
     yield from _tell_unacknowledged(account.balances)
     yield from account.notes
+
+
+def _tell_repeats(account: Account, shown: int | None) -> Iterator[str]:
+    """Yield where groups went back, and which payloads are there twice."""
+    option = "To fail on that, use --fail-on order,"
+    for each in account.rewinds[:shown]:
+        where = f"index {each['reader']}" if isinstance(each["reader"], int) else each["reader"]
+        name = str(each["group"]).strip("()") if str(each["group"]).startswith("(") else f"group {each['group']}"
+        yield (
+            f"The {name} had committed {each['committed']} of {format_name(each['key'])}, and went on at "
+            f"{each['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {option}offset_rewind."
+        )
+    for each in account.repeated_payloads[:shown]:
+        pairs = zip(cast("list[Json]", each["keys"])[:3], cast("list[int]", each["offsets"]), strict=False)
+        places = ", ".join(f"{offset} of {format_name(key)}" for key, offset in pairs)
+        yield (
+            f"The payload {format_value(each['value'])} is at {each['count']:,} offsets ({places})"
+            f"{_and_more(len(account.repeated_payloads), shown)}. {option}repeated_payload."
+        )
+
+
+def _and_more(count: int, shown: int | None) -> str:
+    return f"; there {_are(count - shown, 'more such case')}" if shown is not None and count > shown else ""
 
 
 def _are(count: int, noun: str) -> str:

@@ -1,4 +1,4 @@
-"""Records Apache Kafka for each rule of `checkers.history.stated_rules`: once as it should be, and once as a control.
+"""Records Apache Kafka for each rule of `checkers.evidence.history_rules`: once as it should be, and once as a control.
 
     python -m logproof.systems.rule_recordings FOLDER
 

@@ -1,4 +1,4 @@
-"""The rules of `checkers.history.stated_rules` as evidence: Apache Kafka 4.4.0 keeps each, and its control breaks it.
+"""The rules of `checkers.evidence.history_rules` as evidence: Apache Kafka 4.4.0 keeps each, and its control breaks it.
 
 The histories are in `recorded/rules/`. `systems.rule_recordings` has recorded them, and says how each control differs.
 """
@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
+from logproof.checkers.evidence import history_rules as rules
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.histories import FOLDER
-from logproof.checkers.history import stated_rules as rules
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.history import History
 from logproof.checkers.quantity import quantity

@@ -11,12 +11,13 @@ verdict is also never "holds" if no operation succeeded, because then no client 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.history.accounting.account import Account, account_for
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
 from logproof.checkers.history.anomalies.analysis import Analysis, analyse
@@ -31,8 +32,9 @@ from logproof.checkers.history.coverage import (
     find_uncovered_operations,
     unify_register_operations,
 )
+from logproof.checkers.history.final_reads import FinalReads, final_reads
 from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.history import NONE, WITHOUT_RESULT, EventType, History, Json, Kind
 from logproof.checkers.history.initial_values import allow_any_initial_value, find_initial_value, set_initial_value
 from logproof.checkers.history.linearizability.all_cores import Cores, find_cores
 from logproof.checkers.history.linearizability.calls import calls_of
@@ -45,7 +47,8 @@ from logproof.checkers.history.restarts import separate_restarts
 from logproof.checkers.history.settings import Isolation, Settings
 from logproof.checkers.history.topics import TOPIC_FUNCTIONS
 from logproof.checkers.history.window import without_the_past
-from logproof.checkers.verdict import UserError, VerdictName, worst
+from logproof.checkers.quantity import quantity
+from logproof.checkers.verdict import UserError, VerdictName
 from logproof.specs.language.instance import Instance
 
 LOG, OFFSETS = "log", "offsets"
@@ -79,6 +82,10 @@ TELLING = frozenset(Kind) - {
 """The kinds of micro-operations whose results can show what became of others. The rest only write or prepare."""
 LOG_FUNCTIONS = {"send", "poll", "txn", "assign", "subscribe", *TOPIC_FUNCTIONS}
 """The functions that belong to the model of logs even if they have no micro-operations."""
+OF_MISSING_RECORDS = frozenset(
+    ("lost_write", "unseen", "missed_by_group", "passed_over", "poll_skip", "int_poll_skip", "torn_transaction")
+)
+"""The anomalies that rest on a record that no poll has returned."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,14 +143,21 @@ class CheckResult:
     suggested_options: tuple[tuple[str, ...], ...] = ()
     """Options of `logproof check`, such as ("--partial",), with each of which the verdict would not be violated."""
     has_one_order: bool = True
-    """False for several files and for the output of tools. Then linearizability is not checked, and does not count."""
+    """False for several files and for the output of tools. Then `others` has all results of linearizability."""
     analysis: Analysis | None = field(default=None, repr=False, compare=False)
     """The analysis of the logs of one history, as far as it was checked."""
+    final_reads: FinalReads | None = None
+    """Those of a counter."""
+    examined: tuple[Examined, ...] = ()
+    not_examined: tuple[NotExamined, ...] = ()
+    """What `scope` has beside the limits of the account and of linearizability."""
+    families: tuple[CheckResult, ...] = field(default=(), repr=False)
+    """The results for files that have no topic in common, if there are such."""
 
     @property
     def linearizabilities(self) -> tuple[Linearizability, ...]:
         """The linearizability results of all models."""
-        return (self.linearizability, *self.others) if self.has_one_order else ()
+        return (self.linearizability, *self.others) if self.has_one_order else self.others
 
     @property
     def forbidden(self) -> tuple[str, ...]:
@@ -152,22 +166,34 @@ class CheckResult:
 
     @property
     def verdict(self) -> VerdictName:
-        """Violated if anything is violated; otherwise unknown if anything is unknown; otherwise holds."""
-        verdicts = [result.verdict for result in self.linearizabilities]
-        if self.forbidden or self.violations:
-            verdicts.append("violated")
-        if self.is_doubtful:
-            verdicts.append("unknown")
-        return worst(verdicts)
+        """Violated if anything is violated; otherwise unknown unless all that can matter was examined."""
+        is_violated = (
+            self.forbidden or self.violations or any(it.verdict == "violated" for it in self.linearizabilities)
+        )
+        has_wrong_reads = self.final_reads is not None and self.final_reads.wrong
+        return Conclusion(self.scope_of_verdict, bool(is_violated or has_wrong_reads)).verdict
 
     @property
     def is_doubtful(self) -> bool:
         """Whether something prevents the verdict "holds" although it is no violation: also beside a violation."""
-        unknown = any(
-            "unknown" in (result.verdict, *(partition.verdict for partition in result.partitions))
+        return not self.scope_of_verdict.is_complete
+
+    @property
+    def scope(self) -> Scope:
+        """What was examined, and what was not."""
+        return self.scope_of_verdict + Scope((), self.account.excused if self.account else ())
+
+    @property
+    def scope_of_verdict(self) -> Scope:
+        """The scope without what the options excuse, which takes time to count."""
+        if self.families:
+            return sum((each.scope_of_verdict for each in self.families), Scope())
+        undecided = (
+            NotExamined(f"the linearizability of the model {result.model}", result.reason or "it is not decided")
             for result in self.linearizabilities
+            if "unknown" in (result.verdict, *(partition.verdict for partition in result.partitions))
         )
-        return unknown or bool(self.uncovered.counts or self.silent_models or (self.account and self.account.doubts))
+        return Scope(self.examined, (*self.not_examined, *undecided, *(self.account.unread if self.account else ())))
 
 
 def check_history(history: History, options: CheckOptions) -> CheckResult:
@@ -202,7 +228,30 @@ def check_history(history: History, options: CheckOptions) -> CheckResult:
             str(each) for each in models if isinstance(each, str) and not tells_something(history, each)
         ),
     )
+    examined = Examined(len(covered_history), "event", f"of {history.source}")
+    found = replace(
+        found,
+        final_reads=final_reads(isolated) if "counter" in models else None,
+        examined=(examined,),
+        not_examined=(*history.unread, *unchecked_operations(found, options.ignored)),
+    )
     return found if analysis is None else with_anomalies(found, analysis)
+
+
+def unchecked_operations(found: CheckResult, ignored: Sequence[str]) -> Iterator[NotExamined]:
+    """The operations that no model covers, and the models of which no operation shows anything."""
+    if found.uncovered.counts:
+        yield NotExamined(*found.uncovered.explanation())
+    for name, count in found.uncovered_functions.items():
+        if name not in found.uncovered.counts:
+            rule = "--ignore names it" if name in ignored else "such operations don't change what the others return"
+            yield NotExamined(f"{name} ({count:,})", "no selected model covers this function", rule)
+    for model in found.silent_models:
+        why = f"No operation of the model {model} succeeded that could show a fault, such as a read or a poll."
+        yield NotExamined(f"the model {model}", f"{why} So the history says nothing about that model.")
+    if count := found.linearizability.sends_without_offset:
+        what = f"the real-time order of {quantity(count, 'acknowledged send')}"
+        yield NotExamined(what, "no operation reveals the offset", "a send without an offset has no place in the log")
 
 
 def check_models(
@@ -262,7 +311,21 @@ def with_anomalies(found: CheckResult, analysis: Analysis) -> CheckResult:
         if name in allowed and not gravest_polls(analysis, skips=skips)[1]:
             del allowed[name]
     anomalies = {**anomalies_in(analysis), **account.anomalies}
-    return replace(found, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
+    found = replace(found, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
+    blind = sum(WITHOUT_RESULT in fields for fields in analysis.history.fields.values())
+    return with_polls_without_result(found, blind) if blind else found
+
+
+def with_polls_without_result(found: CheckResult, count: int) -> CheckResult:
+    """The result, given that some polls may have returned whatever seems to be missing."""
+    missing = [name for name in found.forbidden if name in OF_MISSING_RECORDS]
+    unread = NotExamined(
+        quantity(count, "poll"),
+        "the history has no result for them; Maelstrom has it in history.txt, so give the directory of the test",
+        "" if missing else "the other polls leave no message unexplained",
+    )
+    allowed = {**found.allowed, **dict.fromkeys(missing, "with polls without a result: they may have returned these")}
+    return replace(found, allowed=allowed, not_examined=(*found.not_examined, unread))
 
 
 def has_only_stale_ends(history: History, result: Linearizability) -> bool:

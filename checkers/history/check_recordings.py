@@ -1,21 +1,23 @@
 """Checks what the user has: one history, or several files of any formats, with options for what they don't say.
 
-One history has an order of all its events, and gets every check. Between files there is no order, since their clocks
-may differ. So they get the accounting, and each history among them the checks that a part of a history can fail.
+Files that share no topic are checked apart. One history has an order of all its events, and gets every check. Between
+files there is no order, since their clocks may differ. So related files get the accounting, and each history among them
+the checks that a part of a history can fail.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
 
+from logproof.checkers.conclusion import Examined, NotExamined
 from logproof.checkers.history.accounting.account import FINDERS, account_for, fates_of
 from logproof.checkers.history.accounting.evidence import describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
-from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, digest
+from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
 from logproof.checkers.history.check_history import (
@@ -25,14 +27,22 @@ from logproof.checkers.history.check_history import (
     CheckResult,
     applicable_models,
     check_history,
+    with_polls_without_result,
 )
 from logproof.checkers.history.findings.failure_rule import FailureRule, judge
-from logproof.checkers.history.grouping import Evidence, chain_findings
-from logproof.checkers.history.history import NONE, History, Kind
+from logproof.checkers.history.history import NONE, WITHOUT_RESULT, History, Json, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.message_ids import OFFSET, identify_by_field
 from logproof.checkers.history.recordings import Recordings
+from logproof.checkers.history.related_files import (
+    TOOLS,
+    families_of,
+    join_anomalies,
+    join_results,
+    names_in,
+    settings_for,
+)
 from logproof.checkers.history.restarts import restarts
 from logproof.checkers.history.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
@@ -47,7 +57,7 @@ EXCUSABLE = frozenset(
     )
 )
 """The findings that another option can take away."""
-OF_ALL_FILES = frozenset(FINDERS) - {"nonmonotonic_poll"}
+OF_ALL_FILES = frozenset(FINDERS) - {"nonmonotonic_poll", "nonmonotonic_send", "divergent_leaders", "sequence_repeated"}
 """The findings for which the accounting alone is asked if there are several files."""
 CONFLICTS_MIN = 10
 """If a file differs from the others at this many offsets and agrees at none, it writes payloads in another way."""
@@ -69,38 +79,91 @@ class Request:
 
 def check_recordings(recordings: Recordings | History, request: Request) -> tuple[History | None, CheckResult]:
     """The result, and the history if there is just one that was checked as a whole. Raises UserError."""
-    histories = {0: recordings} if isinstance(recordings, History) else dict(recordings.histories())
-    tools = [] if isinstance(recordings, History) else recordings.tool_files()
-    levels = {isolation_of(history) for history in histories.values()} | ({"read_uncommitted"} if tools else set())
+    if isinstance(recordings, History):
+        return _check_family({0: recordings}, LedgerBuilder([recordings.source]), request)
+    histories, tools, settings = dict(recordings.histories()), recordings.tool_files(), request.options.settings
+    names, builder = [file.name for file in recordings.files], None
+    if len(names) > 1 or tools:
+        _require_logs(histories.values(), request.options)
+    topics = {number: names_in(history) for number, history in histories.items()}
+    if tools:
+        builder = _read_tools(recordings, histories.values(), request)
+        logs = [builder.logs[log] for log in builder.used_logs]
+        topics[TOOLS] = frozenset(name for log in logs for name in (log.topic, str(log.name)))
+    results = []
+    for family in families_of(topics, settings):
+        foreign = frozenset[str]().union(*topics.values()) - family.names
+        own = replace(request, options=replace(request.options, settings=settings_for(settings, foreign)))
+        members = {number: history for number, history in histories.items() if number in family.files}
+        is_mixed = builder is not None and TOOLS in family.files
+        results.append(_check_family(members, builder if builder and is_mixed else LedgerBuilder(names), own))
+    return results[0] if len(results) == 1 else (None, join_results([found for _, found in results]))
+
+
+def _require_logs(histories: Iterable[History], options: CheckOptions) -> None:
+    """Raise UserError for what needs the order of all events in one history."""
+    if options.level is not None or options.model not in (None, LOG):
+        raise UserError("--level and --model need the order of all events: give one history, and no --recreated")
+    for history in histories if options.model is None else ():
+        if others := [model for model in applicable_models(history) if model not in (LOG, OFFSETS)]:
+            raise UserError(
+                f"{history.source}: has operations of the model {others[0]}, which need a file of their own"
+            )
+
+
+def _read_tools(recordings: Recordings, histories: Collection[History], request: Request) -> LedgerBuilder:
+    """A builder with the files of all tools. Those that name no topic get that of the other files."""
+    builder, is_partial = LedgerBuilder([file.name for file in recordings.files]), request.partial is not False
+    for history, used in zip(histories, map(names_in, histories), strict=True):
+        for name in (name for name in history.keys.names if str(name) in used):
+            builder.log(Log(name, topic_of(name)))
+    has_console = any(file.format == "console-consumer" for file in recordings.files) and len(recordings.files) > 1
+    builder.strips_line_ends = has_console
+    options = FileOptions(
+        recordings.bytes_max,
+        id=request.options.settings.id,
+        is_partial=is_partial,
+        with_keys=not is_partial or has_console,
+        strips_line_ends=has_console,
+        has_same_isolation=request.isolation is not None,
+        is_canonical=bool(histories) or recordings.has_structured_values(),
+    )
+    recordings.read_tools(builder, options)
+    return builder
+
+
+def _check_family(
+    histories: Mapping[int, History], builder: LedgerBuilder, request: Request
+) -> tuple[History | None, CheckResult]:
+    """Check some histories together with the files of tools that a builder has, if any."""
+    has_tools, levels = bool(builder.clients), {isolation_of(history) for history in histories.values()}
     settings = replace(
         request.options.settings,
         subscribed=any(map(subscribes, histories.values())),
-        partial=bool(tools) if request.partial is None else request.partial,
-        isolation=request.isolation or ("read_uncommitted" if "read_uncommitted" in levels else "read_committed"),
+        partial=has_tools if request.partial is None else request.partial,
+        isolation=request.isolation or ("read_uncommitted" if levels == {"read_uncommitted"} else "read_committed"),
     )
-    if len(histories) == 1 and not tools and not settings.recreated:
-        return histories[0], _suggest(
-            lambda each: check_history(histories[0], replace(request.options, settings=each)), settings, request.rule
+    if len(histories) == 1 and not has_tools and not settings.recreated:
+        (history,) = histories.values()
+        return history, _suggest(
+            lambda each: check_history(history, replace(request.options, settings=each)), settings, request.rule
         )
-    if request.options.level is not None or request.options.model not in (None, LOG):
-        raise UserError("--level and --model need the order of all events: give one history, and no --recreated")
+    _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
-    settings = replace(settings, recreated=tuple(dict.fromkeys((*settings.recreated, *recreated))))
-    parts = [_check_part(history, replace(request.options, settings=settings)) for history in histories.values()]
-    builder = LedgerBuilder(
-        [recordings.source] if isinstance(recordings, History) else [file.name for file in recordings.files]
-    )
+    settings, parts = replace(settings, recreated=tuple(dict.fromkeys((*settings.recreated, *recreated)))), []
+
+    def digest_of(value: Json) -> int:
+        text = text_of(canonical(value))
+        return UNKNOWN if settings.id == OFFSET else digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
+
     for number, history in histories.items():
-        own = ledger_of(identify_by_field(history, settings), settings)
-        builder.add_ledger(number, own, lambda value: UNKNOWN if settings.id == OFFSET else digest(canonical(value)))
-    if isinstance(recordings, Recordings):
-        is_canonical = bool(histories) or recordings.has_structured_values()
-        common = FileOptions(
-            recordings.bytes_max, id=settings.id, with_keys=not settings.partial, is_canonical=is_canonical
-        )
-        recordings.read_tools(builder, replace(common, has_same_isolation=request.isolation is not None))
-    ledger = builder.build(lambda log: any(map(log.is_named, settings.compacted)))
-    fates = fates_of(ledger, settings)
+        own = replace(settings, isolation=request.isolation or isolation_of(history))
+        parts.append(_check_part(history, replace(request.options, settings=own)))
+        ledger = ledger_of(identify_by_field(history, settings), own)
+        if own.isolation != settings.isolation:
+            ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
+        builder.add_ledger(number, ledger, digest_of)
+    fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
     _require_comparable_payloads(fates)
     return None, _suggest(lambda each: _check_ledger(Fates(fates.ledger, each, fates), parts), settings, request.rule)
 
@@ -134,11 +197,8 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     return replace(found, suggested_options=tuple(options))
 
 
-def _check_part(history: History, options: CheckOptions) -> tuple[str, CheckResult]:
-    """Check one of several histories by itself. Raises UserError if it is about anything but logs."""
-    others = [model for model in applicable_models(history) if model not in (LOG, OFFSETS)]
-    if others and options.model is None:
-        raise UserError(f"{history.source}: has operations of the model {others[0]}, which need a file of their own")
+def _check_part(history: History, options: CheckOptions) -> CheckResult:
+    """Check one of several histories by itself."""
     settings = options.settings
     is_recreated = np.array(
         [bool({topic_of(name), str(name)} & {*settings.recreated}) for name in history.keys.names] + [False]
@@ -160,55 +220,55 @@ def _check_part(history: History, options: CheckOptions) -> tuple[str, CheckResu
         pipelines=(),
         promise=Settings().promise,
     )
-    return history.source, check_history(rest, replace(options, model=None if not others else LOG, settings=own))
+    has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
+    return check_history(rest, replace(options, model=LOG if has_others else None, settings=own))
 
 
-def _check_ledger(fates: Fates, parts: Sequence[tuple[str, CheckResult]]) -> CheckResult:
+def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
+    """The findings of the accounting, and those that each history has by itself."""
     ledger, settings, account = fates.ledger, fates.settings, account_for(fates)
-    anomalies, allowed = dict(account.anomalies), allowed_anomalies(settings)
+    allowed = allowed_anomalies(settings)
     for name in ("poll_skip", "nonmonotonic_poll"):
         allowed.pop(name, None)
-    for name, evidence, reason in _anomalies_of_parts(parts):
-        if reason is None or name not in anomalies:
-            anomalies[name] = evidence
-            allowed |= {} if reason is None else {name: reason}
-    doubts = [
-        f"{source}: no model has the function {function}, which may have changed the results of others. If it changes "
-        f"nothing, use --ignore {function}."
-        for source, found in parts
-        for function in found.uncovered.counts
-    ]
-    if not len(ledger.deliveries):
-        doubts.append("No file has a message that was read, so the files don't show what became of any.")
-    return CheckResult(
+    is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
+    unread = [each for part in parts for each in part.not_examined if not each.what.startswith("the model ")]
+    if not is_read:
+        why = "No file has a message that was read, so the files don't show what became of any."
+        unread.append(NotExamined("what became of the messages", why))
+    if parts:
+        rule = "no verdict rests on them"
+        unread.append(NotExamined("the order of events in different files", "their clocks may differ", rule))
+    found = CheckResult(
         model=LOG,
         operations=len(ledger.sends) + len(ledger.deliveries),
         settings=settings,
-        anomalies=anomalies,
+        anomalies=account.anomalies,
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, 0, ()),
-        account=replace(account, doubts=(*account.doubts, *doubts)),
+        account=account,
         has_one_order=False,
+        examined=(
+            Examined(len(account.sources), "file"),
+            Examined(account.acknowledged, "acknowledged message"),
+            Examined(
+                int(np.count_nonzero(ledger.deliveries.status != Status.POSITION)), "delivery", plural="deliveries"
+            ),
+            Examined(len(ledger.batches), "header", "of batches"),
+        ),
+        not_examined=tuple(unread),
     )
-
-
-def _anomalies_of_parts(
-    parts: Sequence[tuple[str, CheckResult]],
-) -> Iterator[tuple[str, Sequence[Evidence], str | None]]:
-    """Yield what the histories show by themselves, with the reason if all that is found of a name is allowed."""
-    names = dict.fromkeys(name for _, found in parts for name in found.anomalies if name not in OF_ALL_FILES)
-    for name in names:
-        having = [(source, found) for source, found in parts if name in found.anomalies]
-        chosen = [each for each in having if name not in each[1].allowed] or having
-        lists = [
-            (np.arange(len(found.anomalies[name])), _with_file(source, found.anomalies[name]))
-            for source, found in chosen
-        ]
-        yield name, chain_findings(lists), chosen[0][1].allowed.get(name)
-
-
-def _with_file(source: str, evidence: Sequence[Evidence]) -> Callable[[int], Evidence]:
-    return lambda row: {"file": source, **evidence[row]}
+    own = [
+        replace(part, anomalies={name: it for name, it in part.anomalies.items() if name not in OF_ALL_FILES})
+        for part in parts
+    ]
+    anomalies, reasons = join_anomalies([found, *own])
+    found = replace(
+        found, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
+    )
+    blind = sum(
+        WITHOUT_RESULT in fields for part in parts if part.analysis for fields in part.analysis.history.fields.values()
+    )
+    return with_polls_without_result(found, blind) if blind else found
 
 
 def _require_comparable_payloads(fates: Fates) -> None:

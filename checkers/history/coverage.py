@@ -25,6 +25,7 @@ from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, Hi
 from logproof.checkers.history.linearizability.calls import operations_of
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.topics import understood_events
+from logproof.checkers.quantity import quantity
 from logproof.specs.language.instance import Instance
 
 OBSERVATIONS = ("batch", "record", "high_watermark", "last_stable_offset", "leader", "assigned", "revoked", "fenced")
@@ -44,6 +45,17 @@ KINDS_BY_OBJECT = (
 )
 """The kinds of micro-operations, grouped by the kind of object that they access."""
 Events = NDArray[np.int64]
+COVER = (
+    "Use a specification that has them (--model path/to/own_spec.py:SPEC), or ignore those that change nothing "
+    "(--ignore FUNCTION)."
+)
+TRANSACTIONS = (
+    "They are transactions on lists or registers. Elle can check these (elle-cli --model list-append or rw-register)."
+)
+ADDS = (
+    "Adds are taken for those of a set if every read returned a list without repeated elements, or for those of a "
+    "counter if every read returned an integer, provided that there are no other writes."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +68,17 @@ class UncoveredOperations:
     """The first event that such an operation may have influenced. All events before it can be checked."""
     transactions: bool = False
     """Whether all of them are transactions on lists or registers."""
+
+    def explanation(self) -> tuple[str, str]:
+        """Which they are, and what to do about them."""
+        functions = ", ".join(f"{name} ({count:,})" for name, count in self.counts.items())
+        sentences = (
+            f"No model has these operations, which may have changed the results of others: {functions}.",
+            f"The check ended before the first of them, after {quantity(self.first, 'event')}." * bool(self.first),
+            ADDS * ("add" in self.counts),
+            TRANSACTIONS if self.transactions else COVER,
+        )
+        return "some operations", " ".join(filter(None, sentences))
 
 
 def find_uncovered_operations(

@@ -16,6 +16,7 @@ from pathlib import Path
 from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX, peek, read_chunks
 from logproof.checkers.files.json_input import shorten_value
 from logproof.checkers.history.formats.jepsen_edn import read_edn
+from logproof.checkers.history.formats.jepsen_store import history_in, read_both
 from logproof.checkers.history.formats.jepsen_text import EVENT, LOGGED_EVENT, read_log, read_text
 from logproof.checkers.history.formats.json_lines import read_json, read_json_lines
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
@@ -54,22 +55,28 @@ class OpenFile:
     format: str
     start: bytes
     chunks: Iterator[bytes]
+    reader: Callable[[], History] | None = None
+    """Takes the place of the format's reader."""
 
     def read_history(self) -> History:
         """The history. Raises UserError, with the place, if it is malformed or has no events."""
         if self.format not in READERS:
             raise UserError(f"{self.name}: is no history of operations, but has the format {self.format}")
-        history = READERS[self.format](self.chunks, self.name)
+        history = self.reader() if self.reader else READERS[self.format](self.chunks, self.name)
         if not len(history):
             raise UserError(f"{self.name}: has no events; a history has at least one")
         return history
 
 
 def open_file(path: Path, format: str, bytes_max: int, progress: Progress | None = None) -> OpenFile:  # noqa: A002
-    """Open a file, and detect its format unless it is given. Raises UserError."""
+    """Open a file or the directory of a test of Jepsen, and detect its format. Raises UserError."""
     if format not in FORMATS:
         raise UserError(f"unknown format {shorten_value(format)}; choose from {', '.join(FORMATS)}")
+    is_store = path.is_dir()
+    path = history_in(path) if is_store else path
     start, chunks = peek(read_chunks(path, bytes_max, progress and partial(progress, str(path))), DETECTION_BYTES)
+    if is_store and path.suffix == ".edn" and path.with_suffix(".txt").is_file():
+        return OpenFile(str(path), "edn", start, chunks, partial(read_both, chunks, path, bytes_max))
     return OpenFile(str(path), detect_format(start, str(path)) if format == AUTO else format, start, chunks)
 
 

@@ -19,6 +19,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.conclusion import NotExamined
+
 NIL = -(1 << 63)
 """Stands for a missing or null offset, value or time."""
 NONE = -1
@@ -28,6 +30,8 @@ INTERNED = 1 << 61
 """
 
 Json = None | bool | int | float | str | list[Any] | dict[str, Any]
+WITHOUT_RESULT = "without_result"
+"""The field of a poll that succeeded, and of which the recording does not say what it returned."""
 
 
 class EventType(IntEnum):
@@ -156,6 +160,8 @@ class History:
     """The initial value of registers, counters, sets and the keys of a store; None if they start empty."""
     notes: tuple[str, ...] = ()
     """What the reader of the file left out."""
+    unread: tuple[NotExamined, ...] = ()
+    """The same, for the account of a verdict."""
     deleted: Mapping[int, int] = field(default_factory=dict)
     """Key -> the event at which the deletion of its topic began; see `checkers.history.restarts`."""
     payloads: NDArray[np.int64] | None = None

@@ -81,7 +81,8 @@ class Recordings:
 
     def histories(self) -> Iterator[tuple[int, History]]:
         """Read and yield the histories, each after its number."""
-        return ((number, file.read_history()) for number, file in enumerate(self.files) if file.format in READERS)
+        files = sorted(enumerate(self.files), key=lambda each: each[1].name)  # so that their order changes nothing
+        return ((number, file.read_history()) for number, file in files if file.format in READERS)
 
     def has_structured_values(self) -> bool:
         """Whether an export begins with values that are JSON objects or arrays, and not texts."""
@@ -92,7 +93,7 @@ class Recordings:
     def read_tools(self, builder: LedgerBuilder, common: FileOptions) -> None:
         """Add the files that are no histories to a ledger. Raises UserError."""
         options, order = self._options, list(TOOL_READERS)
-        for number, file in sorted(self.tool_files(), key=lambda each: order.index(each[1].format)):
+        for number, file in sorted(self.tool_files(), key=lambda each: (order.index(each[1].format), each[1].name)):
             topic, partition, group = (
                 next((name for name in (*self._names(number), "") if name in values), "")
                 for values in (options.topics, options.partitions, options.groups)

@@ -44,7 +44,7 @@ def add(parser: ArgumentParser) -> None:
         type=Path,
         nargs="+",
         metavar="FILE",
-        help="a history, or the output of a tool of Kafka; it may be compressed (.gz, .zst); - reads standard input",
+        help="a history, a directory of Jepsen, or the output of a tool of Kafka; also .gz or .zst; - is stdin",
     )
     parser.add_argument("--format", choices=FORMATS, default=AUTO, help="the format of the files (default: auto)")
     parser.add_argument(

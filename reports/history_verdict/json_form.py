@@ -17,41 +17,15 @@ from logproof.checkers.history.history import History
 from logproof.checkers.history.labels import label
 from logproof.checkers.history.linearizability.all_cores import Cores
 from logproof.checkers.history.linearizability.check import Linearizability
-from logproof.checkers.quantity import quantity
 from logproof.reports.loss_story import follow
 
 SHOWN_JSON = 32
 """The number of pieces of evidence that are printed for each anomaly without --all."""
-COVER = (
-    "Use a specification that has them (--model path/to/own_spec.py:SPEC), or ignore those that change nothing "
-    "(--ignore FUNCTION)."
-)
-TRANSACTIONS = (
-    "They are transactions on lists or registers. Elle can check these (elle-cli --model list-append or rw-register)."
-)
-ADDS = (
-    "Adds are taken for those of a set if every read returned a list without repeated elements, or for those of a "
-    "counter if every read returned an integer, provided that there are no other writes."
-)
 
 
 def doubts(found: CheckResult) -> Iterator[str]:
     """Yield the reasons why the verdict is not "holds" although no fault was found, and what to do about them."""
-    if found.uncovered.counts:
-        functions = ", ".join(f"{name} ({count:,})" for name, count in found.uncovered.counts.items())
-        yield f"No model has these operations, which may have changed the results of others: {functions}."
-        if found.uncovered.first:
-            first = quantity(found.uncovered.first, "event")
-            yield f"The check ended before the first of them, after {first}."
-        if "add" in found.uncovered.counts:
-            yield ADDS
-        yield TRANSACTIONS if found.uncovered.transactions else COVER
-    for model in found.silent_models:
-        yield (
-            f"No operation of the model {model} succeeded that could show a fault, such as a read or a poll. So the "
-            "history says nothing about that model."
-        )
-    yield from found.account.doubts if found.account else ()
+    return map(str, found.scope_of_verdict.gaps)
 
 
 def as_json(
@@ -61,6 +35,7 @@ def as_json(
     shown = None if arguments.all else SHOWN_JSON
     result: dict[str, Any] = {
         "verdict": judgement.verdict,
+        **judgement.scope(found).as_json(),
         "fail_on": str(judgement.rule),
         "failures": [asdict(finding) for finding in judgement.failures],
         "tolerated": [asdict(finding) for finding in judgement.tolerated],
@@ -81,25 +56,30 @@ def as_json(
     }
     if history is None:
         return result
+    if found.final_reads is not None:
+        result["final_reads"] = asdict(found.final_reads)
     if found.others:
         result["others"] = {other.model: linearizability(history, found, other) for other in found.others}
     if found.level is not None:
-        result["consistency"] = {
-            "level": found.level,
-            "violations": [
-                {
-                    "level": v.level,
-                    "key": v.key,
-                    "offsets": list(v.offsets),
-                    "events": indexes(history, v.events),
-                    "sentence": v.sentence,
-                }
-                for v in found.violations[:shown]
-            ],
-        }
+        result["consistency"] = consistency(history, found, shown)
     return result | (
         {"figures": figures(found.analysis or analyse(history, found.settings))} if arguments.figures else {}
     )
+
+
+def consistency(history: History, found: CheckResult, shown: int | None) -> dict[str, Any]:
+    """The JSON object for the consistency level."""
+    violations = [
+        {
+            "level": each.level,
+            "key": each.key,
+            "offsets": list(each.offsets),
+            "events": indexes(history, each.events),
+            "sentence": each.sentence,
+        }
+        for each in found.violations[:shown]
+    ]
+    return {"level": found.level, "violations": violations}
 
 
 def losses_in(found: CheckResult) -> Losses | None:
@@ -107,6 +87,11 @@ def losses_in(found: CheckResult) -> Losses | None:
     account = found.account
     if found.model != LOG or account is None:
         return None
+    if found.families:
+        parts = [each for each in map(losses_in, found.families) if each is not None]
+        counts = (sum(getattr(each, name) for each in parts) for name in ("acknowledged", "gone", "never_polled"))
+        acknowledged, gone, never_polled = counts
+        return Losses(acknowledged, gone, never_polled, (), None, sum(it.removed for it in parts)) if parts else None
     if found.analysis is not None:
         return found.analysis.compute_once(losses_of)
     return Losses(account.acknowledged, account.gone, account.never_read, (), None) if account.acknowledged else None
@@ -121,6 +106,10 @@ def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any
         "pipelines": [asdict(each) for each in account.pipelines],
         "jumps": list(account.jumps[:shown]),
         "jump_count": len(account.jumps),
+        "rewinds": list(account.rewinds[:shown]),
+        "rewind_count": len(account.rewinds),
+        "repeated_payloads": list(account.repeated_payloads[:shown]),
+        "repeated_payload_count": len(account.repeated_payloads),
         "unknown_sends": account.unknown_sends,
         "files": [{"name": each.name, "format": each.format, "notes": list(each.notes)} for each in account.sources],
         "notes": list(account.notes),

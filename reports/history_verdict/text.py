@@ -8,8 +8,9 @@ from collections.abc import Iterator
 
 from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.final_reads import FinalReads
 from logproof.checkers.history.findings.failure_rule import (
-    OFFSET_JUMP,
+    ON_REQUEST,
     OTHERS,
     SHORTENED_LOG,
     STALE_END_OFFSET,
@@ -28,7 +29,7 @@ from logproof.reports.account_story import explain_table, suggestions, table_of,
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.history_clock import clock_of
 from logproof.reports.history_verdict.explanation import explain_cores
-from logproof.reports.history_verdict.json_form import doubts, losses_in
+from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.loss_story import describe_groups, follow, headline
 from logproof.reports.text_table import wrap
 
@@ -52,6 +53,7 @@ def report(history: History | None, found: CheckResult, judgement: Judgement, *,
     yield from map(printable, summary(history, found, judgement, everything=everything))
     yield from map(printable, findings(found, judgement, None if everything else SHOWN))
     yield from () if history is None else explain_cores(history, found, everything=everything)
+    yield from ("", *judgement.scope(found).lines(everything=everything))
 
 
 def summary(history: History | None, found: CheckResult, judgement: Judgement, *, everything: bool) -> Iterator[str]:
@@ -126,7 +128,8 @@ def reasons_of(found: CheckResult, judgement: Judgement) -> Iterator[str]:
             yield "operations that no model covers"
         if found.silent_models:
             yield "no operation succeeded that could show a fault"
-        if account is not None and account.doubts:
+        is_told = found.uncovered.counts or found.silent_models or any(it.reason for it in found.linearizabilities)
+        if (account is not None and account.doubts) or not is_told:
             yield "the recording does not show enough"
 
 
@@ -186,7 +189,7 @@ def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Ite
     wrong = [
         finding
         for finding in (*judgement.failures, *judgement.tolerated)
-        if finding.name in found.anomalies or finding.name in {SHORTENED_LOG, STALE_END_OFFSET, OFFSET_JUMP}
+        if finding.name in found.anomalies or finding.name in {SHORTENED_LOG, STALE_END_OFFSET, *ON_REQUEST}
     ]
     for severity, meaning in SEVERITIES.items():
         group = [finding for finding in wrong if finding.severity == severity]
@@ -209,8 +212,9 @@ def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Ite
 
 
 def remarks(history: History | None, found: CheckResult) -> Iterator[str]:
-    """Yield what the verdict doesn't cover, and what would change it."""
-    yield from doubts(found)
+    """Yield how the files were read, and what would change the verdict."""
+    if found.final_reads is not None:
+        yield tell_final_reads(found.final_reads)
     if history is not None:
         yield from remarks_on_recording(history)
     elif found.account is not None:
@@ -222,18 +226,16 @@ def remarks(history: History | None, found: CheckResult) -> Iterator[str]:
         yield f"It holds if every object of the model {model} starts with {value}: use --initial {shlex.quote(value)}."
     for other in found.weaker_models.values():
         yield f"It holds as {other}: use --model {other}."
-    passed = [
-        f"{name} ({count:,})" for name, count in found.uncovered_functions.items() if name not in found.uncovered.counts
-    ]
-    if passed:
-        yield f"not checked, because no selected model covers these functions: {', '.join(passed)}"
-    if found.linearizability.sends_without_offset:
-        yield (
-            "acknowledged sends left out of the real-time order, because no operation reveals their offsets: "
-            f"{found.linearizability.sends_without_offset:,}"
-        )
     if found.violations and found.linearizability.verdict == "holds":
         yield LEVEL_REMARK
+
+
+def tell_final_reads(final: FinalReads) -> str:
+    """Whether they are right, in a sentence."""
+    sums, reads = " to ".join(map(str, dict.fromkeys(final.sums))), quantity(len(final.values), "final read")
+    if final.wrong:
+        return f"The final reads are wrong: {len(final.wrong)} of {reads}, such as {final.wrong[0]} for {sums}."
+    return f"The final reads are right: {reads} of {sums}. If that is enough, use --fail-on wrong_final_read."
 
 
 def remarks_on_recording(history: History) -> Iterator[str]:

@@ -105,6 +105,7 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
         findings=findings,
         cores=cores,
         remarks=verdict.remarks,
+        scope=judgement.scope(found),
         allowed=[
             (name, len(found.anomalies[name]), why) for name, why in found.allowed.items() if name in found.anomalies
         ],

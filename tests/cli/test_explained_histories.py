@@ -10,7 +10,7 @@ import pytest
 
 from logproof.checkers.evidence.histories import FOLDER as RECORDED
 from logproof.cli.main import main
-from tests.checkers.history.histories import events
+from tests.checkers.history.histories import before_account, events
 from tests.command_line import logproof
 
 Spoken = tuple[Any, ...]
@@ -26,7 +26,7 @@ def print_explanation(path: Path, capsys: pytest.CaptureFixture[str], *spoken: S
     """The lines after those that have the file's name and the verdict."""
     path.write_text("".join(f"{json.dumps(event)}\n" for event in events(*spoken)), encoding="utf-8")
     assert main(["check", str(path)]) == 1
-    return capsys.readouterr().out.splitlines()[2:]
+    return before_account(capsys.readouterr().out.splitlines())[2:]
 
 
 def test_a_mutex_held_twice_after_many_turns_takes_two_operations(

@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
 import numpy as np
 
-from logproof.checkers.history.accounting import evidence
+from logproof.checkers.conclusion import NotExamined
+from logproof.checkers.history.accounting import batches, evidence, limits, repeats
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import Ledger, Offsets, Source, Status
 from logproof.checkers.history.accounting.pipelines import EXACTLY_ONCE, PROMISES, Pipeline, Throughput
 from logproof.checkers.history.accounting.placement import invent_offsets, place_acknowledgements, separate_lifetimes
-from logproof.checkers.history.accounting.ranges import Ranges
 from logproof.checkers.history.accounting.table import Balance, balances_of
 from logproof.checkers.history.grouping import Evidence, Findings, chain_findings, count_in, descending_order
 from logproof.checkers.history.settings import Settings
-from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 
 FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
@@ -28,6 +27,9 @@ FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
     "lost_write": evidence.lost_write,
     "unseen": evidence.unseen,
     "nonmonotonic_poll": evidence.nonmonotonic_poll,
+    "nonmonotonic_send": evidence.nonmonotonic_send,
+    "divergent_leaders": lambda fates: batches.divergent_leaders(fates.ledger),
+    "sequence_repeated": lambda fates: batches.sequence_repeated(fates.ledger),
     "missed_by_group": evidence.missed_by_group,
     "passed_over": evidence.passed_over,
 }
@@ -37,7 +39,7 @@ FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
 class Account:
     """What became of the messages of some recordings."""
 
-    fates: Fates = field(repr=False)
+    parts: tuple[Fates, ...] = field(repr=False)
     pipelines: tuple[Throughput, ...]
     anomalies: Mapping[str, Sequence[Evidence]]
     acknowledged: int
@@ -47,19 +49,49 @@ class Account:
     unknown_sends: int
     """The sends whose outcome is unknown."""
     sources: tuple[Source, ...]
-    doubts: tuple[str, ...]
-    """Why nothing found does not mean that nothing is wrong."""
+    unread: tuple[NotExamined, ...]
+    """What the files leave open, whatever the options are."""
     notes: tuple[str, ...]
+
+    @property
+    def fates(self) -> Fates:
+        """Those of the first part, which is the only one unless some files have no topic in common."""
+        return self.parts[0]
+
+    @property
+    def doubts(self) -> tuple[str, ...]:
+        """Why nothing found does not mean that nothing is wrong."""
+        return tuple(str(each) for each in self.unread if not each.rule)
 
     @cached_property
     def balances(self) -> tuple[Balance, ...]:
         """The table, with a row for each topic and group."""
-        return balances_of(self.fates)
+        return tuple(row for fates in self.parts for row in balances_of(fates))
 
     @cached_property
     def jumps(self) -> Sequence[Evidence]:
         """The jumps in the offsets of readers that are no finding."""
-        return offset_jump(self.fates)
+        return self._of_all(offset_jump)
+
+    @cached_property
+    def rewinds(self) -> Sequence[Evidence]:
+        """Where a group went on below its commit."""
+        return self._of_all(repeats.offset_rewind)
+
+    @cached_property
+    def repeated_payloads(self) -> Sequence[Evidence]:
+        """The payloads that are at several offsets."""
+        return self._of_all(repeats.repeated_payload)
+
+    @cached_property
+    def excused(self) -> tuple[NotExamined, ...]:
+        """What the options allow the files to leave open."""
+        return tuple(
+            each for n, fates in enumerate(self.parts) for each in limits.excused(fates, 0 if n else len(self.jumps))
+        )
+
+    def _of_all(self, find: Callable[[Fates], Sequence[Evidence]]) -> Sequence[Evidence]:
+        return chain_findings([(np.arange(len(found)), found.__getitem__) for found in map(find, self.parts)])
 
 
 def fates_of(ledger: Ledger, settings: Settings) -> Fates:
@@ -79,63 +111,39 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
     found["missing_output"] = chain_findings([(each.missing, each.show_missing) for each in pipelines])
     if promise == EXACTLY_ONCE:
         found["duplicate_output"] = chain_findings([(each.repeated, each.show_repeated) for each in pipelines])
-    acknowledged, gone = (
-        int(np.count_nonzero(mask)) for mask in (ledger.sends.status == Status.CERTAIN, fates.is_gone)
+    acknowledged, gone, lost = (
+        int(np.count_nonzero(mask)) for mask in (ledger.sends.status == Status.CERTAIN, fates.is_gone, fates.is_lost)
     )
+    doubts = [NotExamined("a pipeline", text) for each in pipelines if (text := each.doubt())]
+    doubts += batches.undecided_differences(ledger) if len(ledger.batches) else ()
     return Account(
-        fates=fates,
+        parts=(fates,),
         pipelines=tuple(each.throughput() for each in pipelines),
         anomalies={name: each for name, each in found.items() if len(each)},
         acknowledged=acknowledged,
         gone=gone,
-        never_read=acknowledged - gone - int(np.count_nonzero(messages.is_acknowledged & messages.is_seen)),
+        never_read=acknowledged - lost - int(np.count_nonzero(messages.is_acknowledged & messages.is_seen)),
         unknown_sends=int(np.count_nonzero(ledger.sends.status == Status.UNCERTAIN)),
-        sources=tuple(ledger.sources),
-        doubts=(*ledger.doubts, *_doubts(fates), *filter(None, (each.doubt() for each in pipelines))),
+        sources=tuple(source for source in ledger.sources if source.format),
+        unread=(*ledger.unread, *limits.doubts(fates), *doubts),
         notes=ledger.notes,
     )
 
 
-def _doubts(fates: Fates) -> Iterator[str]:
-    messages, settings = fates.messages, fates.settings
-    is_compared = messages.is_acknowledged & (messages.is_seen | fates.is_gone)
-    has_both = len(fates.ledger.deliveries) and (fates.ledger.sends.status == Status.CERTAIN).any()
-    if settings.partial and has_both and not is_compared.any() and not settings.pipelines:
-        yield "No reader has come to any acknowledged message, so the recording does not show what became of them."
-    is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
-    if is_assumed.any():
-        moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
-        beyond = fates.of_clients(moves.client, moves.low, moves.high)
-        beyond -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
-        if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given).any():
-            yield (
-                "A consumer committed beyond messages that only the consumer of another file was given. That is a loss "
-                "if they are in different groups: name the group of each file with --group FILE=NAME."
-            )
-    yield from _tell_gap(
-        fates,
-        fates.perhaps_missed,
-        "But some files of its members lack their start or their end. If nothing is missing from them, use "
-        "--no-partial --ends-early.",
+def join_accounts(parts: Sequence[Account]) -> Account:
+    """The account of recordings that have no topic in common."""
+    return Account(
+        parts=tuple(fates for each in parts for fates in each.parts),
+        pipelines=tuple(pipeline for each in parts for pipeline in each.pipelines),
+        anomalies={},
+        acknowledged=sum(each.acknowledged for each in parts),
+        gone=sum(each.gone for each in parts),
+        never_read=sum(each.never_read for each in parts),
+        unknown_sends=sum(each.unknown_sends for each in parts),
+        sources=tuple(source for each in parts for source in each.sources),
+        unread=tuple(item for each in parts for item in each.unread),
+        notes=tuple(note for each in parts for note in each.notes),
     )
-    if settings.recreated:
-        yield from _tell_gap(
-            fates,
-            fates.perhaps_passed,
-            "But the topic may have been created again just then. Check the parts before and after that separately.",
-        )
-
-
-def _tell_gap(fates: Fates, ranges: Ranges, excuse: str) -> Iterator[str]:
-    """Yield a sentence if groups went past acknowledged messages in some ranges."""
-    counts = fates.messages.count(fates.is_due, ranges)
-    if counts.any():
-        group, message = divmod(int(ranges.low[np.argmax(counts > 0)]), fates.size)
-        first = evidence.describe(fates, message + int(np.argmax(fates.is_due[message:])))
-        yield (
-            f"{fates.ledger.groups[group].label} went past {quantity(int(counts.sum()), 'acknowledged message')} "
-            f"without being given any, first at offset {first['offset']} of {first['key']}. {excuse}"
-        )
 
 
 # ---------------------------------------------------------------------------------------------------------------- jumps

@@ -139,7 +139,7 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
 
 
 def lost_write(fates: Fates) -> Findings:
-    """The messages that are gone, in the order of their logs."""
+    """The messages that are gone and that nobody has seen, in the order of their logs."""
 
     def show(message: int) -> Evidence:
         if not fates.messages.is_rival[message]:
@@ -147,7 +147,7 @@ def lost_write(fates: Fates) -> Findings:
         other = int(fates.first_at_offset[message])
         return describe(fates, message) | {"replaced_by": value_of(fates, other), "reader": _seen_at(fates, other)}
 
-    return Findings(np.flatnonzero(fates.is_gone), show)
+    return Findings(np.flatnonzero(fates.is_lost), show)
 
 
 def inconsistent_offsets(fates: Fates) -> Findings:
@@ -175,7 +175,7 @@ def inconsistent_offsets(fates: Fates) -> Findings:
 def unseen(fates: Fates) -> Findings:
     """The logs with acknowledged messages that nobody was given and that can't have been removed."""
     ledger, messages = fates.ledger, fates.messages
-    is_unseen = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone & ~fates.removal.is_removable
+    is_unseen = messages.is_acknowledged & ~messages.is_seen & ~fates.is_lost & ~fates.removal.is_removable
     is_unseen &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
     rows = np.append(
         messages.acknowledgement[is_unseen],
@@ -287,3 +287,26 @@ def nonmonotonic_poll(fates: Fates) -> Findings:
         return {"key": ledger.logs[runs.log[run]].name, "offsets": offsets, "operations": places}
 
     return Findings(np.flatnonzero(never_seeks & is_exact & runs.keeps_assignment & ~runs.goes_forward), show)
+
+
+def nonmonotonic_send(fates: Fates) -> list[Evidence]:
+    """Where a producer's later message is before its earlier one. If one of them is gone, the log was truncated."""
+    ledger, messages = fates.ledger, fates.messages
+    if not ledger.inversions:
+        return []
+    log, offset = (
+        np.repeat([each.log for each in ledger.inversions], 2),
+        np.ravel([each.offsets for each in ledger.inversions]),
+    )
+    found = messages.find(log, offset)
+    is_there = (messages.offset[found] == offset) & ~fates.is_contested[found] & ~fates.is_gone[found]
+    return [
+        {
+            "key": ledger.logs[each.log].name,
+            "values": [*each.values],
+            "offsets": [*each.offsets],
+            "places": [*map(ledger.locate, each.places)],
+        }
+        for each, is_kept in zip(ledger.inversions, is_there.reshape(-1, 2).all(axis=1), strict=True)
+        if is_kept
+    ]

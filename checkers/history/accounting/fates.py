@@ -307,6 +307,18 @@ class Fates:
 
     @cached_property
     def is_gone(self) -> Bools:
+        """Whether a message is lost, or was acknowledged and seen, and later in that file another has its offset."""
+        messages, places = self.messages, self.ledger.deliveries.place
+        if not messages.is_rival.any():
+            return self.is_lost
+        rivals = np.flatnonzero(messages.is_rival & messages.is_acknowledged & messages.is_seen)
+        own, other = (places[messages.sighting[each]] for each in (rivals, self.first_at_offset[rivals]))
+        found = self.is_lost.copy()
+        found[rivals[own >> LINE_BITS == other >> LINE_BITS]] = True
+        return found
+
+    @cached_property
+    def is_lost(self) -> Bools:
         """Whether a message was acknowledged and never seen, and a reader went past it or another has its offset."""
         messages, is_passed = self.messages, self.is_passed
         if not self.settings.partial:  # then some reader began at the start of each log

@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, fields
 from enum import Enum, IntEnum, auto
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.history.grouping import Bools, Ints
 from logproof.checkers.history.history import NIL, Json
 from logproof.checkers.verdict import UserError
@@ -22,6 +23,7 @@ from logproof.checkers.verdict import UserError
 UNNAMED_GROUP = "(unnamed group)"
 UNKNOWN = NIL
 """Stands for a payload or a key that was not recorded. Such a payload is equal to every other at the same offset."""
+BATCH_COLUMNS = 11
 LINE_BITS = 40
 """A place is the number of its file, shifted by this many bits, plus its line, or its event in a history."""
 LINES = (1 << LINE_BITS) - 1
@@ -87,6 +89,8 @@ class Group:
     """False if only its commits name it. Then any reader without a group may be a member."""
     is_assumed: bool = False
     """Whether it is only assumed that its members are one group."""
+    topic: str = ""
+    """What tells groups apart that have no names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +106,8 @@ class Client:
     """Whether its file shows how it starts, and how it stops reading."""
     summarises: bool = False
     """Whether a line of its file may give only the first and the last of several offsets."""
+    is_share_consumer: bool = False
+    """Whether it is given single messages in any order, and the other members of its share group the rest."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -169,6 +175,15 @@ def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, sh
     )
 
 
+class Inversion(NamedTuple):
+    """Two acknowledgements in a log, of which the one that was sent first has the higher offset."""
+
+    log: int
+    offsets: list[int]
+    values: list[int]
+    places: list[int]
+
+
 @dataclass(frozen=True, eq=False)
 class Ledger:
     """All that some recordings say about messages."""
@@ -193,8 +208,12 @@ class Ledger:
     """The topics that the recordings themselves say are compacted."""
     value_at: Callable[[int, int], Json]
     """The value for a place and a payload. A long one may be shortened."""
-    doubts: tuple[str, ...] = ()
+    unread: tuple[NotExamined, ...] = ()
+    """What the readers of the files have left out."""
     notes: tuple[str, ...] = ()
+    inversions: Sequence[Inversion] = ()
+    batches: Ints = field(default_factory=lambda: np.zeros((0, BATCH_COLUMNS), np.int64))
+    """The headers that dumps have; see `checkers.history.accounting.batches`."""
 
     def logs_named(self, name: str, option: str) -> Bools:
         """The logs that a name of a topic or a partition means. Raises UserError if there are none."""

@@ -2,27 +2,34 @@
 
 from __future__ import annotations
 
+from array import array
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
 import numpy as np
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.history.accounting.ledger import (
+    BATCH_COLUMNS,
     LINE_BITS,
+    LINES,
     UNKNOWN,
     Client,
     Group,
+    Inversion,
     Ledger,
     Log,
     Marks,
     Records,
     Source,
     Status,
+    digest,
     marks_of,
     records_of,
 )
-from logproof.checkers.history.grouping import Ints, number_tuples
+from logproof.checkers.history.grouping import Ints, last_in_groups, number_tuples
 from logproof.checkers.history.history import NIL, NONE, Json
 from logproof.checkers.quantity import quantity
 
@@ -82,11 +89,24 @@ class LedgerBuilder:
         self.summaries: list[Summary] = []
         self.values: dict[int, Callable[[int, int], Json]] = {}
         """For each file, the function that finds a value; see `Ledger.value_at`."""
-        self.doubts: list[str] = []
+        self.unread: list[NotExamined] = []
+        self.inversions: list[Inversion] = []
+        self.batches = array("q")
+        self.gaps: dict[int, tuple[int, int, int]] = {}
+        """For each log, the place, the first and the last offset of the first gap in a dump."""
+        self.rewritten: set[int] = set()
+        """The logs of which a dump has a batch that compaction has changed."""
+        self.unlabelled: dict[int, bool] = {}
+        """The clients whose payloads are the last of some columns without labels, and whether there are several."""
         self.notes: list[str] = []
+        self.strips_line_ends = False
+        """See `FileOptions`."""
         self._compacted: set[str] = set()
         self._logs: dict[str, int] = {}
         self._groups: dict[Group, int] = {}
+        self._assumed: dict[str, int] = {}
+        self.used_logs: set[int] = set()
+        """The logs that the files of tools name."""
 
     def log(self, log: Log) -> int:
         """The number of a partition."""
@@ -101,6 +121,15 @@ class LedgerBuilder:
             self._groups[group] = len(self.groups)
             self.groups.append(group)
         return self._groups[group]
+
+    def assumed_group(self, new: Group, topics: set[str]) -> int:
+        """The group of the consumers without a name that read some topics. It takes in those that read any of them."""
+        number = self.group(new)
+        related = {self._assumed[topic] for topic in topics if topic in self._assumed}
+        self._assumed = {topic: number if old in related else old for topic, old in self._assumed.items()}
+        self._assumed |= dict.fromkeys(topics, number)
+        self.clients[:] = (replace(each, group=number) if each.group in related else each for each in self.clients)
+        return number
 
     def client(self, client: Client) -> int:
         """The number of a new client."""
@@ -139,29 +168,58 @@ class LedgerBuilder:
     def build(self, removable: Callable[[Log], bool]) -> Ledger:
         """The ledger. `removable` says which logs may be compacted. The builder can't be used afterwards."""
         sends, deliveries, values = self.sends.build(), self.deliveries.build(), self.values
+        for client, has_columns in self.unlabelled.items():
+            self._compare_columns(client, sends, deliveries, has_columns=has_columns)
+        self.unread += (self._tell_gap(log, removable) for log in self.gaps)
         if self.summaries:
             deliveries = self._with_summaries(sends, deliveries, removable)
         sources = [
             replace(source, contents=self._contents(n, sends, deliveries)) for n, source in enumerate(self.sources)
         ]
-        assumed = {
-            client.file
-            for client in map(self.clients.__getitem__, np.flatnonzero(np.bincount(deliveries.client)))
-            if self.groups[client.group].is_assumed
-        }
-        if len(assumed) > 1:
-            self.notes.append(
-                f"The {len(assumed)} consumers are taken for one group. If they are not, use --group FILE=NAME."
-            )
+        readers = [self.clients[client].group for client in np.flatnonzero(np.bincount(deliveries.client))]
+        for group, count in Counter(readers).items():
+            if count > 1 and self.groups[group].is_assumed:
+                self.notes.append(
+                    f"The {count} consumers are taken for one group. If they are not, use --group FILE=NAME."
+                )
         commits, fetches, assignments, removals, blind_spots = (Marks.join(self.marks[name]) for name in MARKS)
         return Ledger(
             *(sources, self.logs, self.groups, self.clients, sends, deliveries),
             *(commits, fetches, assignments, removals, blind_spots),
             compacted=frozenset(self._compacted),
             value_at=lambda place, payload: values[place >> LINE_BITS](place, payload),
-            doubts=tuple(self.doubts),
+            unread=tuple(self.unread),
             notes=tuple(dict.fromkeys(self.notes)),
+            inversions=self.inversions,
+            batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),
         )
+
+    def _tell_gap(self, log: int, removable: Callable[[Log], bool]) -> NotExamined:
+        (place, first, last), name = self.gaps[log], self.logs[log].name
+        is_compacted = log in self.rewritten or removable(self.logs[log]) or self.logs[log].topic.startswith("__")
+        return NotExamined(
+            f"offsets {first} to {last} of {name}",
+            f"{self.sources[place >> LINE_BITS].name} has no batch for them before line {place & LINES}"
+            + ("" if is_compacted else f"; if compaction explains that, use --compacted {self.logs[log].topic}"),
+            "the topic is compacted" * is_compacted,
+        )
+
+    def _compare_columns(self, client: int, sends: Records, deliveries: Records, *, has_columns: bool) -> None:
+        """Forget the payloads of a client if they differ wherever other files have one, and may be no values."""
+        is_own = (deliveries.client == client) & (deliveries.payload != UNKNOWN)
+        own, others = deliveries.where(is_own), Records.join([sends, deliveries.where(deliveries.client != client)])
+        others = others.where(others.payload != UNKNOWN)
+        slot = number_tuples(np.append(own.log, others.log), np.append(own.offset, others.offset))
+        row = last_in_groups(slot[len(own) :], len(slot), np.arange(len(others)), NONE)[slot[: len(own)]]
+        own, others = own.where(row != NONE), others.where(row[row != NONE])
+        if not len(own) or (own.payload == others.payload).any():
+            return
+        has_keys = bool(np.where(others.key == UNKNOWN, own.payload == digest(None), own.payload == others.key).all())
+        if has_keys or has_columns or (own.payload == digest("NO_HEADERS")).all():
+            deliveries.payload[is_own] = UNKNOWN
+            reason = "its last column is never the value of the other files; print the value, and no key or headers"
+            name = self.sources[self.clients[client].file].name
+            self.unread += [] if has_keys else [NotExamined(f"the payloads of {name}", reason)]
 
     def _contents(self, file: int, sends: Records, deliveries: Records) -> str:
         is_own, told = np.array([client.file == file for client in self.clients], bool), []
@@ -197,11 +255,12 @@ class LedgerBuilder:
                 short.append(each)
         if short:
             first, name = short[0], self.sources[short[0].place >> LINE_BITS].name
-            self.doubts.append(
+            reason = (
                 f"{name} has {quantity(first.count, 'message')} from offset {first.first} to {first.last} of "
                 f"{self.logs[first.log].name}, but more were acknowledged. To see which are missing, run the tool with "
                 "--verbose or --deep-iteration. If the topic is compacted, use --compacted."
             )
+            self.unread.append(NotExamined("which messages a reader was given", reason))
         if unknown:
             self.notes.append(
                 f"Not counted: {quantity(unknown, 'delivered message')} of which only ranges were printed."

@@ -91,6 +91,7 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
     is_position = heads.status == Status.POSITION
     low, high = message[first], message[last] + 1
     low[is_position] = high[is_position] = messages.find(heads.log[is_position], heads.offset[is_position])
+    is_share_consumer = np.array([client.is_share_consumer for client in ledger.clients], bool)
     return Runs(
         client=heads.client.astype(np.int64),
         log=heads.log.astype(np.int64),
@@ -102,7 +103,7 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
         end=rows.place[order[last]],
         since=since[first],
         shares=heads.shares,
-        is_ordered=~ledger.logs_with(Offsets.INVENTED)[heads.log],
+        is_ordered=~ledger.logs_with(Offsets.INVENTED)[heads.log] & ~is_share_consumer[heads.client],
     )
 
 

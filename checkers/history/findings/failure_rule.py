@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from logproof.checkers.conclusion import Conclusion, NotExamined, Scope
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.check_history import LOG, CheckResult
 from logproof.checkers.history.severity import SEVERITIES, Severity
@@ -20,14 +21,20 @@ from logproof.checkers.verdict import UserError, VerdictName
 
 STALE_END_OFFSET, NOT_LINEARIZABLE, INCONSISTENT = "stale_end_offset", "not_linearizable", "inconsistent"
 SHORTENED_LOG, OFFSET_JUMP = "shortened_log", "offset_jump"
+OFFSET_REWIND, REPEATED_PAYLOAD, WRONG_FINAL_READ = "offset_rewind", "repeated_payload", "wrong_final_read"
 OTHERS = {
     SHORTENED_LOG: "A client was told that a log ends before messages that were there, and nobody saw them again.",
     STALE_END_OFFSET: "A client was told an end offset that is lower than one that had been reached before it asked.",
     NOT_LINEARIZABLE: "No order of the operations explains what they returned.",
     INCONSISTENT: "The history does not have the consistency level that was asked for.",
     OFFSET_JUMP: "The offsets of a reader jump, and the recording does not show what was in between.",
+    OFFSET_REWIND: "A group went on below the offset that it had committed, so it was given messages again.",
+    REPEATED_PAYLOAD: "One payload is at several offsets of a topic.",
+    WRONG_FINAL_READ: "A final read of a counter is not the sum of the acknowledged adds and some of the unknown ones.",
 }
 """The findings that are not anomalies."""
+ON_REQUEST = {OFFSET_JUMP: "jumps", OFFSET_REWIND: "rewinds", REPEATED_PAYLOAD: "repeated_payloads"}
+"""The findings that count only if the rule names them, with their attributes of an account."""
 RANKS = tuple(SEVERITIES)
 
 
@@ -76,17 +83,29 @@ class Judgement:
     """The verdict on a history under a rule, and all findings, the most severe ones first."""
 
     rule: FailureRule
-    verdict: VerdictName
+    conclusion: Conclusion
     failures: tuple[Finding, ...]
     tolerated: tuple[Finding, ...]
+
+    @property
+    def verdict(self) -> VerdictName:
+        """That of the conclusion."""
+        return self.conclusion.verdict
+
+    def scope(self, found: CheckResult) -> Scope:
+        """The whole account, with what the options excuse."""
+        return found.scope + Scope((), self.conclusion.scope.gaps)
 
 
 def judge(found: CheckResult, rule: FailureRule) -> Judgement:
     """The verdict under a rule. What the rule tolerates doesn't count, but a doubt still makes the verdict unknown."""
     findings = sorted(_findings(found, rule), key=lambda finding: RANKS.index(finding.severity))
     failures = tuple(finding for finding in findings if rule.applies_to(finding))
-    verdict: VerdictName = "violated" if failures else "unknown" if found.is_doubtful else "holds"
-    return Judgement(rule, verdict, failures, tuple(finding for finding in findings if finding not in failures))
+    scope = found.scope_of_verdict
+    if WRONG_FINAL_READ in rule.names and found.final_reads is None:
+        scope += Scope((), (NotExamined("the final reads of a counter", "the history has none"),))
+    tolerated = tuple(finding for finding in findings if finding not in failures)
+    return Judgement(rule, Conclusion(scope, bool(failures)), failures, tolerated)
 
 
 def _findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
@@ -103,8 +122,15 @@ def _findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
             name, severity = _classify(found, result.model)
             objects = sum(partition.verdict == "violated" for partition in result.partitions)
             yield Finding(name, severity, max(objects, 1), OTHERS[name])
-    if OFFSET_JUMP in rule.names and found.account is not None and len(found.account.jumps):
-        yield Finding(OFFSET_JUMP, "order", len(found.account.jumps), OTHERS[OFFSET_JUMP])
+    yield from _other_findings(found, rule)
+
+
+def _other_findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
+    for name, attribute in ON_REQUEST.items():
+        if name in rule.names and found.account is not None and (count := len(getattr(found.account, attribute))):
+            yield Finding(name, "order", count, OTHERS[name])
+    if found.final_reads is not None and found.final_reads.wrong:
+        yield Finding(WRONG_FINAL_READ, "loss", len(found.final_reads.wrong), OTHERS[WRONG_FINAL_READ])
     if found.violations:
         yield Finding(INCONSISTENT, "order", len(found.violations), OTHERS[INCONSISTENT])
 

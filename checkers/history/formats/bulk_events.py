@@ -209,6 +209,7 @@ class BulkOperations:
         require([operation[0] for operation in sends].count("send") == len(sends))
         require([operation[0] for operation in polls if operation].count("poll") == len(polls))
         answered = lengths == OBJECT_OF_RECORDS
+        require(bool(np.all(answered | invoked | self._is_send)))  # a poll without a result gets a field
         require(not np.any(answered & invoked) and bool(np.all(lengths <= SEND_LENGTH)))
         found = [operation[1] for operation in compress(operations, answered.tolist())]
         require(value_types(found) <= {dict})

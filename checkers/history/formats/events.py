@@ -15,7 +15,7 @@ from logproof.checkers.history.builder import CompletionPairs, EventColumns, His
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.operations import EventContent, Operations, has_offset, is_list_transaction
 from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, Json, Kind
+from logproof.checkers.history.history import INTERNED, NIL, NONE, WITHOUT_RESULT, EventType, Json, Kind
 from logproof.checkers.verdict import UserError
 
 TYPES: Mapping[Json, EventType] = {kind.name.lower(): kind for kind in EventType}
@@ -34,6 +34,10 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 }
 NO_FIELDS: Mapping[str, Json] = {}
 _ABSENT: Json = []
+
+
+def _lacks_result(value: Json) -> bool:
+    return type(value) is list and ["poll"] in value
 
 
 class Events:
@@ -55,6 +59,8 @@ class Events:
         )
         others = NO_FIELDS if event.keys() <= COLUMN_FIELDS else self._parse_other_fields(event)
         self._operations.write(function, EventContent(type, event.get("value"), others))
+        if type == EventType.OK and function in ("poll", "txn") and _lacks_result(event.get("value")):
+            others = {**others, WITHOUT_RESULT: True}
         if type != EventType.INVOKE:
             self._completions.merge_with_invoke(event)
         if others and function in OBJECT_FUNCTIONS:

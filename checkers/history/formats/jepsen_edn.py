@@ -29,7 +29,8 @@ class JepsenEvents:
         self._name = name
         self._line = 0
         self._builder = HistoryBuilder(name, lambda: f"{name}, line {self._line}")
-        self._events = Events(FieldEncoder(self._builder))
+        self._fields = FieldEncoder(self._builder)
+        self._events = Events(self._fields)
         self._keys = IndependentKeys(self._add, default=True)
 
     def add(self, form: Json, line: int) -> None:
@@ -46,6 +47,11 @@ class JepsenEvents:
 
     def _add(self, event: dict[str, Json], line: int) -> None:
         self._line = line
+        if event.get("f") == "assign" and isinstance(keys := event.get("value"), list):
+            known = self._fields.key_codes  # Maelstrom's keys are strings, but not in its last assignments
+            event["value"] = [
+                str(key) if type(key) is int and key not in known and str(key) in known else key for key in keys
+            ]
         self._events.add(event)
 
     def build(self) -> History:

@@ -16,7 +16,7 @@ Source: op->str, prn-op and log-op in jepsen.print (formerly jepsen.util); jepse
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 import msgspec
 
@@ -40,18 +40,24 @@ CLOSERS = frozenset(OPENERS.values())
 def read_text(chunks: Iterable[bytes], name: str) -> History:
     """Read a history from the text of a `history.txt`."""
     events = JepsenEvents(name)
+    for number, event in events_of_text(chunks, name):
+        events.add(event, number)
+    return events.build()
+
+
+def events_of_text(chunks: Iterable[bytes], name: str) -> Iterator[tuple[int, dict[str, Json]]]:
+    """Yield the events of a `history.txt`, each after its line."""
     may_go_on = False
     for number, line in numbered_lines(chunks, name):
         text = _decode(line, f"{name}, line {number}")
         found = EVENT.fullmatch(text)
         if found is not None:
             event = _parse_event(found[1], found[2], f"{name}, line {number}")
-            events.add(event, number)
             may_go_on = event.get("error") is not None
+            yield number, event
         elif text.strip() and not may_go_on:
             right = "must be an event: a process, :invoke, :ok, :fail or :info, a function and a value"
             raise UserError(f"{name}, line {number}: {shorten_value(text)}: {right}")
-    return events.build()
 
 
 def read_log(chunks: Iterable[bytes], name: str) -> History:

@@ -78,7 +78,6 @@ from __future__ import annotations
 
 import json
 import re
-from array import array
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NoReturn
@@ -92,7 +91,8 @@ from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
-from logproof.checkers.history.formats.json_objects import JsonObjects, skipped_lines
+from logproof.checkers.history.formats.json_objects import JsonObjects
+from logproof.checkers.history.formats.skipped_lines import SkippedLines
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.verdict import UserError
 
@@ -110,7 +110,7 @@ class JsonLinesReader:
     def __init__(self, name: str) -> None:
         self._name = name
         self._line = 0
-        self._skipped = array("q")
+        self._skipped = SkippedLines()
         self._builder = HistoryBuilder(name, self._where)
         fields = FieldEncoder(self._builder)
         self._events = Events(fields)
@@ -131,7 +131,8 @@ class JsonLinesReader:
 
     def _finish(self) -> History:
         self._keys.finish()
-        return replace(self._builder.build(), notes=skipped_lines(len(self._skipped), min(self._skipped, default=0)))
+        history = self._builder.build()
+        return replace(history, notes=self._skipped.notes, unread=tuple(self._skipped.not_examined(history.source)))
 
     def _add_block(self, block: bytes) -> bool:
         """Add the events of a block with the bulk reader. Returns False if the general reader is needed."""
@@ -154,13 +155,13 @@ class JsonLinesReader:
             self._refuse(TOO_DEEP)
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
             if not PART_OF_EVENT.search(line):
-                self._skipped.append(self._line)
+                self._skipped.add(self._line, line)
                 return
             self._refuse(f"is not JSON: {_utf8_error(line) or error}")
         if type(event) is not dict:
             self._refuse(f"{shorten_value(event)}: must be an object, one event a line")
         if event.keys().isdisjoint(("type", "f")) and not event.keys().isdisjoint(("message", "msg")):
-            self._skipped.append(self._line)
+            self._skipped.add(self._line, line, "chatter")
             return
         colons, brackets = line.count(b":"), line.count(b"[") + line.count(b"{")
         if (colons != len(event) or brackets > NESTING_MAX) and colons != self._count_names(event):

@@ -12,7 +12,6 @@ import msgspec
 
 from logproof.checkers.files.decompress import EVENT_BYTES_MAX
 from logproof.checkers.files.json_input import shorten_value
-from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 
 TOKEN = re.compile(rb'"[^"\\]*+(?:\\.[^"\\]*+)*+"|["{}\[\]\n]', re.DOTALL)
@@ -42,11 +41,6 @@ def _decode_all(texts: Iterable[bytes]) -> Iterator[tuple[bytes, dict[str, Any]]
             with suppress(msgspec.DecodeError, RecursionError):
                 if isinstance(found := msgspec.json.decode(text), dict):
                     yield text, found
-
-
-def skipped_lines(count: int, first: int) -> tuple[str, ...]:
-    """The note about the lines of a file that were no records, if there are any."""
-    return (f"{quantity(count, 'other line')} skipped, the first at line {first}",) if count else ()
 
 
 class JsonObjects:

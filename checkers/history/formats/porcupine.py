@@ -28,7 +28,8 @@ from logproof.checkers.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.history.builder import HistoryBuilder
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
-from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects, skipped_lines
+from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
+from logproof.checkers.history.formats.skipped_lines import SkippedLines
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.verdict import UserError
 
@@ -150,17 +151,18 @@ def read_porcupine(chunks: Iterable[bytes], name: str) -> History:
     """Read a history from porcupine's operations, one per line or in one array."""
     operations = Operations(name)
     start, chunks = peek(iter(chunks), START_BYTES)
-    skipped: list[int] = []
+    skipped = SkippedLines()
     if next((is_line for _, is_line in first_objects(start)), False):
         chunks = _without_log_lines(chunks, name, skipped)
     for line, text in JsonObjects(name).objects(chunks):
         operations.add(text, line)
-    return replace(operations.build(), notes=skipped_lines(len(skipped), min(skipped, default=0)))
+    return replace(operations.build(), notes=skipped.notes, unread=tuple(skipped.not_examined(name)))
 
 
-def _without_log_lines(chunks: Iterable[bytes], name: str, skipped: list[int]) -> Iterator[bytes]:
-    """Yield the lines, with empty ones in place of those of a logger, whose numbers are added to `skipped`."""
+def _without_log_lines(chunks: Iterable[bytes], name: str, skipped: SkippedLines) -> Iterator[bytes]:
+    """Yield the lines, with empty ones in place of those of a logger, which are added to `skipped`."""
     for number, line in numbered_lines(chunks, name):
         is_logged = line.strip() and not PART_OF_OPERATION.search(line)
-        skipped += [number] if is_logged else []
+        if is_logged:
+            skipped.add(number, line)
         yield b"\n" if is_logged else line + b"\n"

@@ -5,6 +5,8 @@
 The tool labels neither headers, keys nor values, and escapes nothing. Every record of a run has the same columns, so
 the record with the fewest separators tells how many there are, and the last is the value. A line that is no record may
 continue a value or come from a logger. So the payload before it counts as unknown, unless the lines are JSON together.
+Whether the last column is the value shows only beside other files: see `LedgerBuilder.unlabelled`. A delivery count
+(print.delivery) gives kafka-console-share-consumer away.
 
 Source: Apache Kafka, org.apache.kafka.tools.consumer.DefaultMessageFormatter.
 """
@@ -17,15 +19,17 @@ from typing import Any
 
 from logproof.checkers.files.decompress import numbered_lines
 from logproof.checkers.files.json_input import shorten_value
+from logproof.checkers.history.formats.skipped_lines import is_chatter
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.tool_output.export_columns import parse_headers
 from logproof.checkers.history.tool_output.json_records import exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile, canonical
 
 TIME = r"(?:(?:CreateTime|LogAppendTime):-?[0-9]+|NO_TIMESTAMP)"
-BEGINNING = re.compile(rf"^(?:{TIME}|(?:Partition|Offset):[0-9]+)", re.MULTILINE)
-SEPARATOR = re.compile(rf"^(?:{TIME}|Partition:[0-9]+)([^0-9\r\n]+?)(?:Partition|Offset):[0-9]", re.MULTILINE)
+BEGINNING = re.compile(rf"^[ \t]*(?:{TIME}|(?:Partition|Offset):[0-9]+)", re.MULTILINE)
+SEPARATOR = re.compile(rf"^[ \t]*(?:{TIME}|Partition:[0-9]+)([^0-9\r\n]+?)(?:Partition|Offset):[0-9]", re.MULTILINE)
 LOGGED = re.compile(r"\[.*\] (?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) |SLF4J|log4j|The consumer rebalance protocol")
+DAMAGED = re.compile(r"(?:Partition|Offset):[0-9]|^Exception in thread")
 END_OF_RUN = re.compile(r"Processed a total of [0-9]+ messages")
 HEADERS = re.compile(r"NO_HEADERS|[\w.-]+:.*")
 
@@ -34,7 +38,7 @@ def _pattern(separator: str) -> re.Pattern[str]:
     """The partition, the offset and the rest of a record."""
     between = re.escape(separator)
     return re.compile(
-        rf"(?:{TIME}{between})?(?:Partition:([0-9]{{1,10}}){between})?Offset:([0-9]{{1,19}})(?:\.0)?"
+        rf"[ \t]*(?:{TIME}{between})?(?:Partition:([0-9]{{1,10}}){between})?Offset:([0-9]{{1,19}})(?:\.0)?"
         rf"(?:{between}Delivery:\w+)?(?:{between}Epoch:\w+)?(?:{between}(.*)| *)",
         re.DOTALL,
     )
@@ -59,6 +63,9 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
         if (match := pattern.fullmatch(line.rstrip("\r")))
     ]
     columns = _count_columns([rest for rest in first if rest is not None] or first, separator)
+    file.builder.unlabelled[client] = columns > 1
+    if re.search(rf"Offset:[0-9]+{re.escape(separator)}Delivery:[0-9]", text):
+        file.join_share_group(client)
     for line, match, more in _records(file, client, chunks, pattern):
         partition = file.options.partition if match[1] is None else int(match[1])
         if partition is None:
@@ -98,8 +105,8 @@ def _records(
             file.mark("assignments", client, NONE, 0, line)
             yield from [last] if last else []
             last = None
-        elif last and not LOGGED.match(text):
+        elif last and not LOGGED.match(text) and not DAMAGED.search(text):
             last[2].append(text)
         elif text.strip():
-            file.skip(line)
+            file.skip(line, text, "cut" if line == 1 and not is_chatter(text) else None)
     yield from [last] if last else []

@@ -5,10 +5,14 @@
     baseOffset: 0 lastOffset: 0 count: 1 ... producerId: -1 ... isTransactional: false isControl: false ...
     | offset: 0 CreateTime: 1 keySize: 2 valueSize: 5 sequence: -1 headerKeys: [] key: k1 payload: first
 
+Before Kafka 2.2, a record has the fields of its batch in its own line, and no batch is printed with it:
+
+    offset: 0 position: 0 CreateTime: 1 isvalid: true keysize: 2 valuesize: 5 magic: 2 ... key: k1 payload: first
+
 A dump counts as a reader of committed messages that went through each segment from its start to its end. The markers
 and the records of aborted transactions are no deliveries, and explain the gaps that other readers have.
 
-Source: Apache Kafka, DumpLogSegments.
+Source: Apache Kafka's DumpLogSegments, from 0.10 on.
 """
 
 from __future__ import annotations
@@ -16,28 +20,53 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.files.decompress import numbered_lines
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Marks, Records, Status, records_of
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.tool_output.json_records import exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
 
-BEGINNING = re.compile(r"^(?:Dumping .*\.log\s*$|baseOffset: [0-9]+ lastOffset: |\| offset: [0-9]+ )", re.MULTILINE)
-SEGMENT = re.compile(rb"Dumping (?:(?:.*[/\\])?([^/\\]+)-([0-9]{1,10})[/\\]|.*[/\\])?[^/\\]*?(\.log)?\s*")
+BEGINNING = re.compile(
+    r"^[ \t]*(?:Dumping .*\.log\s*$|baseOffset: [0-9]+ lastOffset: |\| offset: [0-9]+ "
+    r"|offset: [0-9]+ position: [0-9]+ \w)",
+    re.MULTILINE,
+)
+SEGMENT = re.compile(rb"Dumping ((?:.*[/\\])?([^/\\]+)-([0-9]{1,10})[/\\]|.*[/\\])?[^/\\]*?(\.log)?\s*")
 START = re.compile(rb"(?:Log s|S)tarting offset: ([0-9]{1,18})\s*")
 BATCH = re.compile(
-    rb"baseOffset: ([0-9]{1,18}) lastOffset: ([0-9]{1,18}) count: ([0-9]{1,10}) .*?producerId: (-?[0-9]{1,19}) "
-    rb".*?isTransactional: (true|false)(?: isControl: (true|false))?"
+    rb"baseOffset: ([0-9]{1,18}) lastOffset: ([0-9]{1,18}) (?:count: ([0-9]{1,10}) )?baseSequence: (-?[0-9]{1,10}) "
+    rb"lastSequence: \S+ producerId: (-?[0-9]{1,18}) producerEpoch: (-?[0-9]{1,5}) "
+    rb"partitionLeaderEpoch: (-?[0-9]{1,10}) isTransactional: (true|false) (?:isControl: (true|false) )?"
+    rb"(deleteHorizonMs: OptionalLong\[)?.*?Time: (-?[0-9]{1,18}) .*?crc: ?([0-9]{1,10})"
+    rb"(?: isvalid: (?:true|false))?\s*"
 )
 RECORD = re.compile(
     rb"\| offset: ([0-9]{1,18}) .*?key[sS]ize: (-?[0-9]{1,10}) value[sS]ize: (-?[0-9]{1,10})"
     rb"(?:.*?headerKeys: \[.*?\])?(.*)",
     re.DOTALL,
 )
+OLD_RECORD = re.compile(
+    rb"offset: ([0-9]{1,18}) position: [0-9]+ ((?:(?!key:|payload:|endTxnMarker:|headerKeys:)\w+: \S+ ?)+?)"
+    rb"(?:headerKeys: \[.*?\])?( ?(?:key|payload|endTxnMarker): .*|\s*)",
+    re.DOTALL,
+)
+FIELD = re.compile(rb"(\w+): (-?[0-9]{1,18}\b|true|false)")
+
+
+class Header(NamedTuple):
+    """What the records of a batch have in common. Their number is NONE if it is not printed."""
+
+    line: int
+    last: int
+    records: int
+    producer: int
+    is_transactional: bool
+    is_control: bool
 
 
 @dataclass(slots=True)
@@ -59,34 +88,58 @@ class DumpReader:
         self._file, self._client = file, file.client()
         self._partition: tuple[str, int] | None = ("", NONE)
         """None within the dump of an index or a snapshot."""
+        self._folder, self._indent = b"", b""
         self._entries: list[Entry] = []
-        self._open: dict[tuple[tuple[str, int], bytes], list[Entry]] = {}
+        self._open: dict[tuple[tuple[str, int], int], list[Entry]] = {}
         """The entries of each open transaction, by partition and producer."""
-        self._batch: re.Match[bytes] | None = None
+        self._batch: Header | None = None
+        self._printed = 0
+        """The number of records that were printed of the batch."""
         self._range: Entry | None = None
+        self._next: int | None = None
+        """The offset with which the segment must go on."""
+        self._ends: dict[bytes, int | None] = {}
+        """The same for the last segment of each folder."""
+        self._logs: dict[tuple[str, int], int] = {}
 
-    def add_line(self, line: int, text: bytes) -> None:
-        """Read a line."""
-        if found := SEGMENT.fullmatch(text):
-            self._end_segment()
-            self._partition = (
-                ((found[1] or b"").decode("utf-8", "replace"), int(found[2] or NONE)) if found[3] else None
-            )
-            self._file.mark("assignments", self._client, NONE, 0, line)
+    def add_line(self, line: int, whole: bytes) -> None:
+        """Read a line. All may be indented alike, as in Markdown."""
+        text = whole.lstrip(b" \t")
+        if self._partition is not None and (found := RECORD.match(text)):
+            self._add_record(line, int(found[1]), (int(found[2]), int(found[3])), found[4])
+        elif self._partition is not None and (found := BATCH.fullmatch(text)):
+            self._begin_batch(line, found)
+        elif found := SEGMENT.fullmatch(text):
+            self._begin_segment(line, found)
         elif self._partition is None:
             return
         elif found := START.fullmatch(text):
+            self._go_on(line, int(found[1]), int(found[1]), may_go_back=True)
             self._add(line, int(found[1]), Status.POSITION)
-        elif found := BATCH.match(text):
-            self._begin_batch(line, found)
-        elif found := RECORD.match(text):
-            self._add_record(line, found)
+        elif found := OLD_RECORD.fullmatch(text):
+            self._add_old_record(line, found)
         elif self._entries and self._entries[-1].text and _lacks_bytes(self._entries[-1]):
-            self._entries[-1].text.append(text)
-        elif text.strip() and not text.startswith(b"|"):
-            self._file.skip(line)
+            self._entries[-1].text.append(whole.removeprefix(self._indent))
+        elif text.strip():
+            self._file.skip(line, text)
+        if found and len(whole) != len(text):
+            self._indent = whole[: len(whole) - len(text)]
 
-    def _add(self, line: int, offset: int, status: Status) -> Entry:
+    def _doubt(self, line: int, what: str, reason: str) -> None:
+        self._file.builder.unread.append(NotExamined(f"{self._file.name}, line {line}, {what}", reason))
+
+    def _begin_segment(self, line: int, found: re.Match[bytes]) -> None:
+        self._end_segment()
+        self._ends[self._folder] = self._next
+        self._folder = found[1] or b""
+        self._next = self._ends.get(self._folder)
+        self._partition = ((found[2] or b"").decode("utf-8", "replace"), int(found[3] or NONE)) if found[4] else None
+        self._file.mark("assignments", self._client, NONE, 0, line)
+        if self._partition is None:
+            why = "it is the dump of no segment", "indexes and snapshots have no records"
+            self._file.builder.unread.append(NotExamined(f"{self._file.name}, from line {line}", *why))
+
+    def _place(self, line: int) -> tuple[str, int]:
         assert self._partition is not None
         topic, partition = self._partition
         if partition == NONE:
@@ -94,45 +147,107 @@ class DumpReader:
                 right = "dump the segment by a path with its directory, or name the partition with --partition"
                 self._file.refuse(line, f"does not say which partition it is of; {right}")
             partition = self._file.options.partition
-        self._entries.append(Entry(line, (topic, partition, offset), status))
+        return topic, partition
+
+    def _log(self, line: int) -> int:
+        place = self._place(line)
+        if place not in self._logs:
+            self._logs[place] = self._file.log(*place, line)
+        return self._logs[place]
+
+    def _go_on(self, line: int, first: int, end: int, *, may_go_back: bool = False) -> None:
+        """Note the offsets of a batch. A dump has markers and aborted records, so only compaction leaves a gap."""
+        if self._next is not None and first > self._next:
+            self._file.builder.gaps.setdefault(self._log(line), (self._file.place(line), self._next, first - 1))
+        elif self._next is not None and first < self._next and not may_go_back:
+            self._doubt(line, f"offset {first}", "the offsets of the segment go back")
+        self._next = end
+
+    def _add(self, line: int, offset: int, status: Status) -> Entry:
+        self._entries.append(Entry(line, (*self._place(line), offset), status))
         return self._entries[-1]
 
     def _add_message(self, line: int, offset: int) -> Entry:
         assert self._partition is not None
-        if self._batch is None or self._batch[6] == b"true":
+        if self._batch is None or self._batch.is_control:
             return self._add(line, offset, Status.UNCERTAIN if self._batch is None else Status.FAILED)
-        entry = self._add(line, offset, Status.UNCERTAIN if self._batch[5] == b"true" else Status.CERTAIN)
+        entry = self._add(line, offset, Status.UNCERTAIN if self._batch.is_transactional else Status.CERTAIN)
         if entry.status == Status.UNCERTAIN:
-            self._open.setdefault((self._partition, self._batch[4]), []).append(entry)
+            self._open.setdefault((self._partition, self._batch.producer), []).append(entry)
         return entry
 
-    def _begin_batch(self, line: int, found: re.Match[bytes]) -> None:
-        if self._range is not None and self._batch is not None and self._batch[6] == b"true" and self._partition:
-            self._open.pop((self._partition, self._batch[4]), None)  # its marker was not printed
+    def _end_batch(self) -> None:
+        batch = self._batch
+        if batch is not None and self._range is not None and batch.is_control and self._partition:
+            self._open.pop((self._partition, batch.producer), None)  # its marker was not printed
+        if batch is not None and self._printed and batch.records not in (NONE, self._printed):
+            self._doubt(batch.line, "its records", f"the batch has {batch.records}, and {self._printed} are printed")
         if len(self._entries) >= BATCH_ROWS and not self._open:
             self.flush()
-        self._batch, self._range = found, None
-        if int(found[3]):
-            self._range = self._add_message(line, int(found[1]))
-            self._range.span = (int(found[3]), int(found[1]), int(found[2]))
-        if b"isvalid: false" in found.string.lower():
-            self._file.builder.doubts.append(f"{self._file.name}, line {line}: the checksum of this batch is wrong.")
+        self._batch, self._range, self._printed = None, None, 0
 
-    def _add_record(self, line: int, found: re.Match[bytes]) -> None:
+    def _begin_batch(self, line: int, found: re.Match[bytes]) -> None:
+        self._end_batch()
+        base, last, count, sequence, producer, producer_epoch, epoch = (int(it or NONE) for it in found.groups()[:7])
+        self._batch = Header(line, last, count, producer, found[8] == b"true", found[9] == b"true")
+        self._go_on(line, base, last + 1)
+        is_rewritten = found[10] or 0 <= count <= last - base
+        if is_rewritten:
+            self._file.builder.rewritten.add(self._log(line))
+        copy, crc = hash((self._file.name, self._folder)), NONE if is_rewritten else int(found[12])
+        rest = producer, producer_epoch, sequence, int(found[11]), self._file.place(line)
+        self._file.builder.batches.extend((copy, self._log(line), base, last, epoch, crc, *rest))
+        if count:
+            self._range = self._add_message(line, base)
+            self._range.span = (count if count > 0 else last - base + 1, base, last)
+            if found[8] == b"true" and found[9] is None:  # it may as well be a marker
+                self._range.status = Status.UNCERTAIN
+        if b"isvalid: false" in found.string:
+            self._doubt(line, "the batch", "the checksum of this batch is wrong")
+
+    def _add_old_record(self, line: int, found: re.Match[bytes]) -> None:
+        """A record with the fields of its batch, or a message of Kafka 0.10 that may wrap compressed ones."""
+        self._end_batch()
+        offset, fields = int(found[1]), {name.lower(): value for name, value in FIELD.findall(found[2])}
+        key, value, producer = (
+            int(text) if (text := fields.get(name, b"")).lstrip(b"-").isdigit() else NONE
+            for name in (b"keysize", b"valuesize" if b"valuesize" in fields else b"payloadsize", b"producerid")
+        )
+        is_transactional = fields.get(b"istransactional") == b"true"
+        self._batch = Header(line, offset, NONE, producer, is_transactional, is_control=False)
+        if fields.get(b"isvalid") == b"false":
+            self._doubt(line, "the record", "the checksum of this record is wrong")
+        self._go_on(line, offset, offset + 1)
+        if b"size" in fields:  # the line of a batch in a later version of the tool
+            self._range = self._add_message(line, offset)
+            self._range.span = (1, offset, offset)
+        else:
+            self._add_record(line, offset, (key, value), b" " + found[3].lstrip(b" ") if found[3].strip() else b"")
+
+    def _add_record(self, line: int, offset: int, sizes: tuple[int, int], text: bytes) -> None:
         if self._range is not None:
             self._entries.pop()
             self._range = None
-        entry = self._add_message(line, int(found[1]))
-        entry.sizes, entry.text = (int(found[2]), int(found[3])), [found[4]]
-        if found[4].startswith(b" endTxnMarker: "):
+        if self._batch is None:
+            self._go_on(line, offset, offset + 1)
+            why = "no line of a batch is before them", "such records may belong to a transaction, and are taken so"
+            self._file.builder.unread += (
+                [] if self._printed else [NotExamined(f"{self._file.name}, from line {line}", *why)]
+            )
+        self._printed += 1
+        entry = self._add_message(line, offset)
+        entry.sizes, entry.text = sizes, [text]
+        if text.startswith(b" endTxnMarker: "):
             entry.status = Status.FAILED
-            for each in self._open.pop((self._partition or ("", NONE), self._batch[4] if self._batch else b""), ()):
-                each.status = Status.CERTAIN if found[4].startswith(b" endTxnMarker: COMMIT") else Status.FAILED
+            for each in self._open.pop(
+                (self._partition or ("", NONE), self._batch.producer if self._batch else NONE), ()
+            ):
+                each.status = Status.CERTAIN if text.startswith(b" endTxnMarker: COMMIT") else Status.FAILED
 
     def _end_segment(self) -> None:
         if self._batch is not None and self._entries:
-            self._add(self._entries[-1].line, int(self._batch[2]) + 1, Status.POSITION)
-        self._batch = self._range = None
+            self._add(self._entries[-1].line, self._batch.last + 1, Status.POSITION)
+        self._end_batch()
 
     def finish(self) -> None:
         """End the file."""

@@ -167,7 +167,7 @@ def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[
         for each in records_in(found):
             row = export.convert({name: exact(value) for name, value in each.items()}, line)
             if row is None:
-                export.file.skip(line)
+                export.file.skip(line, msgspec.json.encode(each))
             else:
                 yield line, row
 
@@ -233,11 +233,13 @@ def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: A
             if "".join(cells).strip() and [cell.strip() for cell in cells] != [name.strip() for name in names]:
                 found = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
                 is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
-                is_remark |= bool(TOTAL.fullmatch(cells[0].strip(" :"))) and before not in (None, cells[0])
+                is_total = bool(TOTAL.fullmatch(cells[0].strip(" :"))) and before not in (None, cells[0])
                 before = cells[0]
-                row = None if is_remark else export.convert(found, line, export.columns)
+                row = None if is_remark or is_total else export.convert(found, line, export.columns)
                 if row is None:
-                    file.skip(line)
+                    has_cells = len([cell for cell in cells if cell.strip()]) > 1
+                    is_record_like = not is_total and (has_cells or len(re.findall(r"[,;\t|][0-9]+", cells[0])) > 1)
+                    file.skip(line, "", "unknown" if is_record_like else "remark")
                 else:
                     yield line, row
             line = above + reader.line_num + 1

@@ -48,12 +48,13 @@ def decode_blocks(
                     is_last = line == first + count - 1 and not block.endswith(b"\n")
                     may_be_cut = is_last or (line == 1 and not text.startswith(b'{"'))
                     found = _find_object(file, text, line, may_be_cut=may_be_cut)
+                    is_cut = may_be_cut and found is None and (text.lstrip()[:1] == b"{" or text.rstrip()[-1:] == b"}")
                     event = None if found is None else convert(found, line)
                 if event is not None:
                     events.append(event)
                     lines.append(line)
                 elif text.strip():
-                    file.skip(line)
+                    file.skip(line, text, "cut" if is_cut else None)
             yield events, np.array(lines, np.int64)
         first += count
 

@@ -32,7 +32,7 @@ from logproof.checkers.history.accounting.ledger import (
 )
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder, Summary
 from logproof.checkers.history.builder import int_column
-from logproof.checkers.history.formats.json_objects import skipped_lines
+from logproof.checkers.history.formats.skipped_lines import Kind, SkippedLines
 from logproof.checkers.history.grouping import Ints, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Json
 from logproof.checkers.history.message_ids import OFFSET, find_id, lacks_id
@@ -47,7 +47,9 @@ KEPT_CHARACTERS = 60
 """How much of a long value is kept for evidence."""
 BYTES_PER_RECORD = 128
 """Messages that a file only counts weigh this much against the limit on its size."""
-UNNAMED_TOPIC = "(unnamed)"
+UNNAMED_TOPIC, SHARE_GROUP = "(unnamed)", "(share group)"
+Stream = tuple[int, Status | None]
+"""A client and a status. The lines of its records ascend."""
 ENCODER = msgspec.msgpack.Encoder(enc_hook=lambda _: None)
 
 
@@ -62,7 +64,10 @@ class FileOptions:
     is_sent: bool = False
     """Whether the records of an export are acknowledgements."""
     id: str | None = None
+    is_partial: bool = True
     with_keys: bool = False
+    strips_line_ends: bool = False
+    """Whether payloads are compared without the line ends at their end, because some file can't show these."""
     has_same_isolation: bool = False
     """Whether all readers are known to have the same isolation level."""
     is_canonical: bool = False
@@ -115,18 +120,27 @@ class ToolFile:
         self._number, self._format = number, format
         self._topics = sorted({log.topic for log in builder.logs})
         self._marks: dict[str, list[tuple[int, int, int, int]]] = {"commits": [], "assignments": []}
-        self._first_lines: dict[int, list[int]] = {}
-        self._kept: dict[int, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
-        self._skipped: list[int] = [0, 0]
+        self._first_lines: dict[Stream, list[int]] = {}
+        self._kept: dict[Stream, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
+        self._skipped = SkippedLines()
         self._counted = self._with_id = self._without_id = 0
 
     def refuse(self, line: int, problem: str) -> NoReturn:
         """Raise UserError about a line."""
         raise UserError(f"{self.name}, line {line}: {problem}")
 
-    def skip(self, line: int) -> None:
-        """Count a line that is no record."""
-        self._skipped = [self._skipped[0] + 1, self._skipped[1] or line]
+    def skip(self, line: int, text: str | bytes, kind: Kind | None = None) -> None:
+        """Count a line that is no record. One that is cut off may matter unless the recording is partial."""
+        self._skipped.add(line, text, "unknown" if kind == "cut" and not self.options.is_partial else kind)
+
+    def place(self, line: int) -> int:
+        """The place of a line."""
+        return self._number << LINE_BITS | line
+
+    def join_share_group(self, client: int) -> None:
+        """Make a client a share consumer. All of them are one group, unless the user names it."""
+        group = self.builder.group(Group(self.options.group or SHARE_GROUP))
+        self.builder.clients[client] = replace(self.builder.clients[client], group=group, is_share_consumer=True)
 
     def client(self, group: Group | None = None, *, never_seeks: bool = False) -> int:
         """A new client. It is in the group that the user has named, or in this one, or on its own."""
@@ -140,11 +154,13 @@ class ToolFile:
             right = f"name it, as in --topic {self.name}={self._topics[0]}"
             self.refuse(line, f"does not say which topic it is of, and the other files have several; {right}")
         topic = topic or next(iter(self._topics), UNNAMED_TOPIC)
-        return self.builder.log(Log(topic if partition < 0 else f"{topic}-{partition}", topic))
+        log = self.builder.log(Log(topic if partition < 0 else f"{topic}-{partition}", topic))
+        self.builder.used_logs.add(log)
+        return log
 
     def mark(self, kind: str, client: int, log: int, offset: int, line: int) -> None:
         """Add one of the commits or assignments."""
-        self._marks[kind].append((client, log, offset, self._number << LINE_BITS | line))
+        self._marks[kind].append((client, log, offset, self.place(line)))
 
     def records(self, client: int, batch: Batch, status: Status | NDArray[Any], *, shares: bool = False) -> Records:
         """The rows for a batch. Raises UserError if a number is too large."""
@@ -158,7 +174,7 @@ class ToolFile:
         values = batch.values if self.options.id is None else self._ids(batch)
         rows = records_of(marks, self._digests(values, is_plain=is_plain), status, shares=shares)
         if count:
-            self._keep(client, lines, rows.payload, values)
+            self._keep((client, status if isinstance(status, Status) else None), lines, rows.payload, values)
         if not self.options.with_keys or not batch.keys:
             return rows
         key = self._digests([NOT_PRINTED if key in (None, "", "null") else key for key in batch.keys])
@@ -170,7 +186,7 @@ class ToolFile:
 
     def summarise(self, client: int, log: int, span: tuple[int, int, int], line: int) -> Marks:
         """The marks for a number of messages from a first to a last offset. Raises UserError if they can't be."""
-        (count, first, last), place = span, self._number << LINE_BITS | line
+        (count, first, last), place = span, self.place(line)
         if not (0 <= first <= last < MAX_INTEGER and 0 < count <= last - first + 1):
             self.refuse(line, f"{count} messages from offset {first} to {last}: there can't be")
         self._counted += count
@@ -223,12 +239,14 @@ class ToolFile:
             is_plain or set(map(type, values)) <= {str, type(None), type(NOT_PRINTED)}
         ):
             values = [value if value is NOT_PRINTED else text_of(canonical(value)) for value in values]
+        if self.options.strips_line_ends:
+            values = [value.rstrip("\r\n") if isinstance(value, str) else value for value in values]
         found = int_column([*map(hash, values)])
         found[(found == hash(None)) | (found == hash(""))] = digest(None)
         found[found == hash(NOT_PRINTED)] = UNKNOWN
         return found
 
-    def _keep(self, client: int, lines: Ints, payload: Ints, values: list[Any]) -> None:
+    def _keep(self, client: Stream, lines: Ints, payload: Ints, values: list[Any]) -> None:
         """Keep the values for evidence, packed. Records that share a line are told apart by their payloads."""
         data = b""
         with suppress(OverflowError):
@@ -265,7 +283,8 @@ class ToolFile:
             if not self._with_id:
                 raise lacks_id(str(field), self.name)
             notes.append(f"{quantity(self._without_id, 'message')} without the id {field}, known only by offset")
-        notes += skipped_lines(*self._skipped)
+        notes += self._skipped.notes
+        self.builder.unread += self._skipped.not_examined(self.name)
         for kind, marks in self._marks.items():
             self.builder.marks[kind].append(marks_of(marks))
         self.builder.sources[self._number] = Source(self.name, self._format, notes=tuple(notes))

@@ -5,8 +5,9 @@
 
 A send that ends with an error may have been written. With acks=0 the offset is -1. The consumer prints its records only
 with --verbose; otherwise `records_consumed` tells their offsets. It never seeks, and does not print its group.
+The share consumer lists single offsets, and acknowledges them.
 
-Source: Apache Kafka, org.apache.kafka.tools.VerifiableProducer and VerifiableConsumer.
+Source: Apache Kafka, org.apache.kafka.tools.VerifiableProducer, VerifiableConsumer and VerifiableShareConsumer.
 """
 
 from __future__ import annotations
@@ -19,22 +20,35 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, cast
 import msgspec
 import numpy as np
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.files.json_input import MAX_INTEGER
-from logproof.checkers.history.accounting.ledger import UNKNOWN, UNNAMED_GROUP, Group, Records, Status, records_of
+from logproof.checkers.history.accounting.ledger import (
+    LINES,
+    UNKNOWN,
+    UNNAMED_GROUP,
+    Group,
+    Records,
+    Status,
+    marks_of,
+    records_of,
+)
 from logproof.checkers.history.builder import int_column
 from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.grouping import Ints
 from logproof.checkers.history.history import NIL, NONE
 from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects
+from logproof.checkers.history.tool_output.rising_numbers import RisingNumbers
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, PARTITION_MAX, Batch, ToolFile
+from logproof.checkers.quantity import quantity
 
 SUCCESS, RECORD, ERROR, CONSUMED = "producer_send_success", "record_data", "producer_send_error", "records_consumed"
 COMMITTED, REBALANCES = "offsets_committed", ("partitions_assigned", "partitions_revoked")
 RESTARTS = ("startup_complete", "shutdown_complete")
-OTHER = "tool_data"
-"""An event that says nothing about messages. It also stands for those whose names are not known."""
-NAMES = frozenset((SUCCESS, RECORD, ERROR, CONSUMED, COMMITTED, *REBALANCES, *RESTARTS, OTHER))
-OF_CONSUMERS = NAMES - {SUCCESS, ERROR, OTHER}
+TOTALS, OF_SHARE_GROUPS = "tool_data", ("offsets_acknowledged", "offset_reset_strategy_set")
+OTHER = "shutdown_requested"
+"""An event that says nothing about messages."""
+OF_CONSUMERS = frozenset((RECORD, CONSUMED, COMMITTED, *REBALANCES, *RESTARTS))
+NAMES = OF_CONSUMERS | {SUCCESS, ERROR, TOTALS, *OF_SHARE_GROUPS, OTHER}
 MISSING = -2
 ASSUMED_GROUP = Group(UNNAMED_GROUP, is_assumed=True)
 if TYPE_CHECKING:
@@ -53,6 +67,7 @@ class Partition(msgspec.Struct, gc=False, rename="camel"):
     count: int = 0
     min_offset: int = NONE
     max_offset: int = NONE
+    offsets: tuple[Offset, ...] = ()
 
 
 class Event(msgspec.Struct, gc=False):
@@ -67,6 +82,7 @@ class Event(msgspec.Struct, gc=False):
     partitions: tuple[Partition, ...] = ()
     offsets: tuple[Partition, ...] = ()
     success: bool = False
+    acked: int = 0
 
 
 DECODER = msgspec.json.Decoder(Event, strict=False)
@@ -80,13 +96,15 @@ class VerifiableReader:
         self._producer, self._consumer = file.client(), file.client(ASSUMED_GROUP, never_seeks=True)
         self._first_name = self._last_name = ""
         self._has_only_texts = True
+        self._run = RisingNumbers(has_start=False)
+        self._topics: set[str] = set()
         self._has_records = False
         """Whether records were printed since the last summary."""
 
     def convert(self, found: dict[str, Any], line: int) -> Event | None:
         """The event in an object, if it is one."""
         if not isinstance(found.get("name"), str) or found["name"] not in NAMES:
-            return Event(OTHER) if "name" in found and isinstance(found.get("timestamp"), int) else None
+            return None
         try:
             kept = {name: value for name, value in found.items() if value is not None and name not in ("key", "value")}
             event = msgspec.convert(kept, Event, strict=False)
@@ -113,10 +131,14 @@ class VerifiableReader:
         for name in (SUCCESS, ERROR):
             if name in parts:
                 file.builder.sends.append(parts[name])
+        acknowledged = events if main == SUCCESS else [event for _, event, _ in rest if event.name == SUCCESS]
+        self._follow_runs(parts.get(SUCCESS), acknowledged, [(event, line) for _, event, line in rest])
         deliveries, before = [parts[RECORD]] if RECORD in parts else [], 0
         for number, event, line in rest:
             self._has_records |= (main == RECORD and number > before) or event.name == RECORD
             before = number + 1
+            if event.name in OF_SHARE_GROUPS or (event.partitions and event.partitions[0].offsets):
+                file.join_share_group(self._consumer)
             if event.name == CONSUMED:
                 deliveries += [] if self._has_records else [self._summary(each, line) for each in event.partitions]
                 self._has_records = False
@@ -130,11 +152,36 @@ class VerifiableReader:
             )
 
     def finish(self) -> None:
-        """Note whether the file has the whole life of its consumer."""
-        clients, (start, end) = self._file.builder.clients, RESTARTS
+        """Note whether the file has the whole life of its consumer, and of which topic its group is."""
+        builder, clients, (start, end) = self._file.builder, self._file.builder.clients, RESTARTS
+        self._end_run()
+        if builder.groups[clients[self._consumer].group].is_assumed and self._topics:
+            group = builder.assumed_group(replace(ASSUMED_GROUP, topic=min(self._topics)), self._topics)
+            clients[self._consumer] = replace(clients[self._consumer], group=group)
         clients[self._consumer] = replace(
             clients[self._consumer], has_start=self._first_name == start, has_end=self._last_name == end
         )
+
+    def _follow_runs(self, rows: Records | None, events: list[Event], others: list[tuple[Event, int]]) -> None:
+        """Hand the acknowledgements to the runs of the producer, which begin and end among the other events."""
+        values, done = [event.value for event in events], 0
+        for event, line in (*(pair for pair in others if pair[0].name in (RESTARTS[0], TOTALS)), (None, LINES)):
+            if rows is not None:
+                end = int(np.searchsorted(rows.place, self._file.place(line)))
+                self._run.add(rows if end - done == len(rows) else rows.where(np.arange(done, end)), values[done:end])
+                done = end
+            if event is not None:
+                if self._run.has_start and event.acked > self._run.count:
+                    what = f"{quantity(event.acked - self._run.count, 'acknowledgement')} of {self._file.name}"
+                    self._file.builder.unread.append(NotExamined(what, f"line {line} counts more than are printed"))
+                self._end_run()
+                self._run = RisingNumbers(has_start=event.name != TOTALS)
+
+    def _end_run(self) -> None:
+        self._file.builder.inversions += self._run.inversions
+        if not self._run.is_numbered:
+            why = "its payloads are no rising numbers", "nothing says in which order they were sent"
+            self._file.builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", *why))
 
     def _records(self, name: str, events: list[Event], lines: Ints) -> Records:
         """The rows for events of one name."""
@@ -150,6 +197,8 @@ class VerifiableReader:
         )
         status = file.status() if name == RECORD else Status.CERTAIN if name == SUCCESS else Status.UNCERTAIN
         rows = file.records(self._consumer if name == RECORD else self._producer, batch, status)
+        if name == RECORD:
+            self._topics.update(file.builder.logs[log].topic for log in np.flatnonzero(np.bincount(rows.log)))
         if name != ERROR and (MISSING in batch.partitions or (rows.offset == NIL).any()):
             for event, line in zip(events, lines.tolist(), strict=True):
                 if event.partition < 0 or event.offset < (0 if name == RECORD else NONE):
@@ -158,7 +207,11 @@ class VerifiableReader:
 
     def _summary(self, each: Partition, line: int) -> Records:
         log, span = self._file.log(each.topic, each.partition, line), (each.count, each.min_offset, each.max_offset)
-        marks = self._file.summarise(self._consumer, log, span, line)
+        self._topics.add(self._file.builder.logs[log].topic)
+        if each.offsets:
+            marks = marks_of([(self._consumer, log, offset, self._file.place(line)) for offset in sorted(each.offsets)])
+        else:
+            marks = self._file.summarise(self._consumer, log, span, line)
         return records_of(marks, np.full(len(marks), UNKNOWN), self._file.status())
 
     def _add_marks(self, event: Event, line: int) -> None:
@@ -170,6 +223,7 @@ class VerifiableReader:
                 file.mark("commits", self._consumer, file.log(each.topic, each.partition, line), each.offset, line)
         elif event.name in REBALANCES:
             for each in event.partitions:
+                self._topics.add(file.options.topic or each.topic)
                 file.mark("assignments", self._consumer, file.log(each.topic, each.partition, line), 0, line)
         elif event.name in RESTARTS:
             file.mark("assignments", self._consumer, NONE, 0, line)
@@ -182,7 +236,9 @@ def read_verifiable(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> No
         for events, lines in decode_blocks(file, chunks, DECODER, reader.convert):
             reader.add(events, lines)
     else:
-        found = ((line, event) for line, each in decode_objects(file, chunks) if (event := reader.convert(each, line)))
+        found = ((line, reader.convert(each, line)) for line, each in decode_objects(file, chunks))
         while batch := list(islice(found, BATCH_ROWS)):
-            reader.add([event for _, event in batch], int_column([line for line, _ in batch]))
+            for line in (line for line, event in batch if event is None):
+                file.skip(line, "", "unknown")
+            reader.add([event for _, event in batch if event], int_column([line for line, event in batch if event]))
     reader.finish()

@@ -5,9 +5,9 @@ import json
 import pytest
 import zstandard
 
+from logproof.checkers.evidence import history_rules as rules
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.evidence.stated_rules import RECORDINGS, judge
-from logproof.checkers.history import stated_rules as rules
 from logproof.checkers.history.detect import read_history
 
 RULES = {kept: rule for rule, kept, _ in RECORDINGS}

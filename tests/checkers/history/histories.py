@@ -51,3 +51,8 @@ def error_of(history: History, event: int) -> Json:
     """The error of an event."""
     code = int(history.error[event])
     return None if code == NONE else history.errors.names[code]
+
+
+def before_account(lines):
+    """The output of `check` without the account at its end."""
+    return lines[: next(n for n, line in enumerate(lines) if line.startswith("Examined: ")) - 1]

@@ -14,7 +14,7 @@ from logproof.checkers.evidence.histories import MINIMAL, anomaly_evidence, chec
 from logproof.specs.guarantees import GUARANTEES
 from tests.checkers.history.anomalies.calls import Event, call
 from tests.checkers.history.anomalies.test_minimal import CASES, minimal
-from tests.checkers.history.histories import events
+from tests.checkers.history.histories import before_account, events
 from tests.command_line import logproof
 
 LOST = minimal("lost_write")
@@ -109,7 +109,7 @@ def test_a_stale_read_is_explained_and_drawn(tmp_path: Path) -> None:
     path, page = write_events(tmp_path / "stale.jsonl", *STALE), tmp_path / "page.html"
     code, lines = check(path, "--html", page)
     assert (code, lines[0]) == (1, "violated: not linearizable")
-    assert lines[-1].startswith("index 6, process 1: read -> 1: ")
+    assert before_account(lines)[-1].startswith("index 6, process 1: read -> 1: ")
     assert "No order of the operations explains what they returned." in page.read_text(encoding="utf-8")
     failure = as_json(path)[1]["linearizability"]["failure"]
     assert (failure["prefix"], failure["core"], failure["core_is_minimal"]) == (7, [4, 6], True)
@@ -201,8 +201,8 @@ def test_sends_of_which_nothing_tells_the_offset_are_counted(tmp_path: Path) -> 
     path = write_events(tmp_path / "sent.jsonl", *KEPT, *sent)
     code, found = as_json(path, "--ends-early")
     assert (code, found["linearizability"]["unplaced_sends"]) == (0, 1)
-    said = "acknowledged sends left out of the real-time order, because no operation reveals their offsets: 1"
-    assert said in check(path, "--ends-early")[1]
+    said = "Not examined: the real-time order of 1 acknowledged send: no operation reveals the offset."
+    assert said in "".join(check(path, "--ends-early")[1])
     seen = [*sent, *call(1, "poll", {"x": [[2, "c"]]})]
     assert as_json(write_events(tmp_path / "seen.jsonl", *KEPT, *seen))[1]["linearizability"]["unplaced_sends"] == 0
 

@@ -100,7 +100,9 @@ def test_a_store_may_be_read_and_written_in_the_words_of_registers(verdict: str,
 
 def test_a_log_that_nobody_polled_has_not_lost_anything() -> None:
     sent = call("send", [["send", "x", "a"]], [["send", "x", [0, "a"]]])
-    assert ["unknown", "violated"] == [check_events(*sent, *more).verdict for more in ([], call("poll", [["poll"]]))]
+    assert ["unknown", "violated"] == [
+        check_events(*sent, *more).verdict for more in ([], call("poll", [["poll"]], [["poll", {}]]))
+    ]
 
 
 def test_a_model_that_is_asked_for_does_not_care_for_other_things() -> None:

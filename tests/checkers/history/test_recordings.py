@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.checkers.history.histories import before_account
 from tests.command_line import logproof
 
 FOLDER = Path(__file__).parent / "recordings"
@@ -49,7 +50,8 @@ def test_a_recording_has_its_verdict(name: str) -> None:
 def test_a_register_that_starts_with_a_value_holds_once_that_is_said() -> None:
     said = "It holds if every object of the model cas-register starts with 0: use --initial 0."
     assert said == check("register_starts_at_0.edn")[1][1]
-    assert (0, ["holds"]) == check("register_starts_at_0.edn", "--initial", "0")
+    code, lines = check("register_starts_at_0.edn", "--initial", "0")
+    assert (code, before_account(lines)) == (0, ["holds"])
 
 
 def test_transactions_are_left_to_elle() -> None:

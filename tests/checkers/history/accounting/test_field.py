@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.checkers.history.histories import before_account
 from tests.command_line import logproof, logproof_json
 
 FIELD = Path(__file__).parent / "field"
@@ -64,7 +65,10 @@ def test_no_option_is_named_that_would_not_help():
 def test_a_jump_is_named_with_what_could_explain_it():
     lines = logproof("check", *files("03b"), "--partial")[1]
     assert "holds, with 1 jump in the offsets of a reader" == lines[0]
-    assert "jumps over offsets 31105 to 52553 of t-44 (21,449 offsets). That could be retention" in lines[-1]
+    assert (
+        "jumps over offsets 31105 to 52553 of t-44 (21,449 offsets). That could be retention"
+        in before_account(lines)[-1]
+    )
 
 
 def test_the_group_that_missed_messages_is_named_in_every_form(tmp_path):
@@ -97,8 +101,8 @@ def test_the_verifiable_tools_have_an_unread_message_and_an_unknown_outcome():
 def test_two_messages_are_read(name):
     code, lines = logproof("check", *files(name))
     assert 0 == code
-    assert "2 messages read" in lines[-1]
-    assert lines[-1].endswith("offsets 0 to 1")
+    assert "2 messages read" in before_account(lines)[-1]
+    assert before_account(lines)[-1].endswith("offsets 0 to 1")
 
 
 def test_both_have_the_same_messages():

@@ -176,7 +176,8 @@ def test_a_damaged_file_is_refused(tmp_path: Path, data: bytes, message: str) ->
 
 
 @pytest.mark.parametrize(
-    ("name", "message"), [("missing", "No such file"), (".", "Is a directory"), ("a\0b", "null byte")]
+    ("name", "message"),
+    [("missing", "No such file"), (".", "is a directory without history.edn"), ("a\0b", "null byte")],
 )
 def test_a_file_that_cannot_be_opened_is_refused(tmp_path: Path, name: str, message: str) -> None:
     with pytest.raises(UserError, match=f"can't be read: .*{message}"):

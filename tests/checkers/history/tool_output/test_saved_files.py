@@ -9,7 +9,7 @@ from logproof import check_history
 from logproof.checkers.files import decompress
 from logproof.checkers.history.detect import read_history
 from logproof.reports.history_verdict import progress
-from tests.checkers.history.histories import content
+from tests.checkers.history.histories import before_account, content
 from tests.command_line import logproof
 
 VALUES = ("café", 'b,"2"', "c", "d")
@@ -202,7 +202,7 @@ def test_histories_are_read_as_people_save_them(saved, tmp_path):
 
 
 def test_skipped_lines_are_counted_and_a_damaged_event_is_not_skipped(tmp_path):
-    assert logproof("check", write(tmp_path, "h", LOGGED + HISTORY), "--partial")[1][-1].endswith(
+    assert before_account(logproof("check", write(tmp_path, "h", LOGGED + HISTORY), "--partial")[1])[-1].endswith(
         "1 other line skipped, the first at line 1"
     )
     assert 2 == logproof("check", write(tmp_path, "h", HISTORY + HISTORY[30:]))[0]

@@ -1,0 +1,103 @@
+"""What the headers of batches show, as kafka-dump-log prints them: replicas that differ, and sequences that repeat.
+
+Source: KIP-101, for what replicas have in common; KIP-98, for sequence numbers.
+Left out: the checksums of batches that compaction has rewritten; gaps between sequences, which compaction leaves too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from logproof.checkers.conclusion import NotExamined
+from logproof.checkers.history.accounting.ledger import Ledger, Offsets
+from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, last_in_groups
+from logproof.checkers.history.history import NONE
+
+COPY, LOG, BASE, LAST, EPOCH, CRC, PRODUCER, PRODUCER_EPOCH, SEQUENCE, TIME, PLACE = range(11)
+"""The columns of `Ledger.batches`. COPY tells the replicas apart. CRC is NONE if it can't be compared."""
+SEQUENCES: Final = 1 << 31
+
+
+def _of_logs(ledger: Ledger) -> Ints:
+    """The batches, but for those of topics that were created again."""
+    recreated = [log.part_of for log in ledger.logs if log.offsets is Offsets.RESTARTED]
+    rows: Ints = ledger.batches[~np.isin(ledger.batches[:, LOG], np.array(recreated, np.int64))]
+    return rows
+
+
+def _differences(ledger: Ledger) -> tuple[Ints, Ints, Bools]:
+    """Pairs of different batches with a common offset, and whether each is certainly a fault.
+
+    A replica may have a tail of an older epoch, which it will truncate. It is no tail if the replicas agree behind it.
+    """
+    rows = _of_logs(ledger)
+    rows = rows[np.lexsort((rows[:, EPOCH], rows[:, BASE], rows[:, LOG]))]
+    one, other = rows[:-1], rows[1:]
+    overlaps = (one[:, LOG] == other[:, LOG]) & (one[:, LAST] >= other[:, BASE]) & (one[:, COPY] != other[:, COPY])
+    has_crcs = (one[:, CRC] != NONE) & (other[:, CRC] != NONE)
+    is_same = (one[:, BASE:CRC] == other[:, BASE:CRC]).all(axis=1) & ((one[:, CRC] == other[:, CRC]) | ~has_crcs)
+    agreed = one[overlaps & is_same]
+    last_agreed = last_in_groups(agreed[:, LOG], len(ledger.logs), agreed[:, BASE], NONE)
+    one, other = one[overlaps & ~is_same], other[overlaps & ~is_same]
+    copies = np.bincount(np.unique(rows[:, : LOG + 1], axis=0)[:, LOG], minlength=len(ledger.logs))
+    has_met_again = (one[:, BASE] < last_agreed[one[:, LOG]]) & (copies[one[:, LOG]] == 2)
+    return one, other, (one[:, EPOCH] == other[:, EPOCH]) | has_met_again
+
+
+def divergent_leaders(ledger: Ledger) -> Findings:
+    """The offsets at which two replicas have different batches, and neither can be an uncommitted tail."""
+    one, other, is_fault = _differences(ledger)
+
+    def show(row: int) -> Evidence:
+        pair = np.stack((one[row], other[row]))
+        return {
+            "key": ledger.logs[pair[0, LOG]].name,
+            "offset": int(pair[1, BASE]),
+            "leader_epochs": pair[:, EPOCH].tolist(),
+            "checksums": pair[:, CRC].tolist(),
+            "places": [*map(ledger.locate, pair[:, PLACE])],
+        }
+
+    return Findings(np.flatnonzero(is_fault), show)
+
+
+def undecided_differences(ledger: Ledger) -> Iterator[NotExamined]:
+    """The first difference between replicas that may be an uncommitted tail."""
+    one, other, is_fault = _differences(ledger)
+    for row in np.flatnonzero(~is_fault)[:1].tolist():
+        places = " and ".join(str(ledger.locate(each[row, PLACE])) for each in (one, other))
+        yield NotExamined(
+            f"which replica is right at offset {other[row, BASE]} of {ledger.logs[other[row, LOG]].name}",
+            f"{places} have batches of different leader epochs. The older one is lost if it was committed; "
+            "logproof audit compares the log directories with their high watermarks.",
+        )
+
+
+def sequence_repeated(ledger: Ledger) -> Findings:
+    """The batches whose sequence is not behind that of the one before. A producer that was forgotten begins at 0."""
+    rows = _of_logs(ledger)
+    is_internal = np.array([log.topic.startswith("__") for log in ledger.logs], bool)  # coordinators always send 0
+    rows = rows[(rows[:, PRODUCER] >= 0) & (rows[:, SEQUENCE] >= 0) & ~is_internal[rows[:, LOG]]]
+    who = [PRODUCER_EPOCH, PRODUCER, LOG, COPY]
+    rows = rows[np.lexsort(rows[:, [BASE, *who]].T)]
+    one, other = rows[:-1], rows[1:]
+    behind = (one[:, SEQUENCE] + one[:, LAST] - one[:, BASE] - other[:, SEQUENCE]) % SEQUENCES
+    begins_again = (other[:, SEQUENCE] == 0) & (other[:, TIME] > one[:, TIME])
+    follows = (one[:, who] == other[:, who]).all(axis=1) & (one[:, LAST] < other[:, BASE])
+    found = np.flatnonzero(follows & (behind < SEQUENCES // 2) & ~begins_again)
+
+    def show(row: int) -> Evidence:
+        pair = rows[row : row + 2]
+        return {
+            "key": ledger.logs[pair[0, LOG]].name,
+            "producer_id": int(pair[0, PRODUCER]),
+            "producer_epoch": int(pair[0, PRODUCER_EPOCH]),
+            "offsets": pair[:, BASE].tolist(),
+            "sequences": pair[:, SEQUENCE].tolist(),
+            "places": [*map(ledger.locate, pair[:, PLACE])],
+        }
+
+    return Findings(found[np.unique(other[found][:, [LOG, BASE]], axis=0, return_index=True)[1]], show)

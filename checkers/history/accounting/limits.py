@@ -1,0 +1,106 @@
+"""What a ledger does not show: the doubts, which prevent "holds", and what the options of the check excuse."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+
+from logproof.checkers.conclusion import NotExamined
+from logproof.checkers.history.accounting import evidence
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Status
+from logproof.checkers.history.accounting.ranges import Ranges
+from logproof.checkers.quantity import quantity
+
+WINDOW = "the recording is a window onto a running system (--partial)"
+GROUPS = "whether a group has missed messages"
+
+
+def doubts(fates: Fates) -> Iterator[NotExamined]:
+    """Why nothing found does not mean that nothing is wrong."""
+    messages, settings = fates.messages, fates.settings
+    yield from _unread_files(fates) if settings.partial and not settings.pipelines else ()
+    is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
+    if is_assumed.any():
+        moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
+        beyond = fates.of_clients(moves.client, moves.low, moves.high)
+        beyond -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
+        if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given).any():
+            yield NotExamined(
+                GROUPS,
+                "A consumer committed beyond messages that only the consumer of another file was given. That is a loss "
+                "if they are in different groups: name the group of each file with --group FILE=NAME.",
+            )
+    yield from _tell_gap(
+        fates,
+        fates.perhaps_missed,
+        "But some files of its members lack their start or their end. If nothing is missing from them, use "
+        "--no-partial --ends-early.",
+    )
+    if settings.recreated:
+        yield from _tell_gap(
+            fates,
+            fates.perhaps_passed,
+            "But the topic may have been created again just then. Check the parts before and after that separately.",
+        )
+
+
+def _unread_files(fates: Fates) -> Iterator[NotExamined]:
+    """The files with acknowledgements, in whose topics no reader has come to any acknowledged message."""
+    ledger, messages, sends = fates.ledger, fates.messages, fates.ledger.sends
+    if not len(ledger.deliveries):
+        return
+    topic = np.unique([log.topic for log in ledger.logs], return_inverse=True)[1]
+    is_compared = np.zeros(len(ledger.logs), bool)
+    is_compared[messages.log[messages.is_acknowledged & (messages.is_seen | fates.is_gone)]] = True
+    is_read = np.isin(topic, topic[is_compared])
+    file_of = np.array([client.file for client in ledger.clients], np.int64)
+    has_sent, has_read = np.zeros((2, len(ledger.clients)), bool)
+    has_sent[sends.client[sends.status == Status.CERTAIN]] = has_read[sends.client[is_read[sends.log]]] = True
+    for file in np.setdiff1d(file_of[has_sent], file_of[has_read]).tolist():
+        yield NotExamined(
+            f"the messages of {ledger.sources[file].name}",
+            "No reader has come to any acknowledged message, so the recording does not show what became of them.",
+        )
+
+
+def _tell_gap(fates: Fates, ranges: Ranges, excuse: str) -> Iterator[NotExamined]:
+    """Yield a doubt if groups went past acknowledged messages in some ranges."""
+    counts = fates.messages.count(fates.is_due, ranges)
+    if counts.any():
+        group, message = divmod(int(ranges.low[np.argmax(counts > 0)]), fates.size)
+        first = evidence.describe(fates, message + int(np.argmax(fates.is_due[message:])))
+        yield NotExamined(
+            GROUPS,
+            f"{fates.ledger.groups[group].label} went past {quantity(int(counts.sum()), 'acknowledged message')} "
+            f"without being given any, first at offset {first['offset']} of {first['key']}. {excuse}",
+        )
+
+
+def excused(fates: Fates, jumps: int) -> Iterator[NotExamined]:
+    """The messages of which the ledger has only one side, where the options allow that."""
+    ledger, messages, settings = fates.ledger, fates.messages, fates.settings
+    is_unread = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone
+    is_early = settings.partial or not settings.drained
+    for chosen, what, reason, rule in (
+        (is_unread & fates.removal.is_removable, "acknowledged message", "nobody read that", "it may be removed"),
+        (is_unread & ~fates.removal.is_removable & is_early, "acknowledged message", "nobody read that",
+         WINDOW if settings.partial else "the consumers stopped early (--ends-early)"),
+        (messages.is_seen & ~messages.is_acknowledged & settings.partial, "delivered message",
+         "no acknowledgement is recorded", WINDOW),
+    ):  # fmt: skip
+        if count := int(np.count_nonzero(chosen)):
+            first = evidence.describe(fates, int(np.argmax(chosen)))
+            yield NotExamined(f"{quantity(count, what)}, from offset {first['offset']} of {first['key']}", reason, rule)
+    rows = ledger.deliveries
+    files = rows.place[(rows.payload == UNKNOWN) & (rows.status != Status.POSITION)] >> LINE_BITS
+    for file, count in enumerate(np.bincount(files).tolist()):
+        if count:
+            what = f"{quantity(count, 'payload')} of {ledger.sources[file].name}"
+            yield NotExamined(what, "not printed, or not exactly", "a message is identified by its offset")
+    if jumps:
+        rule = "offsets have gaps of their own, unless --fail-on names offset_jump"
+        yield NotExamined(f"what is in {quantity(jumps, 'jump')} of a reader", "no file has these offsets", rule)
+    if settings.partial:
+        yield NotExamined("what is before and behind the offsets of each file", "it was not recorded", WINDOW)

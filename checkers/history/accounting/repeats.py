@@ -1,0 +1,68 @@
+"""What makes an application see a message twice, and is no fault of the brokers. `--fail-on` can name each.
+
+A group goes on below its commit when its offsets were lost or reset, or when a member seeks. A payload is at two
+offsets when a producer without idempotence has retried, or when an application has sent it twice.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import LINE_BITS, LINES, UNKNOWN, Offsets, digest
+from logproof.checkers.history.grouping import Evidence, Findings, Ints, descending_order, last_before, number_tuples
+from logproof.checkers.history.history import NONE
+
+
+def offset_rewind(fates: Fates) -> Findings:
+    """Where a member began to read below the last commit that its group has in the same file, the farthest first."""
+    ledger, runs, commits = fates.ledger, fates.runs, fates.ledger.commits
+    rows = np.flatnonzero(~(runs.goes_forward & runs.keeps_assignment) & runs.is_ordered & (runs.high > runs.low))
+    rows = rows[: None if len(commits) else 0]
+    client: Ints = np.append(runs.client[rows], commits.client).astype(np.int64)
+    place = np.append(runs.begin[rows], commits.place)
+    same = number_tuples(fates.group_of[client], np.append(runs.log[rows], commits.log), place >> LINE_BITS)
+    commit = last_before(same[: len(rows)], runs.begin[rows] & LINES, same[len(rows) :], (commits.place & LINES) + 1)
+    distance = np.append(commits.offset, NONE)[commit] - runs.first_offset[rows]
+
+    def show(row: int) -> Evidence:
+        run = rows[row]
+        return {
+            "group": ledger.groups[fates.group_of[runs.client[run]]].label,
+            "key": ledger.logs[runs.log[run]].name,
+            "committed": int(commits.offset[commit[row]]),
+            "offset": int(runs.first_offset[run]),
+            "committer": ledger.locate(commits.place[commit[row]]),
+            "reader": ledger.locate(runs.begin[run]),
+        }
+
+    return Findings(descending_order(distance)[: np.count_nonzero(distance > 0)], show)
+
+
+def repeated_payload(fates: Fates) -> Findings:
+    """The payloads, or ids, that are at several offsets of a topic, the most frequent first. Null is no payload."""
+    ledger, messages = fates.ledger, fates.messages
+    is_there = messages.is_known & ~messages.is_void & ~fates.is_lost
+    is_there &= (messages.payload != UNKNOWN) & (messages.payload != digest(None))
+    ordered = messages.payload[is_there]
+    ordered.sort()
+    repeated = ordered[1:][ordered[1:] == ordered[:-1]]
+    copies = np.flatnonzero(is_there & np.isin(messages.payload, repeated)) if len(repeated) else repeated
+    copies = copies[ledger.logs_with(Offsets.EXACT)[messages.log[copies]]]
+    topic = np.unique([log.topic for log in ledger.logs], return_inverse=True)[1]
+    number = number_tuples(topic[messages.log[copies]], messages.payload[copies])
+    counts = np.bincount(number)
+
+    def show(row: int) -> Evidence:
+        own = copies[number == row][:VALUES_MAX]
+        first = describe(fates, int(own[0]))
+        return {
+            "key": first["key"],
+            "value": first["value"],
+            "count": int(counts[row]),
+            "keys": [ledger.logs[log].name for log in messages.log[own]],
+            "offsets": messages.offset[own].tolist(),
+        }
+
+    return Findings(descending_order(counts)[: np.count_nonzero(counts > 1)], show)

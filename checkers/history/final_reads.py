@@ -1,0 +1,73 @@
+"""Whether the final reads of a counter are right, which is all that an eventually consistent counter promises.
+
+Source: the checker of Maelstrom's workload pn-counter.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.outcomes import outcomes, rows_at_outcomes
+
+SUMS_MAX = 1 << 20
+"""If the adds with an unknown outcome span more than this, every sum between the lowest and the highest is allowed."""
+
+
+@dataclass(frozen=True, slots=True)
+class FinalReads:
+    """The values of the final reads, those that no sum explains, and the range of the sums of the first counter."""
+
+    values: tuple[Json, ...]
+    wrong: tuple[Json, ...]
+    sums: tuple[int, int]
+
+
+def final_reads(history: History) -> FinalReads | None:
+    """The reads with the field `final?`, or else each process's last one if it began after all adds. None if none."""
+    outcome = outcomes(history)
+    (adds, added_at), (reads, read_at) = (rows_at_outcomes(history, [kind]) for kind in (Kind.ADD, Kind.READ))
+    reads, read_at = reads[outcome[read_at] == EventType.OK], read_at[outcome[read_at] == EventType.OK]
+    marked = [event for event, fields in history.fields.items() if fields.get("final?") or fields.get("final")]
+    is_final = np.isin(read_at, marked) | np.isin(history.partner[read_at], marked)
+    if not marked:
+        last = {(history.process[event], history.key[row]): event for row, event in zip(reads, read_at, strict=True)}
+        is_final = np.isin(read_at, [*last.values()]) & (history.partner[read_at] > added_at.max(initial=NONE))
+    finals, begun = reads[is_final], history.partner[read_at[is_final]].min(initial=len(history))
+    is_certain = (outcome[added_at] == EventType.OK) & (added_at < begun)
+    is_possible = ~is_certain & (outcome[added_at] != EventType.FAIL)
+    values, wrong, sums = list[Json](), list[Json](), (0, 0)
+    for key in np.unique(history.key[finals]).tolist()[::-1]:
+        certain, possible = (
+            [amount_of(history, row) for row in adds[(history.key[adds] == key) & chosen]]
+            for chosen in (is_certain, is_possible)
+        )
+        low = (history.initial if isinstance(history.initial, int) else 0) + sum(certain)
+        low += sum(amount for amount in possible if amount < 0)
+        sums = low, low + sum(map(abs, possible))
+        own = [history.decode_value(int(code)) for code in history.value[finals[history.key[finals] == key]]]
+        values += own
+        wrong += unexplained(own, low, possible)
+    return FinalReads(tuple(values), tuple(wrong), sums) if values else None
+
+
+def unexplained(values: list[Json], low: int, possible: list[int]) -> list[Json]:
+    """The values that are not the lowest sum plus the sizes of some of the possible adds."""
+    span, reachable = sum(map(abs, possible)), 1
+    for amount in possible if span <= SUMS_MAX else ():
+        reachable |= reachable << abs(amount)
+    return [
+        value
+        for value in values
+        if not (
+            isinstance(value, int) and 0 <= value - low <= span and (span > SUMS_MAX or reachable >> value - low & 1)
+        )
+    ]
+
+
+def amount_of(history: History, row: int) -> int:
+    """What an add adds."""
+    value = history.decode_value(int(history.value[row]))
+    return value if isinstance(value, int) else 0

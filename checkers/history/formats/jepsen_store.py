@@ -1,0 +1,43 @@
+"""Reads the directory in which Jepsen or Maelstrom has stored a test.
+
+`history.edn` has all fields of the events. But for the last polls of Maelstrom's kafka workload it has only what was
+asked, and `history.txt` has what they returned. So both are read, side by side.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from logproof.checkers.files.decompress import read_chunks
+from logproof.checkers.history.formats.edn import EdnReader
+from logproof.checkers.history.formats.jepsen_edn import JepsenEvents
+from logproof.checkers.history.formats.jepsen_text import events_of_text
+from logproof.checkers.history.history import History, Json
+from logproof.checkers.verdict import UserError
+
+NAMES = ("history.edn", "history.txt", "jepsen.log")
+"""The files with a history, the best first."""
+
+
+def history_in(directory: Path) -> Path:
+    """The best file of a test, or of the latest test of a store. Raises UserError."""
+    found = (folder / name for folder in (directory, directory / "latest") for name in NAMES)
+    path = next((path for path in found if path.is_file()), None)
+    if path is None:
+        right = "name the directory of one test of Jepsen or Maelstrom; for a broker's directory, use logproof audit"
+        raise UserError(f"{directory}: can't be read: it is a directory without {', '.join(NAMES)}; {right}")
+    return path
+
+
+def read_both(edn: Iterator[bytes], path: Path, bytes_max: int) -> History:
+    """The history of a `history.edn`, with the results of polls that only the `history.txt` beside it has."""
+    text_path, events = path.with_name(NAMES[1]), JepsenEvents(str(path))
+    texts = enumerate(events_of_text(read_chunks(text_path, bytes_max), str(text_path)))
+    for number, (line, form) in enumerate(EdnReader(str(path)).forms(edn)):
+        if isinstance(form, dict) and form.get("type") == "ok" and form.get("value") == [["poll"]]:
+            other: dict[str, Json] = next((event for at, (_, event) in texts if at == number), {})
+            if all(other.get(name) == form.get(name) for name in ("process", "type", "f")):
+                form["value"] = other["value"]
+        events.add(form, line)
+    return events.build()

@@ -1,0 +1,59 @@
+"""The lines of a file that are no records. Those of loggers and shells can't matter; any other may have been one."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final, Literal
+
+from logproof.checkers.conclusion import NotExamined
+from logproof.checkers.quantity import quantity
+
+Kind = Literal["unknown", "chatter", "remark", "cut"]
+LEVEL: Final = r"\b(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|FATAL|SEVERE)\b"
+CHATTER: Final = re.compile(
+    rf".{{0,100}}?{LEVEL}|\{{.*\"(?:message|msg)\"\s*:|SLF4J|log4j|%[ 0-9]|#|```|\^C"
+    r"|(?:[\w.@:~/\[\]()-]*(?: [\w.@:~/\]-]+)?\$|(?:PS )?(?:[A-Z]:\\.*)?>)(?: |$)"
+    r"|\s*at [\w.$/<>]+\(|\s*\.\.\. [0-9]+ more|Caused by: |[\w.]+(?:Exception|Error)(?::|$)|Picked up \w+OPTIONS"
+    r"|OpenJDK |Java HotSpot|Warning: |Option --|Processed a total of|The consumer rebalance protocol"
+    r"|Defaulted container|[0-9\[][-0-9/:.,TZ \]]{8,}[A-Za-z]"
+)
+"""What loggers, stack traces, the tools themselves, shells and Markdown put between records."""
+OF_RECORDS: Final = re.compile(r'"(?:offset|payload|process)"\s*:|(?:Offset|offset): ?[0-9]+\s+(?:\w+:|\S+$)')
+EXPLANATIONS: Final[dict[Kind, tuple[str, str]]] = {
+    "unknown": ("not understood; if that is no record, remove it", ""),
+    "chatter": ("no record", "it is from a logger or a shell"),
+    "remark": ("no record", "it is a title, a remark or a total of a table"),
+    "cut": ("cut off", "the file of a running tool may begin and end anywhere"),
+}
+
+
+class SkippedLines:
+    """Counts the lines of one file, by their kinds."""
+
+    def __init__(self) -> None:
+        self._found: dict[Kind, tuple[int, int]] = {}
+
+    def add(self, line: int, text: str | bytes, kind: Kind | None = None) -> None:
+        """Count a line. Its kind follows from its text, unless that is given."""
+        text = text[:1000] if isinstance(text, str) else text[:1000].decode("utf-8", "replace")
+        kind = kind or ("chatter" if is_chatter(text) else "unknown")
+        count, first = self._found.get(kind, (0, line))
+        self._found[kind] = count + 1, first
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """How many there are, if any."""
+        count, first = sum(n for n, _ in self._found.values()), min((at for _, at in self._found.values()), default=0)
+        return (f"{quantity(count, 'other line')} skipped, the first at line {first}",) if count else ()
+
+    def not_examined(self, name: str) -> Iterator[NotExamined]:
+        """One item for each kind."""
+        for kind, (count, first) in self._found.items():
+            more = f" and {quantity(count - 1, 'later line')}" * (count > 1)
+            yield NotExamined(f"{name}, line {first}{more}", *EXPLANATIONS[kind])
+
+
+def is_chatter(text: str) -> bool:
+    """Whether a line is known to be no record."""
+    return bool(CHATTER.match(text.strip("\r\n ")) and not OF_RECORDS.search(text)) or not text.strip()

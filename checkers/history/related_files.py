@@ -1,0 +1,108 @@
+"""Sorts recordings into families that share no topic. Each is checked as if the others had not been given."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from logproof.checkers.history.accounting.account import join_accounts
+from logproof.checkers.history.check_history import LOG, CheckResult
+from logproof.checkers.history.coverage import OBSERVATIONS
+from logproof.checkers.history.grouping import Evidence, chain_findings
+from logproof.checkers.history.history import NONE, History, Kind
+from logproof.checkers.history.linearizability.check import Linearizability
+from logproof.checkers.history.settings import Settings, parse_pipeline
+from logproof.checkers.history.subscriptions import events_of
+from logproof.checkers.history.topics import topic_of, topic_operations
+
+TOOLS = NONE
+"""Stands for the files of all tools, among the numbers of the files."""
+
+
+@dataclass(frozen=True, slots=True)
+class Family:
+    """The numbers of some files, and the names of all their topics and partitions."""
+
+    files: frozenset[int]
+    names: frozenset[str]
+
+
+def names_in(history: History) -> frozenset[str]:
+    """The partitions and the topics of a history."""
+    operations = topic_operations(history)
+    is_used = (history.kind != Kind.OBSERVE) | events_of(history, *OBSERVATIONS)[history.event]
+    codes = {*np.unique(history.key[is_used]).tolist(), *(key for each in operations for key in each.offsets)} - {NONE}
+    keys = (*(history.keys.names[code] for code in codes), *(topic for each in operations for topic in each.topics))
+    return frozenset(name for key in keys for name in (str(key), topic_of(key)))
+
+
+def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> list[Family]:
+    """The families of files with these names. A pipeline relates its topics. A file without any joins another."""
+    some = next(filter(None, names.values()), ("",))
+    pipelines = (Family(frozenset(), frozenset(parse_pipeline(text)[:2])) for text in settings.pipelines)
+    found: list[Family] = []
+    for new in (*(Family(frozenset([file]), frozenset(own or some)) for file, own in names.items()), *pipelines):
+        related = [each for each in found if each.names & new.names]
+        joined = Family(new.files.union(*(it.files for it in related)), new.names.union(*(it.names for it in related)))
+        found = [*(each for each in found if each not in related), joined]
+    return sorted((each for each in found if each.files), key=lambda each: min(each.files))
+
+
+def settings_for(settings: Settings, foreign: Collection[str]) -> Settings:
+    """The settings without those that name the topics of other families. A name that no file has stays."""
+    pipelines = tuple(text for text in settings.pipelines if parse_pipeline(text)[0] not in foreign)
+    return replace(
+        settings,
+        compacted=tuple(name for name in settings.compacted if name not in foreign),
+        retention=tuple(text for text in settings.retention if text.partition("=")[0] not in foreign),
+        recreated=tuple(name for name in settings.recreated if name not in foreign),
+        pipelines=pipelines,
+        promise=Settings().promise if settings.pipelines and not pipelines else settings.promise,
+    )
+
+
+def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evidence]], dict[str, str]]:
+    """The anomalies of several results, and the reasons for those that all of them allow."""
+    anomalies, allowed = dict[str, Sequence[Evidence]](), dict[str, str]()
+    for name in dict.fromkeys(name for found in parts for name in found.anomalies):
+        having = [found for found in parts if name in found.anomalies]
+        chosen = [found for found in having if name not in found.allowed] or having
+        anomalies[name] = chain_findings([(np.arange(len(it.anomalies[name])), _Labelled(it, name)) for it in chosen])
+        allowed |= {name: chosen[0].allowed[name]} if name in chosen[0].allowed else {}
+    return anomalies, allowed
+
+
+@dataclass(frozen=True, slots=True)
+class _Labelled:
+    """Gives the evidence of a result. That of one history names events by their indexes, so it gets its file."""
+
+    found: CheckResult
+    name: str
+
+    def __call__(self, row: int) -> Evidence:
+        analysis, evidence = self.found.analysis, self.found.anomalies[self.name][row]
+        return evidence if analysis is None else {"file": analysis.history.source, **evidence}
+
+
+def join_results(parts: Sequence[CheckResult]) -> CheckResult:
+    """The result for several families."""
+    anomalies, allowed = join_anomalies(parts)
+    violated = [found for found in parts if found.verdict == "violated"]
+    not_linear = [found for found in parts if any(each.verdict == "violated" for each in found.linearizabilities)]
+    return CheckResult(
+        model=LOG,
+        operations=sum(found.operations for found in parts),
+        settings=replace(parts[0].settings, partial=any(found.settings.partial for found in parts)),
+        anomalies=anomalies,
+        allowed=allowed,
+        linearizability=Linearizability("unknown", LOG, 0, ()),
+        others=tuple(each for found in parts for each in found.linearizabilities),
+        only_ends_are_stale=bool(not_linear) and all(found.only_ends_are_stale for found in not_linear),
+        shortened_logs=sum(found.shortened_logs for found in parts),
+        account=join_accounts([found.account for found in parts if found.account is not None]),
+        suggested_options=violated[0].suggested_options if len(violated) == 1 else (),
+        has_one_order=False,
+        families=tuple(parts),
+    )

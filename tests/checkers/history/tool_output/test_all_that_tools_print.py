@@ -1,0 +1,141 @@
+"""What the tools print beside offsets and payloads, and the files whose payloads can't be taken as they stand."""
+
+import json
+
+import pytest
+
+from tests.command_line import logproof, logproof_json
+
+START = '{"timestamp":1,"name":"startup_complete"}\n'
+SEGMENT = "Dumping /data/t-0/00000000000000000000.log\nLog starting offset: 0\n"
+
+
+def lines(*events):
+    return "".join(json.dumps({"timestamp": 1, "topic": "t", "partition": 0} | event) + "\n" for event in events)
+
+
+def sent(*values, offsets=None, key=None):
+    pairs = zip(offsets or range(len(values)), values, strict=True)
+    return lines(
+        *({"name": "producer_send_success", "key": key and key + it, "value": it, "offset": at} for at, it in pairs)
+    )
+
+
+def kcat(*values, offsets=None):
+    pairs = zip(offsets or range(len(values)), values, strict=True)
+    return lines(*({"offset": at, "tstype": "create", "payload": it} for at, it in pairs))
+
+
+def console(*cells, offsets=None):
+    return "".join(
+        f"Partition:0\tOffset:{at}\t{it}\n" for at, it in zip(offsets or range(len(cells)), cells, strict=True)
+    )
+
+
+def batch(offset, crc=1, epoch=0, sequence=-1, record=None, *, count=1, transactional=False):  # noqa: PLR0913
+    is_control = str(record).startswith("endTxnMarker")
+    header = (
+        f"baseOffset: {offset} lastOffset: {offset + count - 1} count: {count} baseSequence: {sequence} "
+        f"lastSequence: 0 producerId: {7 if sequence >= 0 or transactional else -1} producerEpoch: 0 "
+        f"partitionLeaderEpoch: {epoch} isTransactional: {str(transactional).lower()} "
+        f"isControl: {str(is_control).lower()} position: 0 CreateTime: 5 "
+        f"size: 80 magic: 2 compresscodec: none crc: {crc} isvalid: true\n"
+    )
+    return header + (
+        f"| offset: {offset} CreateTime: 5 keySize: -1 valueSize: 1 headerKeys: [] {record}\n" if record else ""
+    )
+
+
+def old(offset, payload, valid="true"):
+    return (
+        f"offset: {offset} position: 0 CreateTime: 5 isvalid: {valid} keysize: -1 valuesize: 1 magic: 2 compresscodec: "
+        f"NONE producerId: -1 producerEpoch: -1 sequence: -1 isTransactional: false headerKeys: [] payload: {payload}\n"
+    )
+
+
+def shared(*offsets):
+    return lines({"name": "records_consumed", "partitions": [{"topic": "t", "partition": 0, "offsets": offsets}]})
+
+
+ABORTED = SEGMENT + batch(0, record="payload: a", transactional=True)
+ABORTED += batch(1, record="endTxnMarker: ABORT", transactional=True)
+OLDEST = (
+    "offset: 0 position: 0 isvalid: true payloadsize: 1 magic: 0 compresscodec: NoCompressionCodec crc: 1 payload: x\n"
+)
+CASES = {
+    "numbers out of order": ((START + sent("0", "2", "1"), kcat("0", "2", "1")), "nonmonotonic_send"),
+    "the same in the order of sending": ((sent("3.1", "3.2", offsets=(1, 0)), kcat("3.2", "3.1")), "nonmonotonic_send"),
+    "a second run": ((START + sent("0", "1") + START + sent("0", "1", offsets=(2, 3)), kcat(*"0101")), "holds"),
+    "two producers in one file": ((START * 2 + sent(*"0101"), kcat(*"0101")), "holds"),
+    "acknowledgements that are only counted": (
+        (START + sent("0") + lines({"name": "tool_data", "acked": 2}), kcat("0")), "unknown"),
+    "an event that is not known": ((sent("0") + lines({"name": "records_lost"}), kcat("0")), "unknown"),
+    "a line that is not understood": ((sent(*"01"), kcat("0") + "1 -> x\n" + kcat("1", offsets=[1])), "unknown"),
+    "a line of a logger": ((sent(*"01"), kcat("0") + "% Reached end of topic\n" + kcat("1", offsets=[1])), "holds"),
+    "kcat is given an aborted record": ((ABORTED, kcat("a")), "aborted_read"),
+    "Java's tool may be": ((ABORTED, console("a")), "holds"),
+    "replicas differ": ((SEGMENT + batch(0), SEGMENT + batch(0, crc=2)), "divergent_leaders"),
+    "in different epochs": ((SEGMENT + batch(0), SEGMENT + batch(0, crc=2, epoch=1)), "unknown"),
+    "and agree again": (
+        (SEGMENT + batch(0) + batch(1, epoch=2), SEGMENT + batch(0, epoch=1) + batch(1, epoch=2)), "divergent_leaders"),
+    "replicas agree": ((SEGMENT + batch(0, sequence=0),) * 2, "holds"),
+    "a sequence repeats": ((SEGMENT + batch(0, sequence=3) + batch(1, sequence=3),), "sequence_repeated"),
+    "a dump has a gap": ((SEGMENT + batch(0) + batch(5),), "unknown"),
+    "a dump lacks a record": ((SEGMENT + batch(0, count=2, record="payload: a"),), "unknown"),
+    "a dump ends in damage": ((SEGMENT + batch(0) + "Found 9 invalid bytes at the end of 0.log\n",), "unknown"),
+    "an old dump": ((SEGMENT + old(0, "a") + old(1, "b"), kcat(*"ab")), "holds"),
+    "with another payload": ((SEGMENT + old(0, "a") + old(1, "x"), kcat(*"ab")), "inconsistent_offsets"),
+    "with a wrong checksum": ((SEGMENT + old(0, "a", "false"),), "unknown"),
+    "of Kafka 0.9": ((SEGMENT + OLDEST, kcat("a")), "inconsistent_offsets"),
+    "an indented dump": (("    " + ABORTED.replace("\n", "\n    "), kcat("a")), "aborted_read"),
+    "values that end in a line end": ((kcat("a\n", "b\n"), console("a\n", "b\n")), "holds"),
+    "keys without values": ((sent(*"ab", key="k"), console("ka", "kb")), "holds"),
+    "values with a tab, or keys": ((kcat("a\tb", "c\td"), console("a\tb", "c\td")), "unknown"),
+    "other values": ((sent(*"ab", key="k"), console("x", "y")), "inconsistent_offsets"),
+    "share consumers": (
+        (sent(*"abc"), console("Delivery:1\tc", "Delivery:2\ta", offsets=(2, 0)),
+         console("Delivery:1\tb", offsets=[1])), "holds"),
+    "verifiable ones": ((sent(*"abc"), shared(2, 0), shared(1)), "holds"),
+}  # fmt: skip
+
+
+def check(folder, texts, *options):
+    paths = [folder / f"file-{number}" for number in range(len(texts))]
+    for path, text in zip(paths, texts, strict=True):
+        path.write_text(text)
+    return logproof_json("check", *paths, *options)[1]
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_the_verdict(tmp_path, name):
+    texts, expected = CASES[name]
+    found = check(tmp_path, texts)
+    assert (found["failures"][0]["name"] if found["failures"] else found["verdict"]) == expected
+
+
+def test_a_group_that_goes_on_below_its_commit_is_told(tmp_path):
+    def read(first, last):
+        span = {"topic": "t", "partition": 0, "count": last - first + 1, "minOffset": first, "maxOffset": last}
+        return lines(
+            {"name": "partitions_assigned", "partitions": [span]}, {"name": "records_consumed", "partitions": [span]}
+        )
+
+    commit = lines(
+        {"name": "offsets_committed", "offsets": [{"topic": "t", "partition": 0, "offset": 10}], "success": True}
+    )
+    assert check(tmp_path, [read(5, 12) + commit + read(10, 14)], "--fail-on", "offset_rewind")["verdict"] == "holds"
+    assert check(tmp_path, [read(5, 9) + commit + read(0, 4)], "--fail-on", "offset_rewind")["verdict"] == "violated"
+    code, told = logproof("check", tmp_path / "file-0")
+    assert (code, "had committed 10 of t-0, and went on at 0" in "".join(told)) == (0, True)
+
+
+def test_a_payload_at_two_offsets_is_told(tmp_path):
+    assert check(tmp_path, [kcat("a", None, None)], "--fail-on", "repeated_payload")["verdict"] == "holds"
+    assert check(tmp_path, [kcat(*"abb")], "--fail-on", "repeated_payload")["verdict"] == "violated"
+    code, told = logproof("check", tmp_path / "file-0")
+    assert (code, 'The payload "b" is at 2 offsets (1 of t-0, 2 of t-0)' in "".join(told)) == (0, True)
+
+
+def test_payloads_behind_a_failed_send_are_shown(tmp_path):
+    text = sent("first") + lines({"name": "producer_send_error", "value": "x"}) + sent("second")
+    assert check(tmp_path, [text])["anomalies"]["inconsistent_offsets"][0]["values"] == ["second", "first"]
