@@ -21,6 +21,8 @@ def headline(search: Search) -> str:
     promises = " and ".join(search.task.promises)
     if search.violation is None or search.violation.breach is None:
         scenarios, messages_sent = quantity(search.ran.total(), "scenario"), len(search.task.messages)
+        if search.verdict == "unknown" and not search.doubt:
+            return "the requests that some kinds of faults wait for never came"
         return search.doubt or f"{promises} in {scenarios}, with {quantity(messages_sent, 'message')}"
     kind, messages = search.violation.breach
     names = [message.identity[:60] for message in messages]
@@ -54,12 +56,6 @@ def cure_of(outcome: Outcome, breach: Breach) -> str:
     )
 
 
-def counted(search: Search) -> str:
-    """The scenarios that have run."""
-    kinds = ", ".join(f"{kind} {count}" for kind, count in sorted(search.ran.items()))
-    return kinds + (f"; in {search.unreached} more, a fault's request never came" if search.unreached else "")
-
-
 def lines_of(search: Search) -> Iterator[str]:
     """For a terminal, or for the message of a test."""
     yield f"{search.verdict}: {printable(headline(search))}"
@@ -71,8 +67,7 @@ def lines_of(search: Search) -> Iterator[str]:
         first = next((n for n, (_, text) in enumerate(found.events) if text.startswith("fault")), 0)
         first = max(min(first - EVENTS_SHOWN // 2, len(found.events) - EVENTS_SHOWN), 0)
         yield from (f"  {at:5.2f} s  {printable(text)}" for at, text in found.events[first : first + EVENTS_SHOWN])
-    elif search.ran:
-        yield f"  {counted(search)}"
+    yield from (f"  {line}" for line in search.scope.lines())
     last = found if found and found.breach and found.breach.kind == "stuck" else None
     if last := last or (search.baseline if search.verdict == "unknown" and not search.planned else None):
         yield "\nIts last output:" if last.printed else "\nIt has printed nothing."
@@ -83,6 +78,7 @@ def as_json(search: Search) -> dict[str, Any]:
     """All of it."""
     result: dict[str, Any] = {
         "verdict": search.verdict,
+        **search.scope.as_json(),
         "summary": headline(search),
         "promises": search.task.promises,
         "scenarios": {
@@ -114,6 +110,6 @@ def as_page(search: Search) -> str:
         "application.html",
         headline(search),
         **{name: value for name, value in as_json(search).items() if name in ("verdict", "violation", "output")},
-        kinds=[(kind, str(count)) for kind, count in sorted(search.ran.items())],
+        scope=search.scope,
         events=[(f"{at:.2f} s", text) for at, text in (shown.events if shown else ())],
     )

@@ -7,9 +7,11 @@ import re
 import signal
 import sys
 from argparse import ArgumentParser, Namespace
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from threading import Event
 
+from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.verdict import UserError
 from logproof.cli.interruption import REPORT_SECONDS_MAX, on_interrupt
@@ -54,6 +56,15 @@ def run(arguments: Namespace) -> int:
     return 128 + signal.SIGINT
 
 
+def tell_steps(steps: Mapping[str, int], unjudged: Iterable[str]) -> list[str]:
+    """The verdict on the cluster's own steps, with its account. A violation has ended the program before."""
+    examined = tuple(Examined(count, "step", f"of {kind}") for kind, count in steps.items())
+    clients = NotExamined("what the clients did", "serve does not check it", "the verdict is about the cluster")
+    scope = Scope(examined, (*(NotExamined("the rest of the steps", reason) for reason in unjudged), clients))
+    verdict = Conclusion(scope, is_violated=False).verdict
+    return [f"{verdict}: the specs allow all steps that they have judged", *scope.lines()]
+
+
 async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> None:
     """Serve until Ctrl-C."""
     from logproof.checkers.history.formats.json_lines_writer import Recorder  # noqa: PLC0415 - --help starts without
@@ -87,8 +98,6 @@ async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> None:
         recorder.finish()
         lines.append(f"{len(recorder):,} events are in {arguments.out}" if len(recorder) else "nothing was recorded")
     cluster.close()
-    judged = ", ".join(f"{count:,} of {kind}" for kind, count in cluster.judges.steps.items())
-    lines.append(f"the specs allow all steps that they have judged: {judged}")
-    lines += (f"not judged to the end: {reason}" for reason in cluster.judges.unjudged)
+    lines += tell_steps(cluster.judges.steps, cluster.judges.unjudged)
     has_stopped.set()
     await asyncio.sleep(2 * REPORT_SECONDS_MAX)  # the main thread prints the report, and ends the program

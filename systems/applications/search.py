@@ -13,6 +13,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
+from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError, VerdictName
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.faults import Scenario, in_the_order_of, kind_of, plan, simpler
@@ -42,8 +44,8 @@ class Search:
     planned: int = 0
     ran: Counter[str] = field(default_factory=Counter)
     """The scenarios of each kind in which all faults have happened."""
-    unreached: int = 0
-    """The scenarios that ended before the request of a fault came."""
+    not_reached: Counter[str] = field(default_factory=Counter)
+    """The scenarios of each kind that ended before the request of a fault came."""
     violation: Outcome | None = None
     repeats: int = 0
     """In how many of `REPEATS` further runs the violation came again."""
@@ -52,9 +54,28 @@ class Search:
     baseline: Outcome | None = None
 
     @property
+    def unreached(self) -> int:
+        """The number of all scenarios that were not reached."""
+        return self.not_reached.total()
+
+    @property
+    def scope(self) -> Scope:
+        """The scenarios that have run, and those that have not."""
+        rule = "the requests differ from run to run, and other scenarios of this kind have run"
+        skipped = [NotExamined("the application's promises", self.doubt)] if self.doubt else []
+        skipped += (
+            NotExamined(f"{kind} ({count})", "a fault's request never came", rule * (kind in self.ran))
+            for kind, count in sorted(self.not_reached.items())
+        )
+        if left := self.planned - self.ran.total() - self.unreached:
+            skipped.append(NotExamined(quantity(left, "scenario"), "the search ended before"))
+        examined = (Examined(count, "scenario", f"of {kind}") for kind, count in sorted(self.ran.items()))
+        return Scope(tuple(examined), tuple(skipped))
+
+    @property
     def verdict(self) -> VerdictName:
-        """It holds only if faults have happened, and nothing is in doubt."""
-        return "violated" if self.violation else "unknown" if self.doubt or not self.ran else "holds"
+        """It holds only if faults of each planned kind have happened, and nothing is in doubt."""
+        return Conclusion(self.scope, is_violated=self.violation is not None).verdict
 
 
 def search_application(application: Application, task: Task, options: SearchOptions) -> Search:
@@ -128,7 +149,7 @@ class Searcher:
                 if len(outcome.happened) == len(outcome.scenario):
                     search.ran[kind_of(outcome.scenario)] += 1
                 else:
-                    search.unreached += 1
+                    search.not_reached[kind_of(outcome.scenario)] += 1
                 self.options.progress(f"{search.planned - len(left)} of {search.planned} scenarios")
                 if outcome.breach is not None:
                     return outcome

@@ -2,7 +2,8 @@
 
 A message is named by a number and the beginning of its value. A record that comes again before it was acknowledged is
 the producer's retry of the same message, so its send lasts until one attempt is acknowledged. A broker can't see a
-consumer seek, so polls belong to one process only as long as each begins where the last one has ended.
+consumer seek, so polls belong to one process only as long as each begins where the last one has ended. A fetch
+names no group, so all polls with one client id count as one.
 
 Left out: commits of offsets; the outcome of transactions, whose sends stay unknown.
 """
@@ -94,10 +95,11 @@ class Recording:
         contents = [(content_of(key, it), it.offset) for it in found if it.offset >= offset]
         polled: list[Json] = [[at, self._places.get((it, at)) or self._latest.get(it, "")] for it, at in contents]
         if polled:
-            process = self._readers.pop((client, key, offset), None) or next(self._processes)
+            known = self._readers.pop((client, key, offset), None)
+            process, fields = next(self._processes) if known is None else known, {"group": f"client {client}"}
             self._readers[client, key, contents[-1][1] + 1] = process
-            self.record(Event("invoke", process, "poll", [["poll"]]))
-            self.record(Event("ok", process, "poll", [["poll", {key: polled}]]))
+            self.record(Event("invoke", process, "poll", [["poll"]], fields=fields))
+            self.record(Event("ok", process, "poll", [["poll", {key: polled}]], fields=fields))
 
     # -- requests
 

@@ -7,6 +7,7 @@ import sqlite3
 import subprocess
 import sys
 import threading
+from collections import Counter
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -17,7 +18,7 @@ from logproof.cli.main import main
 from logproof.reports.application_search import as_page, lines_of
 from logproof.systems.applications.application import Application, Task, default_values, messages_of
 from logproof.systems.applications.faults import Fault, Point
-from logproof.systems.applications.search import REPEATS, SearchOptions, search_application
+from logproof.systems.applications.search import REPEATS, Search, SearchOptions, search_application
 from tests.command_line import heed_ctrl_c
 
 WORKERS = Path(__file__).with_name("workers")
@@ -117,7 +118,10 @@ def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, m
     assert "&lt;b&gt;one" in page.read_text()
     assert "<b>one" not in page.read_text()
     assert main(["app", "--scenario", str(saved), "--", *worker, "fixed"]) == 0
-    assert capsys.readouterr().out == "holds: at-least-once in 1 scenario, with 1 message\n  refuse 1\n"
+    assert (
+        capsys.readouterr().out
+        == "holds: at-least-once in 1 scenario, with 1 message\n  Examined: 1 scenario of refuse.\n"
+    )
 
 
 @pytest.mark.deep
@@ -153,3 +157,9 @@ def test_no_process_is_left_behind(tmp_path, number):
         reader.start()
         reader.join(10)
         assert not reader.is_alive()
+
+
+@pytest.mark.parametrize(("kind", "verdict"), [("kill", "holds"), ("refuse", "unknown")])
+def test_a_kind_of_fault_that_never_happened_is_no_pass(kind, verdict):
+    found = Search(None, planned=3, ran=Counter(kill=2), not_reached=Counter([kind]))
+    assert (found.verdict, found.scope.not_examined[0].what) == (verdict, f"{kind} (1)")

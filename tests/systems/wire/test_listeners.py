@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 
 from logproof.cli.main import main
+from logproof.model.log.records.record import Record
 from logproof.systems.wire.apis.table import APIS
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners
@@ -128,10 +129,20 @@ def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
             assert client.read(1)[0].value() == b"a"
         finally:
             server.send_signal(number)
-        assert "4 events are in" in server.stdout.read()
+        told = server.stdout.read()
+        assert ("4 events are in" in told, "holds: the specs allow" in told, "Examined: " in told) == (True,) * 3
     assert server.returncode == 128 + number
     assert main(["check", str(out), "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["verdict"] == "holds"
+
+
+def test_one_consumer_is_one_group_in_the_history_that_is_kept():
+    events = []
+    recording = Recording(events.append)
+    for key, offset in (("t-0", 0), ("t-1", 0), ("t-0", 1), ("t-0", 0)):
+        recording.poll("reader", key, offset, [Record(offset, 0, None, b"a")])
+    assert {event.fields["group"] for event in events} == {"client reader"}
+    assert [event.process for event in events[::2]] == [0, 1, 0, 2]
 
 
 @pytest.mark.parametrize(
