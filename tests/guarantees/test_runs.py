@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
-from tests.guarantees.plugin import SUPPORTS
+from tests.guarantees.plugin import BROKEN, SUPPORTS
+from tests.guarantees.stranger import Stranger
 
 OF_BROKERS = "REP-1 REP-2 REP-3 REP-4 REP-5 REP-6 REP-7 REP-8"
 PROFILES = {
@@ -22,13 +23,22 @@ PROFILES = {
     "share_groups": (14, "GRP-6"),
 }
 """How many runs each has, and the guarantees that its checks decide."""
+WITH_A_STRANGER = {
+    "cluster": (16, "LOG-9 OFF-4 REP-2 QUO-2"),
+    "groups": (16, "GRP-1 OFF-1 OFF-3"),
+    "transactions": (16, "TXN-2 TXN-3"),
+    "share_groups": (8, "GRP-6"),
+}
 RUNS_OF_A_TEST, LONGER = 2, 20
 FOLLOWED_SHARE_MIN = 0.95
-CASES = [
-    pytest.param(profile, first, id=f"{guarantees} {profile} {first}")
-    for profile, (runs, guarantees) in PROFILES.items()
-    for first in range(0, runs, RUNS_OF_A_TEST)
-]
+
+
+def cases_of(profiles):
+    return [
+        pytest.param(profile, first, id=f"{guarantees} {profile} {first}")
+        for profile, (runs, guarantees) in profiles.items()
+        for first in range(0, runs, RUNS_OF_A_TEST)
+    ]
 
 
 def fresh_seeds():
@@ -44,7 +54,7 @@ def fresh_seeds():
     return seeds
 
 
-@pytest.mark.parametrize(("profile", "first"), CASES)
+@pytest.mark.parametrize(("profile", "first"), cases_of(PROFILES))
 def test_seeded_runs(profile, first, request, is_long, fail_with_run):
     seeds = fresh_seeds() if is_long else range(first, first + RUNS_OF_A_TEST)
     followed = watched = 0
@@ -55,4 +65,13 @@ def test_seeded_runs(profile, first, request, is_long, fail_with_run):
             fail_with_run(result)
         followed, watched = followed + result.followed, watched + result.watched
     assert followed >= FOLLOWED_SHARE_MIN * watched
+    request.node.user_properties.append((SUPPORTS, True))
+
+
+@pytest.mark.parametrize(("profile", "first"), cases_of(WITH_A_STRANGER))
+def test_brokers_serve_a_stranger(profile, first, request, is_long):
+    for seed in fresh_seeds() if is_long else range(first, first + RUNS_OF_A_TEST):
+        if violations := Stranger(seed, profile).take_part():
+            request.node.user_properties.append((BROKEN, violations[0].guarantee))
+            pytest.fail(f"{violations[0]}\nto repeat: Stranger({seed}, {profile!r}).take_part()", pytrace=False)
     request.node.user_properties.append((SUPPORTS, True))

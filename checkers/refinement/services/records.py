@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs, ReplicaLog
 from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.record_service import FETCH_BATCHES_MAX
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import BatchHeader, records
 from logproof.model.log.records.control import ControlType, EndTransaction, decode_control
@@ -146,10 +147,18 @@ class RecordRules:
 
     def log_for(self, broker: int, partition: int, leader_epoch: int, error: Error) -> ReplicaLog | None:
         """The log that a request without an error has read. The client must know the broker's leader epoch, or none."""
-        log = None if error else self.logs.at(broker, partition)
-        if log is not None and leader_epoch not in (NO_EPOCH, log.replica.state.leader_epoch):
-            self.complain("REP-5", "other_leader_epochs_are_refused", "a broker serves a client of another epoch")
-        return log
+        if (log := self.logs.at(broker, partition)) is None:
+            return None
+        known = log.replica.state.leader_epoch
+        if leader_epoch not in (NO_EPOCH, known):
+            if error is not (Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH):
+                problem = f"a broker in epoch {known} answers a client of epoch {leader_epoch} with {error.name}"
+                self.complain("REP-5", "other_leader_epochs_are_refused", problem)
+        elif error and log.replica.leads:
+            is_unsure = log.replica.high_watermark < log.replica.epoch_start_offset
+            if not (error is Error.OFFSET_NOT_AVAILABLE and is_unsure):
+                self.complain("LOG-9", "refusals_have_causes", f"a leader refuses a reader with {error.name}")
+        return None if error else log
 
     def fetch(self, call: Call[protocol.FetchRequest], response: protocol.FetchResponse) -> None:
         """A consumer gets the next batches that it may see, or the replica that has them."""
@@ -193,6 +202,10 @@ class RecordRules:
             self.complain(guarantee, "fetches_return_what_is_decided", "a fetch returns a batch that may yet be lost")
         elif last > first + 1 and len(result.records) > part.partition_max_bytes:
             self.complain("CLI-3", "fetches_keep_their_limit", "a fetch returns more bytes than were asked for")
+        elif last - first < FETCH_BATCHES_MAX and is_short(
+            result, held[last : last + 1], safe_end, part.partition_max_bytes
+        ):
+            self.complain("CLI-3", "fetches_use_their_limit", "a fetch leaves out a batch for which it has room")
         elif is_read_committed and last > first:
             self.check_aborted(producers, [it.header for it in held[first:last]], result.aborted_transactions)
 
@@ -260,6 +273,11 @@ class RecordRules:
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
                 if not topic.is_compacted or not (may_expire or is_replaced):
                     self.complain("LOG-6", "last_values_survive", "compaction has removed the last value of a key")
+
+
+def is_short(result: Fetched, following: Sequence[EncodedBatch], end: int, bytes_max: int) -> bool:
+    """Whether the batch after those of a response could have been in it."""
+    return any(it.header.next_offset <= end and len(result.records) + len(it.data) <= bytes_max for it in following)
 
 
 def offset_for_time(leader: Replica, timestamp: int) -> int | None:

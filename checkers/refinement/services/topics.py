@@ -14,10 +14,11 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.refinement.services.logs import Call, Complain, Logs
 from logproof.model import protocol
+from logproof.model.cluster.controller import PARTITIONS_MAX
 from logproof.model.cluster.controller_quorum import ControllerQuorum
 from logproof.model.cluster.partition import Partition
 from logproof.model.controller.metadata import ConfigChange, PartitionRecord, Records, RemoveTopic
-from logproof.model.protocol import INTERNAL_TOPICS, Topic, TopicsRequest
+from logproof.model.protocol import INTERNAL_TOPICS, Error, Topic, TopicsRequest
 
 GUARANTEE: Final = "QUO-2"
 
@@ -134,6 +135,20 @@ class TopicRules:
         for changes, error in zip(changes_of(call.request), response.errors, strict=True):
             if not error and not set(changes) <= set(self.done[call.end_before :]):
                 self.complain(GUARANTEE, "responses_follow_commits", "a change of a topic is confirmed, not committed")
+            elif error and changes and not self.may_refuse(changes[0], error, call.end_before):
+                self.complain(GUARANTEE, "refusals_have_causes", f"a change of a topic is refused with {error.name}")
+
+    def may_refuse(self, change: Change, error: Error, since: int) -> bool:
+        """Whether an error fits a topic, unless that has changed since the request. Brokers may be fenced."""
+        there = self.topics.get(change.name, ())
+        if any(it.name == change.name for it in self.done[since:]):
+            return True
+        causes = {
+            Error.TOPIC_ALREADY_EXISTS: change.created and there,
+            Error.UNKNOWN_TOPIC_OR_PARTITION: not (change.created or there),
+            Error.INVALID_PARTITIONS: not len(there) < change.partitions <= PARTITIONS_MAX,
+        }
+        return bool(causes.get(error, True))
 
     def describe(self, call: Call[protocol.MetadataRequest], response: protocol.MetadataResponse) -> None:
         """A broker tells what it has read."""
