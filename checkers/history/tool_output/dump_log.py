@@ -55,6 +55,9 @@ OLD_RECORD = re.compile(
     rb"(?:headerKeys: \[.*?\])?( ?(?:key|payload|endTxnMarker): .*|\s*)",
     re.DOTALL,
 )
+GAPS = re.compile(rb"Non-(?:con)?se[cq]\w+ offsets in |[0-9]+ is followed by [0-9]+\s*$")
+"""The tool's own list of the gaps, which the reader finds too."""
+COMPLAINT = re.compile(rb"Mismatches in |Found |Out of order |The following indexed offsets |Exception ")
 FIELD = re.compile(rb"(\w+): (-?[0-9]{1,18}\b|true|false)")
 
 
@@ -111,7 +114,7 @@ class DumpReader:
             self._begin_batch(line, found)
         elif found := SEGMENT.fullmatch(text):
             self._begin_segment(line, found)
-        elif self._partition is None:
+        elif GAPS.match(text) or (self._partition is None and not COMPLAINT.match(text)):
             return
         elif found := START.fullmatch(text):
             self._go_on(line, int(found[1]), int(found[1]), may_go_back=True)
@@ -121,7 +124,7 @@ class DumpReader:
         elif self._entries and self._entries[-1].text and _lacks_bytes(self._entries[-1]):
             self._entries[-1].text.append(whole.removeprefix(self._indent))
         elif text.strip():
-            self._file.skip(line, text)
+            self._file.skip(line, text, "unknown" if COMPLAINT.match(text) else None)
         if found and len(whole) != len(text):
             self._indent = whole[: len(whole) - len(text)]
 
@@ -136,7 +139,8 @@ class DumpReader:
         self._partition = ((found[2] or b"").decode("utf-8", "replace"), int(found[3] or NONE)) if found[4] else None
         self._file.mark("assignments", self._client, NONE, 0, line)
         if self._partition is None:
-            why = "it is the dump of no segment", "indexes and snapshots have no records"
+            is_known = found.string.rstrip().endswith((b"index", b".snapshot"))
+            why = "it is the dump of no file *.log", "indexes and snapshots have no records" * is_known
             self._file.builder.unread.append(NotExamined(f"{self._file.name}, from line {line}", *why))
 
     def _place(self, line: int) -> tuple[str, int]:

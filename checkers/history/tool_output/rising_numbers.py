@@ -9,12 +9,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+import msgspec
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import Inversion, Records
+from logproof.checkers.history.builder import int_column
 from logproof.checkers.history.grouping import Ints
 
 NUMBER_MAX = 1 << 28
+DECODER = msgspec.json.Decoder(list[int])
 
 
 class RisingNumbers:
@@ -39,8 +42,10 @@ class RisingNumbers:
         if numbers is None:
             self.is_numbered &= not len(rows)
             return
-        table = np.hstack((self._last, np.stack((rows.log, rows.offset, numbers, rows.place))[:, rows.offset >= 0]))
-        log, offset, number, _ = table = table[:, np.argsort(table[0], kind="stable")]
+        table = np.hstack((self._last, np.stack((rows.log, rows.offset, numbers, rows.place))))
+        table = table if rows.offset.min() >= 0 else table[:, table[1] >= 0]
+        order = np.argsort(table[0].astype(np.min_scalar_type(table[0].max(initial=0))), kind="stable")
+        log, offset, number, _ = table = table.take(order, axis=1)
         is_same = log[1:] == log[:-1]
         is_inverted = is_same & (np.sign(np.diff(offset)) * np.sign(np.diff(number)) < 0)
         if not self.has_start:  # then a 0 may begin another run
@@ -54,10 +59,10 @@ class RisingNumbers:
         """The numbers, unless a value has none or repeats one."""
         try:
             texts = [value.partition(".")[2] for value in values] if "." in values[0] else values
-            numbers = np.array(list(map(int, texts)), np.int64)
-        except (ValueError, TypeError, AttributeError, OverflowError):
+            numbers = int_column(DECODER.decode(f"[{','.join(texts)}]"))
+        except (msgspec.DecodeError, ValueError, TypeError, AttributeError, OverflowError):
             return None
-        if not 0 <= numbers.min() <= numbers.max() < NUMBER_MAX:
+        if len(numbers) != len(values) or not 0 <= numbers.min() <= numbers.max() < NUMBER_MAX:
             return None
         if numbers.max() >= len(self._seen):
             self._seen = np.append(self._seen, np.zeros(int(numbers.max()) + 1, bool))
