@@ -74,6 +74,8 @@ class Crossing(NamedTuple):
     batches: Sequence[EncodedBatch]
     """Those that the leader had, and that were asked for."""
     log_start_offset: int
+    begins_anew: bool = False
+    """Then its log is empty, and starts exactly there."""
 
 
 class PartitionStates(PartitionObserver, Journal):
@@ -301,7 +303,7 @@ class PartitionStates(PartitionObserver, Journal):
             return "leader_answer_across_gap", (count, count, 1), (state.PARKED, NONE, 0)
         if not isinstance(answer, FetchResponse):
             prefix = whole.prefix(log.start_offset)
-            self.crossings[follower] = Crossing(prefix, (), log.start_offset)
+            self.crossings[follower] = Crossing(prefix, (), log.start_offset, begins_anew=True)
             stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
             return "leader_answer_out_of_range", (len(prefix.ends),), (stage, NONE, len(prefix.ends))
         batches = [it for it in log.batches if it.header.next_offset > offset][: self.fetch_entries // 2]
@@ -351,6 +353,8 @@ class PartitionStates(PartitionObserver, Journal):
         for batch in crossing.batches:
             if batch.header.next_offset > log.start_offset and batch not in log.read(batch.header.base_offset, 1):
                 entries[2 * bisect_right(whole.ends, batch.header.base_offset)] = NONE
+        if crossing.begins_anew and entries and not log.start_offset == log.end_offset == crossing.log_start_offset:
+            entries[-2] = NONE
         return (self.logs[follower], len(entries), *entries), self.cut_part(follower)
 
     def held_entries(self, number: int) -> list[int]:

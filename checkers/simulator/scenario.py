@@ -10,6 +10,7 @@ from logproof.checkers.quantity import quantity
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.clients import Clients, Writes
+from logproof.checkers.simulator.checks.deadlines import Deadlines
 from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.checks.rules import Rules
 from logproof.checkers.simulator.checks.services import Services
@@ -23,7 +24,7 @@ from logproof.model.quorum.node import Settings as QuorumSettings
 Checks = tuple[type[Check], ...]
 SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, ClientSpecs, GroupSpecs
 """The checks that let compiled specs follow each step."""
-WITHOUT_SPECS: Final[Checks] = Rules, Clients, Writes, Groups, Transactions, ShareGroups
+WITHOUT_SPECS: Final[Checks] = Rules, Deadlines, Clients, Writes, Groups, Transactions, ShareGroups
 ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS, Services
 
 

@@ -22,7 +22,7 @@ from logproof.model import protocol
 from logproof.model.deployment import OUTSIDE
 from logproof.model.protocol import EARLIEST, LATEST, NO_EPOCH, RequestId, Topic
 
-ANSWERED = Property("CLI-2", "requests_are_answered", "a broker that keeps running answers each request once")
+ANSWERED = Property("REP-8", "requests_are_answered", "a broker that keeps running answers each request once")
 ROUNDS, EVENTS_BETWEEN = 80, 25
 TWISTED = protocol.GroupRequest, protocol.TransactionRequest, protocol.ShareRequest, protocol.ProduceRequest
 MAY_WAIT = protocol.JoinGroupRequest, protocol.SyncGroupRequest

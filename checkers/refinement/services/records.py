@@ -201,12 +201,12 @@ class RecordRules:
             guarantee = "TXN-3" if held[last - 1].header.next_offset <= replica.high_watermark else "REP-2"
             self.complain(guarantee, "fetches_return_what_is_decided", "a fetch returns a batch that may yet be lost")
         elif last > first + 1 and len(result.records) > part.partition_max_bytes:
-            self.complain("CLI-3", "fetches_keep_their_limit", "a fetch returns more bytes than were asked for")
+            self.complain("OFF-4", "fetches_keep_their_limit", "a fetch returns more bytes than were asked for")
         elif last - first < FETCH_BATCHES_MAX and is_short(
             result, held[last : last + 1], safe_end, part.partition_max_bytes
         ):
-            self.complain("CLI-3", "fetches_use_their_limit", "a fetch leaves out a batch for which it has room")
-        elif is_read_committed and last > first:
+            self.complain("OFF-4", "fetches_use_their_limit", "a fetch leaves out a batch for which it has room")
+        elif last > first and (is_read_committed or result.aborted_transactions):
             self.check_aborted(producers, [it.header for it in held[first:last]], result.aborted_transactions)
 
     def check_aborted(

@@ -43,7 +43,7 @@ class Rules(Check):
         """What the replica remembers must be the end of what its log has. This rule knows no markers."""
         if self.run.system.cluster.transactions is not None and replica.partition not in self.run.ledger.topics:
             return
-        if replica.log.intact_offset or replica.producers.switches.state_kept_on_truncation:
+        if replica.log.intact_offset or replica.log.failure or replica.producers.switches.state_kept_on_truncation:
             return
         last = dict[int, tuple[int, list[int]]]()
         for header in (batch.header for batch in replica.log.batches if batch.header.producer_id >= 0):

@@ -1,0 +1,152 @@
+"""Timers of groups and transactions. Their specs have no time, and let a timer end at any step.
+
+Each rule compares two readings of one node's clock. That a timer ends at all is a matter of convergence.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import pairwise
+
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Place, Property, Violation
+from logproof.model import protocol
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.cluster.partition import Partition
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.generations import Generations
+from logproof.model.group.coordinator.generations import State as GroupState
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import TRANSACTIONS_TOPIC, Error, Request, RequestId
+from logproof.model.transactions.coordinator import decode_records
+from logproof.model.transactions.metadata import State, TransactionMetadata
+
+Group = Generations | ConsumerGroup
+SESSION = Property("GRP-3", "members_keep_their_sessions", "a coordinator removes only a member whose time is up")
+POLLS = Property("GRP-5", "heartbeats_need_polls", "a member leaves when it has not polled for max.poll.interval.ms")
+TIMEOUT = Property("TXN-6", "transactions_get_their_time", "a transaction or its id ends only after its timeout")
+
+
+class GroupDeadlines(GroupObserver):
+    """Watches the coordinators and the consumers of one group."""
+
+    def __init__(self, check: Deadlines, group_id: str) -> None:
+        self.check, self.events, self.group_id = check, check.run.events, group_id
+        self.heard: dict[int, tuple[Group, int, int]] = {}
+        """For each member that owes its coordinator nothing: who has heard it in which event, and for how long."""
+        self.removals: list[tuple[int, int, int, int]] = []
+        """A member that a timer has removed, the events of its last heartbeat and of that, and its timeout."""
+        self.polled: dict[int, tuple[GroupMember, int]] = {}
+
+    def hear(self, group: Generations, request: protocol.HeartbeatRequest) -> None:
+        """In a stable group, a heartbeat is good for a session, or for a rebalance that begins at once."""
+        member = group.members.get(request.member_id)
+        is_current = (group.state, group.generation) == (GroupState.STABLE, request.generation)
+        if member is not None and is_current and member.instance == request.instance_id and not member.must_sync:
+            timeout_ms = min(member.timeouts_ms or group.settings.timeouts_ms)
+            self.heard[request.member_id] = group, len(self.events), timeout_ms
+
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
+        """A member that has to give up partitions has another deadline, too."""
+        if not error and group.members[member].pending_revocation:
+            self.heard.pop(member, None)
+        elif not error:
+            self.heard[member] = group, len(self.events), group.settings.session_timeout_ms
+
+    def fence(self, group: Group, member: int) -> None:
+        """Note a removal that no request has caused."""
+        heard = self.heard.pop(member, None)
+        if heard is not None and heard[0] is group and not self.check.is_handling:
+            self.removals.append((member, heard[1], len(self.events), heard[2]))
+
+    def expel(self, group: Generations, member: int) -> None:
+        """The same."""
+        self.fence(group, member)
+
+    def undo(self) -> None:
+        """The group is what it was at some time before."""
+        self.heard.clear()
+
+    def poll(self, consumer: GroupMember, records: object) -> None:
+        """Note the time."""
+        del records
+        self.polled[consumer.client] = consumer, consumer.now
+
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
+        """A heartbeat says that the application polls."""
+        del number
+        is_heartbeat = isinstance(request, protocol.HeartbeatRequest) or (
+            isinstance(request, protocol.ConsumerGroupHeartbeatRequest) and request.member_epoch > protocol.JOINS
+        )
+        polled, polled_ms = self.polled.get(consumer.client, (None, 0))
+        if is_heartbeat and polled is consumer and consumer.now - polled_ms > consumer.settings.max_poll_interval_ms:
+            found = f"it sends a heartbeat {consumer.now - polled_ms} ms after its last poll"
+            self.check.run.report(
+                POLLS.violated(found, Place(group=self.group_id, member=f"consumer {consumer.client}"))
+            )
+
+
+class Deadlines(Check):
+    """Watches all groups, and the log of transactions."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.groups = {it.group_id: GroupDeadlines(self, it.group_id) for it in run.system.cluster.all_groups}
+        self.is_handling = False
+        """Whether a broker is handling a request."""
+        self.written: dict[tuple[str, int, int], tuple[TransactionMetadata, int]] = {}
+        """The last record of each transactional id by the coordinator of a partition and epoch, since when, or 0."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and bool(run.system.cluster.all_groups)
+
+    def observe_group(self, group_id: str) -> GroupObserver:
+        """The rules of a group."""
+        return self.groups.get(group_id) or GroupObserver()
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Observers of groups are not told of classic heartbeats."""
+        del request_id, now
+        self.is_handling = True
+        if isinstance(request, protocol.HeartbeatRequest) and (rules := self.groups.get(request.group_id)):
+            coordinator = self.run.cluster.brokers[broker].groups.coordinator_of(request.group_id)
+            hosted = coordinator.groups.get(request.group_id) if coordinator and coordinator.is_active else None
+            if hosted is not None and isinstance(hosted.group, Generations):
+                rules.hear(hosted.group, request)
+
+    def finish_request(self, broker: int, request_id: RequestId) -> None:
+        """What follows is done by a timer."""
+        del broker, request_id
+        self.is_handling = False
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """By itself, a coordinator aborts only an old transaction, and forgets only an old id, unless clocks jump."""
+        settings, now = self.run.system.cluster.transactions, batch.header.max_timestamp
+        if settings is None or partition.state.topic.name != TRANSACTIONS_TOPIC:
+            return
+        for name, new in decode_records(batch.data):
+            key = name, partition.id, batch.header.leader_epoch
+            old, since_ms = self.written.get(key, (None, 0))
+            goes_on = new.state is State.ONGOING and (old is None or old.state is State.ONGOING)
+            self.written[key] = new, since_ms if goes_on else now
+            if old is None or old.is_ending or self.is_handling or not since_ms:
+                continue
+            timeout_ms = old.timeout_ms or settings.transaction_timeout_ms
+            limit_ms = timeout_ms if old.state is State.ONGOING else settings.transactional_id_expiration_ms
+            if now - since_ms < limit_ms and all(one[1] <= two[1] for one, two in pairwise(self.run.events)):
+                found = f"it goes from {old.state.name} to {new.state.name} after {now - since_ms} of {limit_ms} ms"
+                self.run.report(TIMEOUT.violated(found, Place(member=f"transactional id {name}")))
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        """The time of an event is known only after it."""
+        del is_drained
+        events = self.run.events
+        for name, group in self.groups.items():
+            for member, heard, removed, timeout_ms in group.removals:
+                if (silent_ms := events[removed][1] - events[heard][1]) < timeout_ms:
+                    found = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
+                    yield SESSION.violated(found, Place(group=name, member=f"member {member}"))

@@ -1,0 +1,110 @@
+"""Each check that follows the cluster has a bug that it must find, in seeded runs or with a stranger."""
+
+import ast
+
+import pytest
+
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import simulate
+from tests.guarantees.stranger import Stranger
+from tests.mutation.mutants import install, restore, source_of
+
+SEEDS = 200
+IN_RUNS = {
+    "a follower begins behind the start of its leader's log": (
+        "cluster/replica.py", "start_at(response.log_start_offset)", "start_at(response.log_start_offset + 1)",
+        "cluster", "follower_cross_gap",
+    ),
+    "a new partition has too small an ISR": (
+        "cluster/controller.py", "frozenset(replicas) - metadata.fenced)",
+        "frozenset(replicas if metadata.next_partition < 3 else replicas[:1]) - metadata.fenced)", "cluster", "create",
+    ),
+    "a member of the processors' group keeps no epoch for its partitions": (
+        "group/coordinator/consumer_group.py", "self.advance(request.member_id, member, request.owned, now)",
+        "self.advance(request.member_id, member, 0, now)", "transactions", "coordinator_handle_heartbeat",
+    ),
+    "a producer skips a sequence number": (
+        "client/producer.py", "sequences.number(batch)", "sequences.next_sequence += 1; sequences.number(batch)",
+        "cluster", "at producer",
+    ),
+    "a consumer drops the first record of a fetch": (
+        "client/fetcher.py", "if r.offset >= self.offset", "if r.offset > self.offset", "cluster", "take_batches",
+    ),
+    "a group coordinator answers before the commit": (
+        "group/coordinator/coordinator.py", "if self.end_offset <= self.high_watermark or", "if True or",
+        "groups", "responses_follow_commits",
+    ),
+    "a group coordinator keeps another offset than it writes": (
+        "group/coordinator/offsets.py", "self.latest[partition] = value", "self.latest.setdefault(partition, value)",
+        "groups", "memory_is_the_log",
+    ),
+    "a transaction coordinator acts before the commit": (
+        "transactions/coordinator.py", " and pending.end_offset <= self.log.high_watermark", "",
+        "transactions", "_follow_commits",
+    ),
+    "a share coordinator answers before the commit": (
+        "share/coordinator.py", " and self.waiting[0][0] <= self.log.high_watermark", "",
+        "share_groups", "responses_follow_commits",
+    ),
+    "a share coordinator loads nothing": (
+        "share/coordinator.py", "for record in batch.records(stored.data):", "for record in ():",
+        "share_groups", "memory_is_the_log",
+    ),
+    "a leader gives out records that another member has locked": (
+        "share/share_partition.py", " and n not in self.locks", "", "share_groups", "members_get_available_records",
+    ),
+    "a classic heartbeat renews no session": (
+        "group/coordinator/classic_group.py",
+        "    self.renew_session(self.members[request.member_id], now)\n            is_p",
+        "    is_p", "groups", "members_keep_their_sessions",
+    ),
+    "a member that does not poll stays": (
+        "client/classic_member.py", "now - self.polled_ms >", "0 >", "groups", "heartbeats_need_polls",
+    ),
+    "a transaction gets a quarter of its time": (
+        "transactions/coordinator.py", "entry.since_ms + limit_ms", "entry.since_ms + limit_ms // 4",
+        "transactions", "transactions_get_their_time",
+    ),
+}  # fmt: skip
+"""A file of the model, a text in it, what replaces that, the profile of the runs, and a part of the violation."""
+WITH_A_STRANGER = {
+    "a controller answers before the commit": (
+        "cluster/controller_quorum.py", "member.replies.append((member.node.log.end_offset, reply))", "reply()",
+        "cluster", "responses_follow_commits",
+    ),
+    "a controller deletes no topic": (
+        "cluster/controller.py", "return (RemoveTopic(name, self.metadata.topics[name]),)",
+        "return Error.UNKNOWN_TOPIC_OR_PARTITION", "cluster", "refusals_have_causes",
+    ),
+    "a broker drops the answer of the controller": (
+        "cluster/broker.py", "forwarded is not None and client != NOBODY", "False", "cluster", "requests_are_answered",
+    ),
+    "a fetch stops one byte short": (
+        "cluster/record_service.py", "> part.partition_max_bytes", ">= part.partition_max_bytes",
+        "cluster", "fetches_use_their_limit",
+    ),
+    "a lookup by time passes its timestamp": (
+        "cluster/record_service.py", "record.timestamp >= timestamp", "record.timestamp > timestamp",
+        "cluster", "offsets_are_current",
+    ),
+    "a coordinator accepts any member epoch": (
+        "group/coordinator/consumer_group.py", "request.member_epoch == member.epoch or is_late", "True",
+        "groups", "coordinators_keep_to_the_spec",
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", [*IN_RUNS, *WITH_A_STRANGER])
+def test_a_check_finds_its_bug(bug):
+    file, old, new, profile, wanted = (IN_RUNS | WITH_A_STRANGER)[bug]
+    assert source_of(file).count(old) == 1, "the model has changed: write the bug anew"
+
+    def find(seed):
+        return simulate(seed, RunOptions(profile)).violations if bug in IN_RUNS else Stranger(seed, profile).take_part()
+
+    before = install(file, ast.parse(source_of(file).replace(old, new)))
+    try:
+        assert any(wanted in str(violation) for seed in range(SEEDS) for violation in find(seed))
+    finally:
+        restore(before)
