@@ -169,8 +169,8 @@ class Scheduler:
 
     def resume(self, node: int) -> None:
         """Let a paused node do at once what it has missed."""
-        for _, *item in self._away.pop(node) or ():
-            heappush(self._heap, (self.now, *item))  # type: ignore[misc]
+        for time, *item in self._away.pop(node) or ():
+            heappush(self._heap, (max(time, self.now), *item))  # type: ignore[misc]
 
     def crash(self, node: int) -> None:
         """Crash a node that runs. Its timers are gone, and messages to it are lost."""
@@ -187,9 +187,10 @@ class Scheduler:
     def jump_clock(self, node: int, ahead_ms: int) -> None:
         """Set the clock of a node forward or back. Its timers end when the clock shows their time, or at once."""
         self.clocks[node] = self.clocks.get(node, 0) + ahead_ms
-        for position, (time, number, owner, life, event, loss) in enumerate(self._heap):
-            if owner == node and life != ANY_LIFE:
-                self._heap[position] = max(time - ahead_ms, self.now), number, owner, life, event, loss
+        for items in (self._heap, self._away.get(node) or []):
+            for position, (time, number, owner, life, event, loss) in enumerate(items):
+                if owner == node and life != ANY_LIFE:
+                    items[position] = max(time - ahead_ms, self.now), number, owner, life, event, loss
         heapify(self._heap)
 
     def set_cuts(self, *cuts: Links) -> None:

@@ -65,7 +65,7 @@ class Swarm:
             choices.between(1, most, "odd fates") * choices.flag("any") / FATES / self.slowness for most in (16, 8, 8)
         )
         return Network(
-            choices.between(2, 10, "latency in ms"), slow, lost, repeated, choices.between(20, 100, "timeout")
+            choices.between(2, 8, "latency in ms"), slow, lost, repeated, choices.between(20, 100, "timeout")
         )
 
     def of_all_nodes(self, nodes: Nodes) -> Iterator[Action]:
@@ -115,7 +115,7 @@ def draw_faults(choices: Choices, system: System, brokers: tuple[int, ...]) -> t
     )
     if system.producers and choices.happens("brokers that can't answer clients", once_in=3):
         faults.append(Isolate(AnyOf(*brokers), range(100, 1000), Role.CLIENTS, "sent", when=swarm.every(300, 1000)))
-    if system.producers and choices.happens("restarts while clients pause", once_in=4):
+    if system.producers and choices.happens("restarts while clients pause", once_in=8):
         faults.append(
             Pause(AnyOf(Role.CLIENTS), range(1, choices.between(300, 2000, "pause")), when=swarm.every(20, 200))
         )

@@ -81,6 +81,7 @@ def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: boo
         one_partition(brokers, (brokers + 1) // 2),
         disk=draw_disk(choices) if choices.happens("logs on disks", once_in=3) else None,
         quorum=quorum if has_quorum or bugs.quorum != NO_BUGS.quorum else None,
+        writes_no_ops_when_idle=choices.happens("an idle quorum writes", once_in=8),
         seed=choices.choose(1 << 32, "placement of replicas"),
         replica_fetch_wait_max_ms=patience * choices.between(20, 200, "fetch wait in ms"),
         fetch_size=FETCH_SIZE,
@@ -111,17 +112,17 @@ def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> Prod
     """The configuration of all producers of a run. In most runs, they are as careful as they can be."""
     is_weak = choices.happens("weaker producers", once_in=8) if acks is None else acks != ACKS_ALL
     timeout_ms, linger_ms = (
-        choices.pick((50, 150, 400, 1000), "request timeout in ms"),
+        choices.pick((50, 100, 200, 400), "request timeout in ms"),
         choices.between(0, 10, "linger"),
     )
     return ProducerSettings(
         acks=acks if acks is not None else choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL,
         enable_idempotence=not is_weak,
-        batch_size=choices.pick((1, 1, 100, 300), "batch size"),
+        batch_size=choices.pick((1, 1, 1, 1, 100, 300), "batch size"),
         linger_ms=linger_ms,
-        buffer_memory=choices.pick((4000, 1000, 400), "buffer memory"),
+        buffer_memory=choices.pick((4000, 4000, 1000, 400), "buffer memory"),
         max_block_ms=choices.between(50, 1000, "longest block in ms"),
-        max_in_flight_requests=choices.pick((5, 5, 5, 2, 1), "requests in flight"),
+        max_in_flight_requests=choices.pick((5, 5, 5, 5, 5, 5, 2, 1), "requests in flight"),
         request_timeout_ms=timeout_ms,
         delivery_timeout_ms=timeout_ms * choices.between(1, 8, "request timeouts until delivery") + linger_ms,
         retry_backoff_ms=choices.between(1, 20, "backoff in ms"),
@@ -146,7 +147,7 @@ def draw_clients(choices: Choices, cluster: Settings, bugs: Bugs, acks: int | No
         )
         for _ in range(choices.between(1, 2, "consumers"))
     ]
-    return System(cluster, (producer,) * choices.between(1, 3, "producers"), tuple(consumers))
+    return System(cluster, (producer,) * choices.between(2, 5, "producers"), tuple(consumers))
 
 
 def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: Bugs) -> GroupSettings:
@@ -200,7 +201,7 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
 def add_transactions(choices: Choices, system: System, options: RunOptions) -> System:
     """The same system with two transactional ids, each of two processors. They read the first topic."""
     bugs, cluster = options.bugs, system.cluster
-    replicas = min(cluster.brokers, 3)
+    replicas, fixed_version = min(cluster.brokers, 3), options.size.transactions or version_for(bugs)
     group = replace(
         draw_group(choices, "processors", (cluster.topics[0].name,), bugs),
         enable_auto_commit=False,
@@ -212,7 +213,7 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
     )
     log = topic_of(TRANSACTIONS_TOPIC, choices.between(1, 2, "partitions of the transaction log"), replicas)
     transactions = TransactionSettings(
-        version=options.size.transactions or version_for(bugs) or choices.between(1, 2, "version of transactions"),
+        version=fixed_version or choices.between(1, 2, "version of transactions"),
         topic=replace(log, is_compacted=True),
         output_topic=draw_topic(choices, OUTPUT_TOPIC, options.size.partitions or 2, cluster.brokers, options.profile),
         group=group,
@@ -224,8 +225,12 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
         switches=bugs.transactions,
     )
     topics = (*cluster.topics, transactions.output_topic, transactions.topic, cluster.offsets_topic)
+    is_mixed = transactions.version == 2 and not fixed_version and choices.happens("older producers", once_in=3)
     return replace(
-        system, cluster=replace(cluster, topics=topics, transactions=transactions), processors=("a", "b") * 2
+        system,
+        cluster=replace(cluster, topics=topics, transactions=transactions),
+        processors=("a", "b") * 2,
+        processor_versions=tuple(choices.between(1, 2, "version of a producer") for _ in range(4 * is_mixed)),
     )
 
 

@@ -20,7 +20,7 @@ from logproof.checkers.simulator.workload import (
 from logproof.model.deployment import System
 from logproof.model.protocol import ACKS_ALL, OUTPUT_TOPIC, Topic
 
-RECORDS_AT_ONCE_MAX = 12
+RECORDS_AT_ONCE_MAX = 20
 """So many records an application sends at most before it waits for their outcome."""
 
 
@@ -48,7 +48,7 @@ def draw_workload(choices: Choices, system: System, profile: Profile) -> tuple[A
 def draw_writes(choices: Choices, system: System, topics: list[Topic]) -> Iterator[Action]:
     """Records for each topic. Those for processors are few, so that transactions are small."""
     is_busy = not (system.cluster.groups or system.processors or system.share_members)
-    interval_ms = len(topics) * choices.between(*((1, 10) if is_busy else (5, 30)), "interval of writes in ms")
+    interval_ms = len(topics) * choices.between(*((1, 6) if is_busy else (3, 15)), "interval of writes in ms")
     for topic in topics:
         if not system.producers:
             kinds = (ACKS_ALL, *choices.subset((1,), "acks"))

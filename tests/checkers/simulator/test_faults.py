@@ -11,6 +11,7 @@ from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.requests import api_of
 from logproof.model.client.events import HandleRequest
 from logproof.model.cluster import events as e
+from logproof.model.cluster.events import Restart
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.cluster.storage import WIPED
 from logproof.model.deployment import System
@@ -99,6 +100,16 @@ def test_what_a_broker_has_when_it_comes_back(fault, is_empty, is_complete):
     simulation.apply(s.Isolate(0))
     simulation.run_until(lambda: simulation.cluster.metadata.broker_epochs[1])
     assert (partition.replicas[1].log.end_offset == 0, 1 in partition.state.elr) == (is_empty, is_complete)
+
+
+def test_a_broker_that_is_stopped_again_before_it_has_registered_counts_as_killed():
+    simulation = begin(brokers=1, controllers=3)
+    simulation.apply(s.Stop(0, 1))
+    simulation.run_until(lambda: simulation.cluster.brokers[0].has_stopped and simulation.scheduler.is_running(0))
+    simulation.apply(s.Stop(0))
+    simulation.heal()
+    assert [event.loss for event, _ in simulation.events if isinstance(event, Restart)][:2] == [None, 0]
+    assert simulation.violations == []
 
 
 def test_cuts_that_overlap_end_apart():

@@ -94,6 +94,16 @@ def test_a_timer_ends_when_the_clock_of_its_node_shows_its_time():
     assert scheduler.now == 3400
 
 
+def test_a_timer_that_a_paused_node_has_missed_waits_for_a_clock_that_was_set_back():
+    scheduler = scheduler_of(PingPong([Timer(0, 1000, Tick(0))]))
+    scheduler.pause(0)
+    scheduler.run(until_ms=1100)
+    scheduler.jump_clock(0, -300)
+    scheduler.resume(0)
+    scheduler.run(1)
+    assert (scheduler.now, scheduler.events) == (1300, [(Tick(0), 1000)])
+
+
 def test_a_paused_node_does_later_what_it_has_missed_and_a_crashed_one_loses_it():
     scheduler = scheduler_of(PingPong([Timer(0, 1000, Tick(0))]))
     scheduler.pause(0)
