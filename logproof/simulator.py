@@ -43,6 +43,7 @@ from logproof.checkers.simulator.faults.operations import (
     ShutDown,
     TakeSnapshot,
 )
+from logproof.checkers.simulator.messages import Messages
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
 from logproof.checkers.simulator.shrink import shrink
@@ -59,15 +60,17 @@ from logproof.checkers.simulator.workload import (
 )
 from logproof.checkers.violation import Property, Violation
 from logproof.model.protocol import Topic
+from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.reports.run_story import describe_violation, story_lines
 
 __all__ = [
     "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AnyOf", "At", "ChangeVoters",
     "Check", "CleanLog", "CloseConsumer", "Coordinator", "CreateTopic", "DelayRequest", "DelayResponse",
     "DeleteOffsets", "DeleteTopic", "DeliverLate", "ElectLeader", "Every", "FailDisk", "GrowTopic", "Isolate",
-    "JumpClock", "Kill", "Leader", "LoseRequest", "Network", "OnRequest", "Pause", "Property", "Reassign", "Resign",
-    "RestartInTurn", "Role", "Scenario", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop", "TakeOver",
-    "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain",
+    "JumpClock", "Kill", "Leader", "LoseRequest", "Messages", "Network", "OnRequest", "Pause", "Property",
+    "QuorumSettings", "Reassign", "Resign", "RestartInTurn", "Role", "Scenario", "Send", "ShutDown", "Simulation",
+    "SplitNetwork", "Stall", "Stop", "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata",
+    "cluster_with", "explain",
 ]  # fmt: skip
 
 
@@ -80,4 +83,4 @@ def explain(simulation: Simulation, shrink_budget: int = 200_000) -> str:
     if small is None:
         return "\n".join(describe_violation(result.violation))
     story = tell_story(small)
-    return "\n".join((*describe_violation(story.violation), "", *story_lines(story, 200)))
+    return "\n".join((*describe_violation(story.violation), "", *story_lines(story)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import dropwhile, groupby
+from itertools import dropwhile, groupby, pairwise
 from textwrap import wrap
 
 from logproof.checkers.printable import printable
@@ -51,6 +51,8 @@ def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
 def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
     """The steps, or only so many of the last ones, each with what follows from it and what it changes."""
     yield from wrap(printable(f"{quantity(story.steps, 'event')} of {story.system}:"), WIDTH, subsequent_indent="  ")
+    if any(later.at < earlier.at for earlier, later in pairwise(story.lines)):
+        yield "     (times go back and forth, since each is by the clock of its node)"
     skipped = 0 if last is None else max(story.steps - last, 0)
     if skipped:
         yield f"     (--full shows the first {skipped:,}, too)"

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import MISSING, dataclass, field, fields
 from typing import Final, Protocol
 
+from logproof.checkers.simulator.field_types import check_fields
 from logproof.checkers.simulator.requests import API_NAMES, api_of
 from logproof.checkers.simulator.run import Role, Run
 from logproof.model.client.events import HandleRequest
@@ -49,6 +50,9 @@ class At:
     ms: int
     times: int = field(default=1, init=False)
 
+    def __post_init__(self) -> None:
+        check_fields(self)
+
     def __str__(self) -> str:
         return f"at {self.ms} ms" if self.ms else "from the start"
 
@@ -87,6 +91,7 @@ class Every:
     from_ms: int = 0
 
     def __post_init__(self) -> None:
+        check_fields(self)
         if self.ms < 1:
             raise ValueError(f"Every({self.ms}): the time must be at least 1 ms")
 
@@ -116,6 +121,7 @@ class OnRequest:
     times: int | None = None
 
     def __post_init__(self) -> None:
+        check_fields(self)
         if self.api not in API_NAMES:
             raise ValueError(f"OnRequest({self.api!r}): must be one of {', '.join(API_NAMES)}")
 
@@ -151,14 +157,17 @@ class Leader:
     topic: str | None = None
     index: int | None = 0
 
+    def __post_init__(self) -> None:
+        check_fields(self)
+
     def __str__(self) -> str:
         return f"the leader of {self.topic or 'any topic'}{'' if self.index is None else f'-{self.index}'}"
 
     def partition(self, run: Run) -> Partition | None:
         """The partition, if it exists."""
-        metadata = run.cluster.metadata
-        if self.topic is not None and self.topic not in metadata.topics:
+        if not run.has_cluster or self.topic not in (None, *run.cluster.metadata.topics):
             run.find_topic(self.topic)
+        metadata = run.cluster.metadata
         numbers: Sequence[int] = (
             tuple(metadata.partitions) if self.topic is None else metadata.topics.get(self.topic, ())
         )
@@ -176,7 +185,11 @@ class Coordinator:
         return f"the coordinator of {self.group_id}"
 
     def partition(self, run: Run) -> Partition | None:
-        """The partition of `__consumer_offsets` that has the group, if it exists."""
+        """The partition of `__consumer_offsets` that has the group, if it exists. Raises ValueError for no group."""
+        groups = (*(group.group_id for group in run.system.cluster.all_groups), *run.system.share_members)
+        if self.group_id not in groups:
+            known = ", ".join(dict.fromkeys(groups)) or "none"
+            raise ValueError(f"there is no group {self.group_id!r}; this system has {known}")
         return run.cluster.offsets_partition(self.group_id)
 
 
@@ -196,6 +209,7 @@ class AnyOf:
 
     def __init__(self, *nodes: Role | int) -> None:
         object.__setattr__(self, "nodes", nodes)
+        check_fields(self)
 
     def __str__(self) -> str:
         return f"one of {show(self.nodes)}"
@@ -231,6 +245,13 @@ def active_controller(run: Run) -> list[int]:
     return [number for _, number in leaders[-1:]]
 
 
+def believed_leaders(run: Run) -> list[int]:
+    """The nodes that believe to lead a system of controllers alone. Raises ValueError for a cluster."""
+    if run.has_cluster:
+        raise ValueError("this action is for a system of controllers alone: Scenario(QuorumSettings(), ...)")
+    return [number for number, node in run.quorum.nodes.items() if node.leads]
+
+
 def name_nodes(run: Run, target: Target, nodes: Sequence[int]) -> str:
     """The nodes that a target stood for, as a history names them."""
     role = ", the leader" if isinstance(target, Leader) else ", the coordinator" * isinstance(target, Coordinator)
@@ -246,14 +267,22 @@ class Action(ABC):
 
     when: Trigger = field(default=At(0), kw_only=True)
 
+    def __post_init__(self) -> None:
+        check_fields(self)
+
     @abstractmethod
     def apply(self, run: Run) -> bool:
         """Let it happen now. Returns False if that is not possible."""
 
-    def __str__(self) -> str:
+    @property
+    def name(self) -> str:
+        """What happens, without when."""
         given = (it for it in fields(self) if it.name != "when" and getattr(self, it.name) != it.default)
         texts = (f"{'' if it.default is MISSING else f'{it.name}='}{show(getattr(self, it.name))}" for it in given)
-        return f"{type(self).__name__}({', '.join(texts)}) {self.when}"
+        return f"{type(self).__name__}({', '.join(texts)})"
+
+    def __str__(self) -> str:
+        return f"{self.name} {self.when}"
 
 
 def show(value: object) -> str:

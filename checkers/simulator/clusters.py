@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, Literal
 
-from logproof.checkers.simulator.bugs import PARTS, bugs_of
+from logproof.checkers.simulator.bugs import PARTS, PROFILES, bugs_of, version_for
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.cluster.settings import Settings
+from logproof.model.cluster.settings import DiskSettings, Settings
 from logproof.model.deployment import System
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
@@ -21,6 +21,7 @@ from logproof.model.transactions.settings import TransactionSettings
 GroupProtocol = Literal["eager", "cooperative", "consumer"]
 ASSIGNORS: Final = {"eager": "range", "cooperative": "cooperative-sticky", "consumer": "server-uniform"}
 REQUEST_TIMEOUT_MS: Final = 300
+CLIENTS_MAX: Final = 100
 QUORUM: Final = QuorumSettings(
     election_timeout_ms=50, election_backoff_max_ms=50, fetch_timeout_ms=150, fetch_wait_max_ms=30
 )
@@ -34,9 +35,10 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     acks: Literal["all", 1, 0] = "all",
     consumers: int = 1,
     members: int = 0,
-    protocol: GroupProtocol = "consumer",
+    protocol: GroupProtocol | Literal["classic"] = "consumer",
     transactions: Literal[1, 2] | None = None,
     share_members: int = 0,
+    disks: bool = False,
     bug: str | None = None,
 ) -> System:
     """A cluster whose timeouts are some hundred ms. Raises ValueError for what it can't have.
@@ -44,23 +46,29 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     A topic that is only named has one partition on up to three brokers, of which 0 leads first. All `consumers`, and
     the `members` of the group "g", read all topics. With a version of `transactions`, processors turn the records of
     the first topic into those of "out". The share group "s" reads the first topic. `bug` is the name of a known bug.
+    The protocol "classic" is "eager", as with the default assignors of Apache Kafka. With `disks`, logs are files
+    on simulated disks.
     """
     if bug is not None and bug not in PARTS:
         raise ValueError(f"bug={bug!r}: there is no such bug; `logproof simulate --help` lists them")
     require("acks", acks, ("all", 1, 0))
-    require("protocol", protocol, tuple(ASSIGNORS))
+    require("protocol", protocol, (*ASSIGNORS, "classic"))
     require("controllers", controllers, (1, 3))
     require("transactions", transactions, (None, 1, 2))
     require("brokers", brokers, range(1, 8))
+    counts = {"producers": producers, "consumers": consumers, "members": members, "share_members": share_members}
+    for name, count in counts.items():
+        require(name, count, range(CLIENTS_MAX + 1))
     bugs, replicas = bugs_of(bug), tuple(range(min(brokers, 3)))
     usual = Topic("", 1, len(replicas), (len(replicas) + 1) // 2, replicas=replicas)
     own = tuple(replace(usual, name=it) if isinstance(it, str) else it for it in topics or ("orders",))
     names = tuple(topic.name for topic in own)
-    group = replace(group_with(protocol, names), switches=bugs.group)
+    group = replace(group_with("eager" if protocol == "classic" else protocol, names), switches=bugs.group)
     cluster = Settings(
         brokers, own, (group,) * bool(members), offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
         quorum=replace(QUORUM, switches=bugs.quorum) if controllers == 3 else None, replica_fetch_wait_max_ms=50,
         fetch_size=8, log_cleanup_interval_ms=200, switches=bugs.cluster, producer_switches=bugs.state,
+        disk=DiskSettings() if disks else None,
     )  # fmt: skip
     producer = ProducerSettings(
         acks=ACKS_ALL if acks == "all" else acks, enable_idempotence=acks == "all", batch_size=1, linger_ms=0,
@@ -73,13 +81,34 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     )
     if transactions is not None:
         system = with_processors(system, transactions, replace(group, topics=names[:1]), bug)
-    return with_share_group(system, share_members, bug) if share_members else system
+    system = with_share_group(system, share_members, bug) if share_members else system
+    if bug is not None and (needed := lacking_for(bug, system)):
+        raise ValueError(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
+    return system
+
+
+def lacking_for(bug: str, system: System) -> str:
+    """The argument of `cluster_with` without which a bug can't show, or nothing if the system has that."""
+    cluster, version = system.cluster, version_for(bugs_of(bug))
+    has_transactions = cluster.transactions is not None and version in (None, cluster.transactions.version)
+    needs: dict[str, tuple[object, str]] = {
+        "controllers": (cluster.quorum, "controllers=3"),
+        "groups": (cluster.all_groups, "members=2"),
+        "transactions": (has_transactions, f"transactions={version or 2}"),
+        "share_groups": (system.share_members, "share_members=2"),
+        "producer": (system.producers or system.processors, "producers=1"),
+        "consumer": (system.consumers or system.processors, "consumers=1"),
+        "state": (system.processors or any(it.enable_idempotence for it in system.producers), 'acks="all"'),
+    }
+    is_there, argument = needs.get(PROFILES[bug]) or needs.get(PARTS[bug], (True, ""))
+    return "" if is_there else argument
 
 
 def require(name: str, value: object, allowed: Sequence[object]) -> None:
     """Raise ValueError unless an argument has one of some values."""
     if value not in allowed:
-        raise ValueError(f"{name}={value!r}: must be one of {', '.join(map(repr, allowed))}")
+        some = f"one of {', '.join(map(repr, allowed))}"
+        raise ValueError(f"{name}={value!r}: must be {f'{allowed[0]} to {allowed[-1]}' if len(allowed) > 5 else some}")
 
 
 def group_with(protocol: GroupProtocol, topics: Sequence[str]) -> GroupSettings:

@@ -13,7 +13,7 @@ from logproof.checkers.history.history import History
 from logproof.checkers.refinement.oracle import WrongStep
 from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.checkers.simulation.choices import choices_from_seed
-from logproof.checkers.simulator.actions import Action
+from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.checks.check import Check, combine
 from logproof.checkers.simulator.coverage import coverage_of_run
 from logproof.checkers.simulator.disks import storage_of
@@ -21,6 +21,7 @@ from logproof.checkers.simulator.healing import ClusterHealing, QuorumHealing
 from logproof.checkers.simulator.history.clients import client_entries, read_all
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
+from logproof.checkers.simulator.messages import Messages, messages_of
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.run import Run
@@ -32,6 +33,7 @@ from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import Event
+from logproof.model.protocol import ACKS_ALL
 from logproof.model.quorum.quorum import Quorum
 
 C = TypeVar("C", bound=Check)
@@ -64,6 +66,8 @@ class Simulation:
         self._actions = (*scenario.workload, *scenario.faults)
         self._counts = [0] * len(self._actions)
         """How often each has happened."""
+        self._doubts: dict[str, NotExamined] = {}
+        """What a caller has asked for and not got, by the name of the action."""
         self._refused: dict[SpecJudge, tuple[WrongStep, Violation]] = {}
         self._final: list[Violation] = []
         self.events_at_once = EVENTS_AT_ONCE
@@ -96,14 +100,29 @@ class Simulation:
     # -- what happens
 
     def apply(self, action: Action) -> bool:
-        """Let users do something now, or let a fault begin, whatever its trigger. Returns whether that was possible."""
+        """Let users do something now, or let a fault begin. Returns whether that was possible.
+
+        If not, the verdict is unknown, until the same action succeeds. Raises ValueError if it has a trigger.
+        """
+        if action.when != At(0):
+            raise ValueError(f"{action}: `apply` acts now and once; an action with `when` belongs in the Scenario")
+        name, is_possible = action.name, self._apply(action)
+        if not is_possible:
+            self._doubts[name] = NotExamined(name, f"it was not possible at {self.now:,} ms")
+        elif self.state.is_healed and self.scenario.workload:
+            self._doubts[name] = NotExamined(f"the workload under {name}", "`heal` had ended it; use `end_faults`")
+        else:
+            self._doubts.pop(name, None)
+        return is_possible
+
+    def _apply(self, action: Action) -> bool:
         is_possible = action.apply(self.state)
         self.state.applied[type(action).__name__] += is_possible
         self._checked = None if is_possible else self._checked
         return is_possible
 
     def _fire(self, number: int) -> bool:
-        is_possible = self.apply(self._actions[number])
+        is_possible = self._apply(self._actions[number])
         self._counts[number] += is_possible
         return is_possible
 
@@ -112,7 +131,9 @@ class Simulation:
         return self.scheduler.perform(event)
 
     def run_for(self, duration_ms: int) -> None:
-        """Let simulated time pass."""
+        """Let simulated time pass. Raises ValueError unless that is a whole number of ms."""
+        if not isinstance(duration_ms, int) or duration_ms < 0:
+            raise ValueError(f"run_for({duration_ms!r}): must be a whole number of ms, and not negative")
         self.scheduler.schedule_effects()
         self.scheduler.run(until_ms=self.now + duration_ms)
 
@@ -277,12 +298,30 @@ class Simulation:
         if not self.checks:
             yield NotExamined("all but convergence", "the scenario has no check that applies to its system")
         yield from (NotExamined(str(action), "it has not happened") for action in self.unapplied)
+        yield from self._doubts.values()
+        if self.state.has_cluster and not self.scenario.is_drawn and not self._is_idle():
+            yield from self._find_unpromised()
+
+    def _find_unpromised(self) -> Iterator[NotExamined]:
+        """What the author of a scenario may take for checked, although no check had anything to say of it."""
+        ledger, rule = self.state.ledger, "Apache Kafka does not promise it"
+        if not any(ledger.ends[number] for number in ledger.keys):
+            yield NotExamined("the guarantees about records", "no record was committed")
+        if any(producer.acks != ACKS_ALL for producer in self.state.system.producers):
+            yield NotExamined("that acknowledged records are kept, and once", "a producer has no acks=all", rule)
+        for number in sorted(ledger.unclean):
+            yield NotExamined(f"that {ledger.places[number]} keeps its records", "it had an unclean election", rule)
 
     @property
     def unapplied(self) -> list[Action]:
         """The actions of a written scenario that have never happened."""
         pairs = zip(self._actions, self._counts, strict=True) if not self.scenario.is_drawn else ()
         return [action for action, count in pairs if not count]
+
+    @property
+    def messages(self) -> Messages:
+        """What was sent, acknowledged, stored and read so far."""
+        return messages_of(self.state, self.checks)
 
     @property
     def recorder(self) -> Recorder:

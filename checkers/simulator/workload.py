@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from logproof.checkers.refinement.cluster_states import RECORDS
-from logproof.checkers.simulator.actions import Action, Leader
+from logproof.checkers.simulator.actions import Action, Leader, believed_leaders
 from logproof.checkers.simulator.run import Amount, Run
 from logproof.model.client import events as client_events
 from logproof.model.cluster.events import Produce
@@ -31,11 +31,11 @@ class Send(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
+        topic = run.find_topic(self.topic)
         idle = [it.number for it in run.deployment.senders if not it.pending and self.producer in (None, it.number)]
         idle = list(filter(run.scheduler.is_running, idle))
         if not idle:
             return False
-        topic = run.find_topic(self.topic)
         keys = KEYS if self.key is None and topic.is_compacted else self.key
         producer, key = run.choices.pick(idle, "producer"), None if keys is None else run.draw(keys, "key")
         run.sends += 1
@@ -68,7 +68,7 @@ class WriteMetadata(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        leaders = [number for number, node in run.quorum.nodes.items() if node.leads]
+        leaders = believed_leaders(run)
         return bool(leaders) and run.scheduler.perform(Append(run.choices.pick(leaders, "leader")))
 
 

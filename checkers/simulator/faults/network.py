@@ -31,6 +31,7 @@ class Network(Action):
     timeout_ms: int = 20
 
     def __post_init__(self) -> None:
+        super().__post_init__()
         shares = self.slow, self.lost, self.repeated
         if min(self.latency_ms, self.timeout_ms) < 1 or min(shares) < 0 or sum(shares) > 1:
             raise ValueError(f"{self}: times must be at least 1 ms, and the shares must add up to between 0 and 1")
@@ -88,6 +89,7 @@ class SplitNetwork(Action):
     flap_ms: int | None = None
 
     def __post_init__(self) -> None:
+        super().__post_init__()
         if not self.shapes or not SHAPES.keys() >= set(self.shapes):
             raise ValueError(f"shapes={self.shapes!r}: must be some of {', '.join(SHAPES)}")
 

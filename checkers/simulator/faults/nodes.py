@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Final, Literal, get_args
+from typing import Final, Literal
 
 from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_of
 from logproof.checkers.simulator.disks import CRASHES, DISK_FAULTS
@@ -35,10 +35,6 @@ class Kill(Action):
     target: Target
     duration_ms: Amount | None = None
     loses: Loss = "nothing"
-
-    def __post_init__(self) -> None:
-        if self.loses not in get_args(Loss):
-            raise ValueError(f"loses={self.loses!r}: must be one of {', '.join(get_args(Loss))}")
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""

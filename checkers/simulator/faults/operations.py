@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from logproof.checkers.simulator.actions import ANY_LEADER, Action, Coordinator, Leader, Target, nodes_of
+from logproof.checkers.simulator.actions import (
+    ANY_LEADER,
+    Action,
+    Coordinator,
+    Leader,
+    Target,
+    believed_leaders,
+    nodes_of,
+)
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.model.cluster import events
@@ -134,7 +142,7 @@ class ChangeVoters(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        leaders = [number for number, node in run.quorum.nodes.items() if node.leads]
+        leaders = believed_leaders(run)
         change = quorum_events.AddVoter if self.adds else quorum_events.RemoveVoter
         asked = [change(run.choices.pick(leaders, "leader"), voter) for voter in nodes_of(run, self.target) if leaders]
         return any(list(map(run.scheduler.perform, asked)))
