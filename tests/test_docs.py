@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from logproof import simulator
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.explore.explore import explore
@@ -84,3 +85,18 @@ def test_links_and_paths_lead_somewhere():
         paths = re.findall(r"`((?:checkers|docs|logproof|model|reports|specs|systems|tests|tools)/[a-z_/.-]*)`", text)
         wrong += [f"{page.name}: {place}" for place in (*places, *map(root.joinpath, paths)) if not place.exists()]
     assert wrong == []
+
+
+def test_the_example_of_the_simulator_passes_and_needs_its_acks():
+    (example,) = re.findall(r"```python\n(.*?)```", (DOCS / "simulator.md").read_text(encoding="utf-8"), re.DOTALL)
+    program = f"{example}\ntest_no_acknowledged_record_is_lost()"
+    exec(program, {})
+    with pytest.raises(AssertionError):
+        exec(program.replace("brokers=3", "acks=1"), {})
+
+
+def test_the_manual_of_the_simulator_names_every_action():
+    text = (DOCS / "simulator.md").read_text(encoding="utf-8")
+    kinds = [it for it in vars(simulator).values() if isinstance(it, type) and simulator.Action in it.__bases__]
+    assert len(kinds) > 20
+    assert [kind.__name__ for kind in kinds if not re.search(rf"`{kind.__name__}[`(]", text)] == []

@@ -41,7 +41,7 @@ def hints_of(kind: type) -> tuple[tuple[str, Any], ...]:
     return tuple((name, hint) for name, hint in hints.items() if name in kind.__dataclass_fields__)  # type: ignore[attr-defined]
 
 
-def fits(value: object, hint: Any) -> bool:  # noqa: ANN401 - any annotation
+def fits(value: object, hint: Any) -> bool:
     """Whether a value has a type. Of a protocol, only the names of its methods count; other generics take anything."""
     origin, parts = get_origin(hint), get_args(hint)
     if origin in (Union, UnionType):
@@ -57,7 +57,7 @@ def fits(value: object, hint: Any) -> bool:  # noqa: ANN401 - any annotation
     return isinstance(value, int | float if hint is float else hint) and value != range(0)
 
 
-def describe(hint: Any) -> str:  # noqa: ANN401 - any annotation
+def describe(hint: Any) -> str:
     """A type in words."""
     origin, parts = get_origin(hint), get_args(hint)
     if origin in (Union, UnionType):
