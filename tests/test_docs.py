@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import runpy
 from pathlib import Path
 
 import pytest
@@ -87,12 +88,14 @@ def test_links_and_paths_lead_somewhere():
     assert wrong == []
 
 
-def test_the_example_of_the_simulator_passes_and_needs_its_acks():
+def test_the_example_of_the_simulator_passes_and_needs_its_acks(tmp_path):
     (example,) = re.findall(r"```python\n(.*?)```", (DOCS / "simulator.md").read_text(encoding="utf-8"), re.DOTALL)
-    program = f"{example}\ntest_no_acknowledged_record_is_lost()"
-    exec(program, {})
+    path, name = tmp_path / "example.py", "test_no_acknowledged_record_is_lost"
+    path.write_text(example, encoding="utf-8")
+    runpy.run_path(str(path))[name]()
+    path.write_text(example.replace("brokers=3", "acks=1"), encoding="utf-8")
     with pytest.raises(AssertionError):
-        exec(program.replace("brokers=3", "acks=1"), {})
+        runpy.run_path(str(path))[name]()
 
 
 def test_the_manual_of_the_simulator_names_every_action():
