@@ -132,7 +132,7 @@ class Simulation:
 
     def run_for(self, duration_ms: int) -> None:
         """Let simulated time pass. Raises ValueError unless that is a whole number of ms."""
-        if not isinstance(duration_ms, int) or duration_ms < 0:
+        if type(duration_ms) is not int or duration_ms < 0:
             raise ValueError(f"run_for({duration_ms!r}): must be a whole number of ms, and not negative")
         self.scheduler.schedule_effects()
         self.scheduler.run(until_ms=self.now + duration_ms)
