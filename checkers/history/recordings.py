@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import pairwise
 from pathlib import Path
 
 from logproof.checkers.files.decompress import UNPACKED_BYTES_MAX
@@ -16,7 +17,7 @@ from logproof.checkers.history.tool_output.dump_log import read_dump_log
 from logproof.checkers.history.tool_output.export_columns import find_columns
 from logproof.checkers.history.tool_output.exports import read_csv, read_json_export, read_kcat, records_in
 from logproof.checkers.history.tool_output.tool_file import FileOptions, ToolFile
-from logproof.checkers.history.tool_output.verifiable import read_verifiable
+from logproof.checkers.history.tool_output.verifiable import SUCCESS, read_verifiable
 from logproof.checkers.verdict import UserError
 
 TOOL_READERS: Mapping[str, Callable[[ToolFile, bytes, Iterable[bytes]], None]] = {
@@ -64,11 +65,26 @@ class Recordings:
                 raise UserError(
                     f"--sent {file.name}: must be an export as CSV or JSON, but its format is {file.format}"
                 )
+        self._refuse_copies()
         for option, values in (("topic", options.topics), ("partition", options.partitions), ("group", options.groups)):
             for name, value in values.items():
                 if not any(name in ("", *self._names(number)) for number, _ in self.tool_files()):
                     where = f"{name} is none of the files that a tool wrote" if name else "all files are histories"
                     raise UserError(f"--{option} {f'{name}=' if name else ''}{value}: {where}")
+
+    def _refuse_copies(self) -> None:
+        """Raise UserError if two files begin with the same acknowledgements, at the same times."""
+        files = sorted(
+            (file.start, file.name)
+            for file in self.files
+            if file.format == "verifiable" and SUCCESS.encode() in file.start and b'"timestamp"' in file.start
+        )
+        for (start, name), (longer, other) in pairwise(files):
+            if longer.startswith(start):
+                raise UserError(
+                    f"{name}: begins like {other}, so one is a copy and its messages would count twice; "
+                    "give only the longer one"
+                )
 
     def _names(self, number: int) -> tuple[str, ...]:
         """The names by which an option may mean a file."""

@@ -212,6 +212,8 @@ class Ledger:
     """What the readers of the files have left out."""
     notes: tuple[str, ...] = ()
     inversions: Sequence[Inversion] = ()
+    ends: Marks = field(default_factory=lambda: marks_of([]))
+    """The offsets at which a tool says that it has reached the end of a log."""
     batches: Ints = field(default_factory=lambda: np.zeros((0, BATCH_COLUMNS), np.int64))
     """The headers that dumps have; see `checkers.history.accounting.batches`."""
 

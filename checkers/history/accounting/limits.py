@@ -11,6 +11,8 @@ from logproof.checkers.history.accounting import evidence
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Status
 from logproof.checkers.history.accounting.ranges import Ranges
+from logproof.checkers.history.grouping import count_in, last_in_groups, number_tuples
+from logproof.checkers.history.history import NONE
 from logproof.checkers.quantity import quantity
 
 WINDOW = "the recording is a window onto a running system (--partial)"
@@ -21,6 +23,8 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
     """Why nothing found does not mean that nothing is wrong."""
     messages, settings = fates.messages, fates.settings
     yield from _unread_files(fates) if settings.partial and not settings.pipelines else ()
+    yield from _unread_ends(fates)
+    yield from _late_deliveries(fates)
     is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
     if is_assumed.any():
         moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
@@ -65,6 +69,45 @@ def _unread_files(fates: Fates) -> Iterator[NotExamined]:
         )
 
 
+def _unread_ends(fates: Fates) -> Iterator[NotExamined]:
+    """The acknowledged messages that nobody has read, behind the last record of a tool that reached a log's end.
+
+    The end is printed on standard error, so its place among the records says nothing.
+    """
+    ledger, messages, runs, ends = fates.ledger, fates.messages, fates.runs, fates.ledger.ends
+    if not len(ends):
+        return
+    pair = number_tuples(np.append(ends.client, runs.client), np.append(ends.log, runs.log))
+    last = last_in_groups(pair[len(ends) :], len(pair), runs.last_offset, NONE)[pair[: len(ends)]]
+    low = messages.find(ends.log, np.where(last == NONE, ends.offset, last + 1))
+    is_unread = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone & ~fates.removal.is_compacted
+    counts = count_in(is_unread, low, messages.end_of(ends.log)) * (last < ends.offset)
+    if counts.any():
+        row = int(np.argmax(counts > 0))
+        yield NotExamined(
+            quantity(int(counts[row]), "acknowledged message") + f" of {ledger.logs[ends.log[row]].name}",
+            f"{ledger.locate(ends.place[row])} says that the reader reached the end at offset {ends.offset[row]}, and "
+            "nobody has read that. It is gone, unless it was sent later or is behind an open transaction: read again.",
+        )
+
+
+def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
+    """The messages that a tool went past, and has at another place of its file. It may not print where a run begins."""
+    ledger, runs = fates.ledger, fates.runs
+    is_tool = np.array([ledger.sources[each.file].index is None and not each.never_seeks for each in ledger.clients])
+    steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] * ~fates.steps.shares))
+    late = fates.of_clients(steps.client, steps.low, steps.high)
+    late &= fates.of_clients(runs.client, runs.low, runs.high) if len(late) else late
+    if len(late):
+        client, message = divmod(int(late.low[0]), fates.size)
+        first = evidence.describe(fates, message)
+        yield NotExamined(
+            f"the order of {ledger.clients[client].name}",
+            f"It goes past offset {first['offset']} of {first['key']}, and has it at another place. That is a fault, "
+            "unless the file was sorted or has several runs of the tool: give each run as it was printed.",
+        )
+
+
 def _tell_gap(fates: Fates, ranges: Ranges, excuse: str) -> Iterator[NotExamined]:
     """Yield a doubt if groups went past acknowledged messages in some ranges."""
     counts = fates.messages.count(fates.is_due, ranges)
@@ -99,6 +142,9 @@ def excused(fates: Fates, jumps: int) -> Iterator[NotExamined]:
         if count:
             what = f"{quantity(count, 'payload')} of {ledger.sources[file].name}"
             yield NotExamined(what, "not printed, or not exactly", "a message is identified by its offset")
+    if len(ledger.sources) > 1 and settings.id is None and any(it.format and it.index is None for it in ledger.sources):
+        rule = "a message is identified by its offset and payload, unless --id names its key or a header"
+        yield NotExamined("the keys, headers and timestamps that tools print", "they are not compared", rule)
     if jumps:
         rule = "offsets have gaps of their own, unless --fail-on names offset_jump"
         yield NotExamined(f"what is in {quantity(jumps, 'jump')} of a reader", "no file has these offsets", rule)

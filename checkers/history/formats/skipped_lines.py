@@ -9,7 +9,7 @@ from typing import Final, Literal
 from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.quantity import quantity
 
-Kind = Literal["unknown", "chatter", "remark", "cut"]
+Kind = Literal["unknown", "chatter", "remark", "cut", "fault"]
 LEVEL: Final = r"\b(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|FATAL|SEVERE)\b"
 CHATTER: Final = re.compile(
     rf".{{0,100}}?{LEVEL}|\{{.*\"(?:message|msg)\"\s*:|SLF4J|log4j|%[ 0-9]|#|```|\^C"
@@ -20,11 +20,17 @@ CHATTER: Final = re.compile(
 )
 """What loggers, stack traces, the tools themselves, shells and Markdown put between records."""
 OF_RECORDS: Final = re.compile(r'"(?:offset|payload|process)"\s*:|(?:Offset|offset): ?[0-9]+\s+(?:\w+:|\S+$)')
+FAULT: Final = re.compile(
+    r"CorruptRecordException|Record is corrupt|at offset [0-9]+ is invalid, cause|failed CRC32C? check"
+    r"|LogTruncationException|Truncation detected for partition|log truncation detected"
+)
+"""What Java's consumer and librdkafka say when records are damaged, or when records that they have read are gone."""
 EXPLANATIONS: Final[dict[Kind, tuple[str, str]]] = {
     "unknown": ("not understood; if that is no record, remove it", ""),
     "chatter": ("no record", "it is from a logger or a shell"),
     "remark": ("no record", "it is a title, a remark or a total of a table"),
     "cut": ("cut off", "the file of a running tool may begin and end anywhere"),
+    "fault": ("the client reports damaged records or a truncated log; look at the brokers with logproof audit", ""),
 }
 
 
@@ -38,6 +44,7 @@ class SkippedLines:
         """Count a line. Its kind follows from its text, unless that is given."""
         text = text[:1000] if isinstance(text, str) else text[:1000].decode("utf-8", "replace")
         kind = kind or ("chatter" if is_chatter(text) else "unknown")
+        kind = "fault" if kind == "chatter" and FAULT.search(text) else kind
         count, first = self._found.get(kind, (0, line))
         self._found[kind] = count + 1, first
 

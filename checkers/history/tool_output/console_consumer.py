@@ -17,20 +17,22 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.files.decompress import numbered_lines
 from logproof.checkers.files.json_input import shorten_value
-from logproof.checkers.history.formats.skipped_lines import is_chatter
+from logproof.checkers.history.formats.skipped_lines import FAULT, is_chatter
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.tool_output.export_columns import parse_headers
 from logproof.checkers.history.tool_output.json_records import exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile, canonical
+from logproof.checkers.quantity import quantity
 
 TIME = r"(?:(?:CreateTime|LogAppendTime):-?[0-9]+|NO_TIMESTAMP)"
 BEGINNING = re.compile(rf"^[ \t]*(?:{TIME}|(?:Partition|Offset):[0-9]+)", re.MULTILINE)
 SEPARATOR = re.compile(rf"^[ \t]*(?:{TIME}|Partition:[0-9]+)([^0-9\r\n]+?)(?:Partition|Offset):[0-9]", re.MULTILINE)
 LOGGED = re.compile(r"\[.*\] (?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) |SLF4J|log4j|The consumer rebalance protocol")
 DAMAGED = re.compile(r"(?:Partition|Offset):[0-9]|^Exception in thread")
-END_OF_RUN = re.compile(r"Processed a total of [0-9]+ messages")
+END_OF_RUN = re.compile(r"Processed a total of ([0-9]{1,19}) messages")
 HEADERS = re.compile(r"NO_HEADERS|[\w.-]+:.*")
 
 
@@ -93,20 +95,25 @@ def _records(
 ) -> Iterator[tuple[int, re.Match[str], list[str]]]:
     """Yield each record with its line, and the lines after it that may continue its value."""
     last: tuple[int, re.Match[str], list[str]] | None = None
+    counted = printed = 0
     for line, data in numbered_lines(chunks, file.name):
         text = data.decode("utf-8", "replace").removesuffix("\r")
         if match := pattern.fullmatch(text):
             yield from [last] if last else []
-            last = (line, match, [])
+            last, printed = (line, match, []), printed + 1
         elif BEGINNING.match(text):
             right = "run the tool with the properties print.partition=true and print.offset=true"
             file.refuse(line, f"{shorten_value(text)}: has no offset; {right}")
-        elif END_OF_RUN.match(text):
+        elif end := END_OF_RUN.match(text):
+            counted += int(end[1])
             file.mark("assignments", client, NONE, 0, line)
             yield from [last] if last else []
             last = None
-        elif last and not LOGGED.match(text) and not DAMAGED.search(text):
+        elif last and not LOGGED.match(text) and not DAMAGED.search(text) and not FAULT.search(text):
             last[2].append(text)
         elif text.strip():
             file.skip(line, text, "cut" if line == 1 and not is_chatter(text) else None)
     yield from [last] if last else []
+    if counted > printed:
+        what = f"{quantity(counted - printed, 'message')} of {file.name}"
+        file.builder.unread.append(NotExamined(what, f"the tool counts {counted:,}, and the file has {printed:,}"))

@@ -6,7 +6,7 @@
 kcat prints records as it is given them, and asks for committed ones unless it is told otherwise. An export may be
 sorted in any way. It counts as a reader that went through each partition from the lowest offset to the highest.
 
-Source: kcat, json.c; librdkafka, CONFIGURATION.md (isolation.level); RFC 4180.
+Source: kcat, json.c and kcat.c; librdkafka, CONFIGURATION.md (isolation.level); RFC 4180.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from logproof.checkers.history.tool_output.json_records import decode_blocks, de
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
 
 TOTAL = re.compile(r"(?:grand )?totals?|sum|summe|gesamt", re.IGNORECASE)
+END = re.compile(rb"% Reached end of topic ([\w.-]+) \[([0-9]{1,9})\] at offset ([0-9]{1,18})\b")
 DELIMITERS = ",;\t|"
 TITLE_LINES_MAX = 100
 """The header of a CSV file is searched in this many lines."""
@@ -58,6 +59,7 @@ class Export:
         self.file, self.columns, self._is_kcat = file, find_columns(names), is_kcat
         self._partitions, self._offsets = Integers(file, "partition"), Integers(file, "offset")
         self._clients: dict[str | None, int] = {}
+        self._ends: dict[tuple[str, int], tuple[int, int]] = {}
         self._deliveries = file.builder.deliveries if is_kcat else RecordColumns()
         own = [name for name in names if plain_name(name) == plain_name(file.options.id or "") and name.strip()]
         if own and own[0] not in self.columns.values():
@@ -103,6 +105,11 @@ class Export:
                 status, shares = file.status(is_committed=self._is_kcat), bool(group or options.group)
                 self._deliveries.append(file.records(self._clients[group], batch, status, shares=shares))
 
+    def note_end(self, text: bytes, line: int) -> None:
+        """Keep the end of a partition, if kcat tells one in this line of its standard error."""
+        if found := END.search(text):
+            self._ends[found[1].decode(), int(found[2])] = int(found[3]), line
+
     def _headers(self, row: Row) -> dict[str, Any]:
         return parse_headers(row.headers) | ({} if row.id in (None, "") else {str(self.file.options.id): row.id})
 
@@ -112,7 +119,9 @@ class Export:
             self.add([row for _, row in batch], [line for line, _ in batch])
 
     def finish(self) -> None:
-        """Put the deliveries into the order of their offsets, unless they are kcat's."""
+        """Put the deliveries into the order of their offsets, unless they are kcat's, and hand over the ends."""
+        for (topic, partition), (offset, line) in self._ends.items() if None in self._clients else ():
+            self.file.mark("ends", self._clients[None], self.file.log(topic, partition, line), offset, line)
         if not self._is_kcat:
             rows = self._deliveries.build()
             self.file.builder.deliveries.append(rows.where(np.argsort(rows.offset, kind="stable")))
@@ -155,7 +164,7 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
         ]
         plain = names_of if all(name.isprintable() and not set(name) & set('"\\') for name in names_of.values()) else {}
         decoder: Any = msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=plain, gc=False))  # type: ignore[arg-type]
-        for rows, lines in decode_blocks(file, chunks, decoder, export.convert):
+        for rows, lines in decode_blocks(file, chunks, decoder, export.convert, export.note_end):
             export.add(rows, lines)
     else:
         export.add_all(_rows_of_objects(export, chunks))

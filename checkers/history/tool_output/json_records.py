@@ -26,11 +26,13 @@ def decode_blocks(
     chunks: Iterable[bytes],
     decoder: msgspec.json.Decoder[Event],
     convert: Callable[[dict[str, Any], int], Event | None],
+    on_skip: Callable[[bytes, int], None] = lambda _text, _line: None,
 ) -> Iterator[tuple[list[Event], Ints]]:
     """Yield the events of each block with their lines.
 
     An object that `decoder` refuses goes to `convert`, which returns None if it is no event. Raises UserError for a
-    record that is damaged, unless it is the first or the last line, where a running system was cut off.
+    record that is damaged, unless it is the first or the last line, where a running system was cut off. `on_skip` is
+    told the other lines.
     """
     first = 1
     for block in whole_lines(chunks, file.name):
@@ -55,6 +57,7 @@ def decode_blocks(
                     lines.append(line)
                 elif text.strip():
                     file.skip(line, text, "cut" if is_cut else None)
+                    on_skip(text, line)
             yield events, np.array(lines, np.int64)
         first += count
 

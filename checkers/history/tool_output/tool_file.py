@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -119,7 +120,7 @@ class ToolFile:
         self.name, self.options, self.builder = builder.sources[number].name, options, builder
         self._number, self._format = number, format
         self._topics = sorted({log.topic for log in builder.logs})
-        self._marks: dict[str, list[tuple[int, int, int, int]]] = {"commits": [], "assignments": []}
+        self._marks: dict[str, list[tuple[int, int, int, int]]] = defaultdict(list)
         self._first_lines: dict[Stream, list[int]] = {}
         self._kept: dict[Stream, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
         self._skipped = SkippedLines()
@@ -159,7 +160,7 @@ class ToolFile:
         return log
 
     def mark(self, kind: str, client: int, log: int, offset: int, line: int) -> None:
-        """Add one of the commits or assignments."""
+        """Add one of the commits, assignments or ends."""
         self._marks[kind].append((client, log, offset, self.place(line)))
 
     def records(self, client: int, batch: Batch, status: Status | NDArray[Any], *, shares: bool = False) -> Records:

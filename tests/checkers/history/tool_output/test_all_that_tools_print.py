@@ -62,7 +62,25 @@ ABORTED += batch(1, record="endTxnMarker: ABORT", transactional=True)
 OLDEST = (
     "offset: 0 position: 0 isvalid: true payloadsize: 1 magic: 0 compresscodec: NoCompressionCodec crc: 1 payload: x\n"
 )
+END = "% Reached end of topic t [0] at offset {}: exiting\n"
+STOPPED = "[2026-01-01 00:00:00,000] ERROR Error processing message, terminating consumer process:\n"
 CASES = {
+    "kcat reaches the end": ((sent(*"ab"), END.format(2) + kcat(*"ab")), "holds"),
+    "below an acknowledged message": ((sent(*"abc"), END.format(2) + kcat(*"ab")), "unknown"),
+    "behind one that it lacks": ((sent(*"abc"), kcat(*"ab") + END.format(3)), "unknown"),
+    "which another reader has": ((sent(*"abc"), END.format(2) + kcat(*"ab"), kcat(*"abc")), "holds"),
+    "and reads on": ((sent(*"abc"), END.format(1) + kcat(*"ab")), "holds"),
+    "of an emptied partition": (
+        (sent("a") + sent("b").replace('n": 0', 'n": 1'), END.format(0).replace("[0]", "[1]") + kcat("a")), "unknown"),
+    "kcat has a message late": ((sent(*"abc"), kcat(*"acb", offsets=(0, 2, 1))), "unknown"),
+    "kcat reads twice": ((sent(*"abc"), kcat(*"bc", offsets=(1, 2)) + kcat(*"abc")), "holds"),
+    "the console consumer counts its messages": ((console(*"ab") + "Processed a total of 2 messages\n",), "holds"),
+    "more than it has printed": ((console(*"ab") + "Processed a total of 3 messages\n",), "unknown"),
+    "it stops at its timeout": (
+        (console("a") + STOPPED + "org.apache.kafka.common.errors.TimeoutException\n",), "holds"),
+    "it stops at a corrupt batch": (
+        (console("a") + STOPPED + "org.apache.kafka.common.errors.CorruptRecordException: x\n",), "unknown"),
+    "kcat does": ((kcat("a") + "% ERROR: MessageSet at offset 1 (9 bytes) failed CRC32C check\n",), "unknown"),
     "numbers out of order": ((START + sent("0", "2", "1"), kcat("0", "2", "1")), "nonmonotonic_send"),
     "the same in the order of sending": ((sent("3.1", "3.2", offsets=(1, 0)), kcat("3.2", "3.1")), "nonmonotonic_send"),
     "a second run": ((START + sent("0", "1") + START + sent("0", "1", offsets=(2, 3)), kcat(*"0101")), "holds"),
@@ -137,6 +155,24 @@ def test_a_payload_at_two_offsets_is_told(tmp_path):
     assert check(tmp_path, [kcat(*"abb")], "--fail-on", "repeated_payload")["verdict"] == "violated"
     code, told = logproof("check", tmp_path / "file-0")
     assert (code, 'The payload "b" is at 2 offsets (1 of t-0, 2 of t-0)' in "".join(told)) == (0, True)
+
+
+def test_a_copy_of_a_producers_file_is_refused(tmp_path, capsys):
+    for name, text in (("early", sent("a")), ("whole", sent(*"ab")), ("read", kcat(*"ab"))):
+        (tmp_path / name).write_text(text)
+    assert logproof("check", *tmp_path.iterdir())[0] == 2
+    assert "one is a copy" in capsys.readouterr().err
+
+
+def test_two_producers_that_were_told_the_same_offset_are_no_copies(tmp_path):
+    later = sent("0").replace('"timestamp": 1', '"timestamp": 2')
+    assert "lost_write" in check(tmp_path, [sent("0"), later, kcat("0")])["anomalies"]
+
+
+def test_the_account_says_that_keys_are_not_compared(tmp_path):
+    texts = [sent("a", key="k"), lines({"offset": 0, "tstype": "create", "key": "other", "payload": "a"})]
+    assert "the keys, headers and timestamps" in str(check(tmp_path, texts)["not_examined"])
+    assert check(tmp_path, texts, "--id", "key")["verdict"] == "violated"
 
 
 def test_payloads_behind_a_failed_send_are_shown(tmp_path):
