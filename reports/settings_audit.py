@@ -142,10 +142,11 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
     asked = [VERBS[it] for it in HARMS if it in result.fail_on or (it == "lost" and BY_SETTINGS in result.fail_on)]
     harms = " or ".join(", ".join(asked).rsplit(", ", 1))
     but = f"; {rest:,}{' more' * bool(counts)} can lose some only for lack of eligible leader replicas" * bool(rest)
+    subject = "no setting" if rest or (cluster.has_elr is None and "lost" not in result.fail_on) else "none"
     said = {
         "violated": (f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right")
         + but,
-        "holds": f"{'no setting' if rest else 'none'} of {total} can {harms} acknowledged messages{but}",
+        "holds": f"{subject} of {total} can {harms} acknowledged messages{but}",
         "unknown": "no risk was found, but not everything could be read" if cluster.topics else "no topic was found",
     }
     racks = set(filter(None, cluster.racks.values()))

@@ -2,7 +2,8 @@
 
 Files that share no topic are checked apart. One history has an order of all its events, and gets every check. Between
 files there is no order, since their clocks may differ. So related files get the accounting, and each history among them
-the checks that a part of a history can fail.
+the checks that a part of a history can fail. If the other files only read, a history is no part of something larger: it
+gets every check that their reads can't change.
 """
 
 from __future__ import annotations
@@ -17,11 +18,12 @@ from logproof.checkers.history.accounting.account import FINDERS, account_for, f
 from logproof.checkers.history.accounting.evidence import describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
-from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Log, Status, digest, text_of
+from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
 from logproof.checkers.history.check_history import (
     LOG,
+    NO_MODEL,
     OFFSETS,
     CheckOptions,
     CheckResult,
@@ -46,7 +48,7 @@ from logproof.checkers.history.related_files import (
 from logproof.checkers.history.restarts import restarts
 from logproof.checkers.history.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
-from logproof.checkers.history.topics import topic_of
+from logproof.checkers.history.topics import TOPIC_FUNCTIONS, topic_of
 from logproof.checkers.verdict import UserError
 
 EXCUSABLE = frozenset(
@@ -59,6 +61,10 @@ EXCUSABLE = frozenset(
 """The findings that another option can take away."""
 OF_ALL_FILES = frozenset(FINDERS) - {"nonmonotonic_poll", "nonmonotonic_send", "divergent_leaders", "sequence_repeated"}
 """The findings for which the accounting alone is asked if there are several files."""
+OF_ALL_READS = frozenset(("torn_transaction", "exactly_once_violation"))
+"""The further findings that the reads of another file can take away."""
+OF_OFFSETS = frozenset(("inconsistent_offsets", "duplicate"))
+"""The findings that a history can also prove with the offsets of sends whose outcome is unknown."""
 CONFLICTS_MIN = 10
 """If a file differs from the others at this many offsets and agrees at none, it writes payloads in another way."""
 
@@ -156,9 +162,12 @@ def _check_family(
         text = text_of(canonical(value))
         return UNKNOWN if settings.id == OFFSET else digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
 
+    writers = [number for number, history in histories.items() if _changes_something(history)]
+    has_other_writers = bool(has_tools or settings.partial or settings.recreated or settings.pipelines)
     for number, history in histories.items():
+        is_whole = writers == [number] and not has_other_writers
         own = replace(settings, isolation=request.isolation or isolation_of(history))
-        parts.append(_check_part(history, replace(request.options, settings=own)))
+        parts.append(_check_part(history, replace(request.options, settings=own), is_whole=is_whole))
         ledger = ledger_of(identify_by_field(history, settings), own)
         if own.isolation != settings.isolation:
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
@@ -197,8 +206,14 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     return replace(found, suggested_options=tuple(options))
 
 
-def _check_part(history: History, options: CheckOptions) -> CheckResult:
-    """Check one of several histories by itself."""
+def _changes_something(history: History) -> bool:
+    """Whether a history sends, commits, or changes a topic."""
+    has_events = any(history.functions.find(name) != NONE for name in TOPIC_FUNCTIONS)
+    return has_events or bool(np.any((history.kind == Kind.SEND) | (history.kind == Kind.COMMIT)))
+
+
+def _check_part(history: History, options: CheckOptions, *, is_whole: bool) -> CheckResult:
+    """Check one of several histories by itself. `is_whole`: the others only read."""
     settings = options.settings
     is_recreated = np.array(
         [bool({topic_of(name), str(name)} & {*settings.recreated}) for name in history.keys.names] + [False]
@@ -221,7 +236,14 @@ def _check_part(history: History, options: CheckOptions) -> CheckResult:
         promise=Settings().promise,
     )
     has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
-    return check_history(rest, replace(options, model=LOG if has_others else None, settings=own))
+    options = replace(options, model=LOG if has_others else None, settings=own)
+    if not is_whole:
+        return check_history(rest, options)
+    found = check_history(rest, replace(options, settings=replace(own, partial=False)))
+    if OF_ALL_READS.isdisjoint(found.anomalies):
+        return found
+    proved = {name: it for name, it in check_history(rest, options).anomalies.items() if name in OF_ALL_READS}
+    return replace(found, anomalies={n: it for n, it in found.anomalies.items() if n not in OF_ALL_READS} | proved)
 
 
 def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
@@ -230,14 +252,9 @@ def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
     allowed = allowed_anomalies(settings)
     for name in ("poll_skip", "nonmonotonic_poll"):
         allowed.pop(name, None)
-    is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
-    unread = [each for part in parts for each in part.not_examined if not each.what.startswith("the model ")]
-    if not is_read:
-        why = "No file has a message that was read, so the files don't show what became of any."
-        unread.append(NotExamined("what became of the messages", why))
-    if parts:
-        rule = "no verdict rests on them"
-        unread.append(NotExamined("the order of events in different files", "their clocks may differ", rule))
+    not_linear = [part for part in parts if any(each.verdict == "violated" for each in part.linearizabilities)]
+    names = [part.analysis.history.source for part in not_linear if part.analysis]
+    notes = (f"{name} is not linearizable by itself. Check it alone to see why." for name in names)
     found = CheckResult(
         model=LOG,
         operations=len(ledger.sends) + len(ledger.deliveries),
@@ -245,7 +262,10 @@ def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
         anomalies=account.anomalies,
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, 0, ()),
-        account=account,
+        others=tuple(each for part in not_linear for each in part.linearizabilities if each.verdict == "violated"),
+        only_ends_are_stale=bool(not_linear) and all(part.only_ends_are_stale for part in not_linear),
+        shortened_logs=sum(part.shortened_logs for part in parts),
+        account=replace(account, notes=(*account.notes, *notes)),
         has_one_order=False,
         examined=(
             Examined(len(account.sources), "file"),
@@ -255,13 +275,9 @@ def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
             ),
             Examined(len(ledger.batches), "header", "of batches"),
         ),
-        not_examined=tuple(unread),
+        not_examined=_not_examined(ledger, parts),
     )
-    own = [
-        replace(part, anomalies={name: it for name, it in part.anomalies.items() if name not in OF_ALL_FILES})
-        for part in parts
-    ]
-    anomalies, reasons = join_anomalies([found, *own])
+    anomalies, reasons = join_anomalies([found, *(_beyond_the_account(part, found) for part in parts)])
     found = replace(
         found, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
     )
@@ -269,6 +285,31 @@ def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
         WITHOUT_RESULT in fields for part in parts if part.analysis for fields in part.analysis.history.fields.values()
     )
     return with_polls_without_result(found, blind) if blind else found
+
+
+def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExamined, ...]:
+    """What the checks of the histories have left out, and what several files can't show."""
+    is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
+    unread = [each for part in parts for each in part.not_examined if not each.what.startswith("the model ")]
+    if not is_read:
+        why = "No file has a message that was read, so the files don't show what became of any."
+        unread.append(NotExamined("what became of the messages", why))
+    unread += (
+        NotExamined(f"the linearizability of the model {each.model}", each.reason or "it is not decided")
+        for part in parts
+        for each in part.linearizabilities
+        if each.verdict == "unknown" and each.model != NO_MODEL
+    )
+    if parts:
+        rule = "no verdict rests on them"
+        unread.append(NotExamined("the order of events in different files", "their clocks may differ", rule))
+    return tuple(unread)
+
+
+def _beyond_the_account(part: CheckResult, found: CheckResult) -> CheckResult:
+    """The result of one history without the findings that the accounting of all files decides."""
+    decided = OF_ALL_FILES if part.settings.partial else OF_ALL_FILES - OF_OFFSETS.difference(found.anomalies)
+    return replace(part, anomalies={name: it for name, it in part.anomalies.items() if name not in decided})
 
 
 def _require_comparable_payloads(fates: Fates) -> None:

@@ -173,9 +173,12 @@ def inconsistent_offsets(fates: Fates) -> Findings:
 
 
 def unseen(fates: Fates) -> Findings:
-    """The logs with acknowledged messages that nobody was given and that can't have been removed."""
-    ledger, messages = fates.ledger, fates.messages
-    is_unseen = messages.is_acknowledged & ~messages.is_seen & ~fates.is_lost & ~fates.removal.is_removable
+    """The logs with acknowledged messages that no successful poll returned, and that can't have been removed."""
+    ledger, messages, is_polled = fates.ledger, fates.messages, fates.messages.is_seen
+    if len(ledger.failed_polls):
+        is_ok = (messages.of_delivery != NONE) & ~np.isin(ledger.deliveries.place, ledger.failed_polls.place)
+        is_polled = np.bincount(messages.of_delivery[is_ok], minlength=len(messages)) > 0
+    is_unseen = messages.is_acknowledged & ~is_polled & ~fates.is_lost & ~fates.removal.is_removable
     is_unseen &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
     rows = np.append(
         messages.acknowledgement[is_unseen],

@@ -79,6 +79,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     if compacted or settings.compacted:
         sends, deliveries = _with_keys(history, sends, sent), _with_keys(history, deliveries, given)
     removals = [(NONE, key, EVERYTHING, event) for key, event in history.deleted.items()]
+    is_failed = outcome[polls] != EventType.OK
     return Ledger(
         sources=[Source(history.source, "history", history.index, history.notes)],
         logs=[Log(name, topic_of(name)) for name in history.keys.names],
@@ -91,6 +92,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         assignments=marks_of([*_assignments(history, outcome, clients)]),
         removals=marks_of([*removals, *((NONE, *start) for start in log_starts(history))]),
         blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
+        failed_polls=marks(given[is_failed], polls[is_failed]),
         compacted=compacted,
         value_at=lambda _, payload: history.decode_value(payload),
     )

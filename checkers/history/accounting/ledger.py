@@ -214,6 +214,8 @@ class Ledger:
     inversions: Sequence[Inversion] = ()
     ends: Marks = field(default_factory=lambda: marks_of([]))
     """The offsets at which a tool says that it has reached the end of a log."""
+    failed_polls: Marks = field(default_factory=lambda: marks_of([]))
+    """The places of deliveries to operations that failed, or whose outcome is unknown."""
     batches: Ints = field(default_factory=lambda: np.zeros((0, BATCH_COLUMNS), np.int64))
     """The headers that dumps have; see `checkers.history.accounting.batches`."""
 

@@ -33,7 +33,7 @@ from logproof.checkers.history.grouping import Ints, last_in_groups, number_tupl
 from logproof.checkers.history.history import NIL, NONE, Json
 from logproof.checkers.quantity import quantity
 
-MARKS = ("commits", "fetches", "assignments", "removals", "blind_spots", "ends")
+MARKS = ("commits", "fetches", "assignments", "removals", "blind_spots", "ends", "failed_polls")
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +182,9 @@ class LedgerBuilder:
                 self.notes.append(
                     f"The {count} consumers are taken for one group. If they are not, use --group FILE=NAME."
                 )
-        commits, fetches, assignments, removals, blind_spots, ends = (Marks.join(self.marks[name]) for name in MARKS)
+        commits, fetches, assignments, removals, blind_spots, ends, failed = (
+            Marks.join(self.marks[name]) for name in MARKS
+        )
         return Ledger(
             *(sources, self.logs, self.groups, self.clients, sends, deliveries),
             *(commits, fetches, assignments, removals, blind_spots),
@@ -192,6 +194,7 @@ class LedgerBuilder:
             notes=tuple(dict.fromkeys(self.notes)),
             inversions=self.inversions,
             ends=ends,
+            failed_polls=failed,
             batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),
         )
 

@@ -4,7 +4,7 @@ import pytest
 
 from logproof.checkers.audit.settings.client_files import read_clients
 from logproof.checkers.verdict import UserError
-from tests.command_line import logproof_json
+from tests.command_line import logproof, logproof_json
 
 SAFE, LEADER_ONLY, REPEATS = ("all", True), ("1", False), ("all", False)
 OUT = "mp.messaging.outgoing.a."
@@ -132,3 +132,10 @@ def test_any_other_file_is_refused_by_its_kind(tmp_path, name, text, message):
 def test_the_output_of_kafka_topics_takes_the_place_of_a_cluster(tmp_path, text, fail_on, verdict):
     (tmp_path / "topics.txt").write_text(text)
     assert logproof_json("audit", tmp_path / "topics.txt", "--fail-on", fail_on)[1]["verdict"] == verdict
+
+
+@pytest.mark.parametrize(("feature", "subject"), [("", "no setting"), (FEATURE.format(1), "none")])
+def test_the_first_line_promises_no_more_than_is_known_of_eligible_leader_replicas(tmp_path, feature, subject):
+    (tmp_path / "topics.txt").write_text(SOUND + feature)
+    code, told = logproof("audit", tmp_path / "topics.txt", "--fail-on", "lost-by-settings")
+    assert (code, f"holds: {subject} of 1 topic can lose" in "".join(told)) == (0, True)
