@@ -220,6 +220,14 @@ Target = int | Role | tuple[Role | int, ...] | AnyOf | Leader | Coordinator | Ac
 ANY_LEADER: Final = Leader(None, None)
 
 
+def nodes_among(run: Run, target: Target, role: Role) -> list[int]:
+    """The nodes of a target, for a fault that hits only one kind. Raises ValueError for a node of another kind."""
+    nodes = nodes_of(run, target)
+    if others := [node for node in nodes if node not in run.roles[role]]:
+        raise ValueError(f"this fault is only for {role.value}, and not for {run.name_of(others[0])}")
+    return nodes
+
+
 def nodes_of(run: Run, target: Target) -> list[int]:
     """The nodes that a target stands for now, if any. Raises ValueError for a number that no node has."""
     if isinstance(target, Leader | Coordinator):

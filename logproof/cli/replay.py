@@ -46,13 +46,13 @@ def run(arguments: Namespace) -> int:
         refuse_unwritable(path)
     committed = (folder / f"{arguments.file}.json" for folder in (FOLDER, KNOWN_RUNS))
     node = read_json(next((path for path in committed if path.is_file()), arguments.file))
-    if isinstance(node.value, dict) and node.value.get("kind") == "cluster":
+    if isinstance(node.value, dict) and (node.value.get("kind") == "cluster" or "cluster_version" in node.value):
         from logproof.cli.replay_run import replay_run  # noqa: PLC0415 - specs replay without the cluster
 
         return replay_run(node, arguments, partial(show, arguments=arguments))
+    counterexample = from_json(node)
     if arguments.evidence or arguments.save is not None:
         raise UserError(f"{arguments.file}: is a counterexample of a spec; --evidence and --save are for saved runs")
-    counterexample = from_json(node)
     if arguments.spec is not None:
         counterexample = replace(counterexample, subject=relative_subject(arguments.file.parent, arguments.spec))
     result = replay(counterexample)

@@ -148,6 +148,7 @@ def set_at(*path: str | int, to: object) -> Callable[[Any], None]:
         (set_at("settings", "cluster", "brokers", to=1000), "brokers must be from 1 to 8"),
         (set_at("settings", "fetch_sise", to=1), "settings.fetch_sise = 1: unknown field; the fields are "),
         (set_at("settings", "cluster", "switches", "stale_fetch_response", to=1), "= 1: must be true or false"),
+        (set_at("kind", to="CLUSTER"), 'kind = "CLUSTER": must be "cluster"'),
         (set_at("judge", to="nobody"), 'judge = "nobody": must be one of spec, '),
         (set_at("verdict", to="holds"), 'verdict = "holds": must be "violated"'),
     ],

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from logproof.checkers.simulator.actions import Action, Target, nodes_of
-from logproof.checkers.simulator.run import Amount, Run
+from logproof.checkers.simulator.actions import Action, Target, nodes_among
+from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.model.client import events
 from logproof.model.client.applications import Consumer
 from logproof.model.client.network_client import NetworkClient
@@ -39,7 +39,7 @@ class CloseConsumer(Action):
     def apply(self, run: Run) -> bool:
         """See `Action`."""
         downtime_ms = run.draw(self.downtime_ms, "downtime in ms")
-        nodes = filter(run.scheduler.is_running, nodes_of(run, self.target))
+        nodes = filter(run.scheduler.is_running, nodes_among(run, self.target, Role.MEMBERS))
         return any([run.scheduler.perform(events.Close(node, downtime_ms)) for node in nodes])  # noqa: C419 - all close
 
 
@@ -53,7 +53,7 @@ class Stall(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        nodes = nodes_of(run, self.target)
+        nodes = nodes_among(run, self.target, Role.MEMBERS)
         if self.phase is not None:
             nodes = [it.number for it in processors_in(run, self.phase) if it.number in nodes][:1]
         stalls = [events.KeepBusy(node, run.draw(self.duration_ms, "time of a poll in ms")) for node in nodes]

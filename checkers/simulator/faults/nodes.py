@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final, Literal
 
-from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_of
+from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_among, nodes_of
 from logproof.checkers.simulator.disks import CRASHES, DISK_FAULTS
 from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.model.client.events import RestartClient
@@ -122,5 +122,6 @@ class FailDisk(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        failures = [events.FailDisk(n, run.choices.choose(DISK_FAULTS, "fault")) for n in nodes_of(run, self.target)]
+        brokers = nodes_among(run, self.target, Role.BROKERS)
+        failures = [events.FailDisk(broker, run.choices.choose(DISK_FAULTS, "fault")) for broker in brokers]
         return any(list(map(run.scheduler.perform, failures)))

@@ -11,7 +11,7 @@ from logproof.checkers.simulator.actions import (
     Leader,
     Target,
     believed_leaders,
-    nodes_of,
+    nodes_among,
 )
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.run import Amount, Role, Run
@@ -73,7 +73,8 @@ class ShutDown(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        return any(list(map(run.scheduler.perform, map(events.ShutDown, nodes_of(run, self.target)))))
+        brokers = nodes_among(run, self.target, Role.BROKERS)
+        return any(list(map(run.scheduler.perform, map(events.ShutDown, brokers))))
 
 
 @dataclass(frozen=True)
@@ -86,7 +87,8 @@ class RestartInTurn(Action):
         """See `Action`."""
         if any(len(state.isr) < len(state.replicas) for state in run.cluster.metadata.partitions.values()):
             return False
-        brokers = nodes_of(run, self.brokers)
+        if not (brokers := nodes_among(run, self.brokers, Role.BROKERS)):
+            return False
         return run.scheduler.perform(events.ShutDown(brokers[run.applied[type(self).__name__] % len(brokers)]))
 
 
@@ -119,7 +121,8 @@ class Resign(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        return any(list(map(run.scheduler.perform, map(quorum_events.Resign, nodes_of(run, self.target)))))
+        nodes = nodes_among(run, self.target, Role.CONTROLLERS)
+        return any(list(map(run.scheduler.perform, map(quorum_events.Resign, nodes))))
 
 
 @dataclass(frozen=True)
@@ -130,7 +133,8 @@ class TakeSnapshot(Action):
 
     def apply(self, run: Run) -> bool:
         """See `Action`."""
-        return any(list(map(run.scheduler.perform, map(quorum_events.TakeSnapshot, nodes_of(run, self.target)))))
+        nodes = nodes_among(run, self.target, Role.CONTROLLERS)
+        return any(list(map(run.scheduler.perform, map(quorum_events.TakeSnapshot, nodes))))
 
 
 @dataclass(frozen=True)
@@ -144,5 +148,6 @@ class ChangeVoters(Action):
         """See `Action`."""
         leaders = believed_leaders(run)
         change = quorum_events.AddVoter if self.adds else quorum_events.RemoveVoter
-        asked = [change(run.choices.pick(leaders, "leader"), voter) for voter in nodes_of(run, self.target) if leaders]
+        voters = nodes_among(run, self.target, Role.CONTROLLERS)
+        asked = [change(run.choices.pick(leaders, "leader"), voter) for voter in voters if leaders]
         return any(list(map(run.scheduler.perform, asked)))
