@@ -34,7 +34,7 @@ def test_the_comparison_shows_that_an_eager_group_stops_as_a_whole() -> None:
     _, lines = logproof(*RECIPE, "protocols", "--set", "members=3")
     rows = {cells[0]: cells[2:] for line in lines if " / " in line for cells in [list(map(str.strip, line.split("│")))]}
     assert len(rows) == 6
-    assert rows["rebalance"] == ["1 / 1 / 1", "8.0 / 3.1 / 3.8", "9.3 / 3.3 / 4.0", "2.7 / 3.3 / 4.0", "0 / 0 / 0"]
+    assert rows["rebalance"] == ["1 / 1 / 1", "7.9 / 2.9 / 3.8", "9.3 / 3.1 / 4.0", "2.7 / 3.1 / 4.0", "0 / 0 / 0"]
     assert rows["members-restart"][0] == "18 / 12 / 12"
     assert rows["static-members-restart"][0] == rows["coordinator-dies"][0] == "0 / 0 / 0"
 

@@ -59,7 +59,7 @@ def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, c
     run = json.loads(file.read_bytes())
     file.write_text(json.dumps(run | {"cluster_version": 0, "settings": {"brokers": 3}, "events": [{"type": "tick"}]}))
     found, lines = logproof("replay", file)
-    assert (found, run["property"] in lines[0]) == (code, True)
+    assert (found, run["property"] in lines[0 if code == 1 else -1]) == (code, True)
 
 
 @pytest.mark.slow
@@ -68,11 +68,11 @@ def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None
     del run["trace"]["steps"][-1]
     other.write_text(json.dumps(run))
     code, lines = logproof("replay", other, "--evidence")
-    assert (code, "finds nothing wrong" in lines[0]) == (2, True)
+    assert (code, "no longer applies: the evidence does not violate" in lines[0]) == (2, True)
     run["trace"]["steps"][0]["changed"] = {}
     other.write_text(json.dumps(run))
     code, lines = logproof("replay", other, "--evidence")
-    assert (code, f"finds {run['trace']['steps'][0]['action']}(" in lines[0]) == (2, True)
+    assert (code, "the evidence does not violate follower_take_response" in lines[0]) == (2, True)
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,7 @@ def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
     run = json.loads(file.read_bytes())
     assert run["judge"] in ("convergence", "time")
     assert len(run["events"]) < 30
-    assert logproof("replay", file)[1][0] == f"violated: {run['property']}, after {len(run['events'])} events"
+    assert logproof("replay", file)[1][0] == f"violated: REP-8 ({run['property']}) at t-0"
     del run["settings"]["cluster"]["switches"]
     file.write_text(json.dumps(run))
     assert logproof("replay", file)[0] == 2

@@ -250,11 +250,12 @@ class Transactions(Check):
         return None if stalled else self.rules.pending()
 
     def recorders(self) -> Iterator[Recorder]:
-        """The history of producers, processors and their reader, if their topics have kept all records."""
+        """The history of producers, processors and their reader, if no input can be lost or repeated."""
         ledger, settings = self.run.ledger, self.rules.settings
         inputs = {p: key for p, key in ledger.keys.items() if ledger.topics[p].name in settings.group.topics}
         is_whole = not (settings.output_topic.removes_records or ledger.unclean or ledger.deleted)
-        if is_whole and not any(ledger.topics[p].removes_records for p in inputs):
+        is_exact = all(producer.enable_idempotence for producer in self.run.system.producers)
+        if is_whole and is_exact and not any(ledger.topics[p].removes_records for p in inputs):
             yield Recorder(transaction_entries(self.run.deployment, ledger, inputs))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:

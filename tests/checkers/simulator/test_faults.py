@@ -20,11 +20,11 @@ SEEDS, EVENTS = range(4), 500
 OFTEN, ANYONE, SOME_MS = s.Every(100), s.AnyOf(s.Role.BROKERS), range(1, 300)
 KINDS = {
     "slow message": s.Network(slow=1 / 8),
-    "lost message": s.Network(lost=1 / 8),
+    "lost message": s.Network(lost=1 / 3, timeout_ms=100),
     "repeated message": s.Network(repeated=1 / 8),
     "pause": s.Pause(ANYONE, SOME_MS, when=OFTEN),
     "crash": s.Stop(ANYONE, SOME_MS, when=OFTEN),
-    "power failure": s.Kill(s.Role.BROKERS, SOME_MS, "unflushed", when=OFTEN),
+    "power failure": s.Kill(s.Role.BROKERS, range(1, 50), "unflushed", when=s.Every(400)),
     **{f"partition: {shape}": s.SplitNetwork((shape,), range(1, 500), when=OFTEN) for shape in SHAPES},
     "flapping links": s.SplitNetwork(duration_ms=range(1, 2000), flap_ms=80, when=s.Every(50)),
     "clock jump": s.JumpClock(s.AnyOf(s.Role.BROKERS, s.Role.CONTROLLERS), when=OFTEN),

@@ -16,20 +16,12 @@ from logproof.checkers.simulator.story import tell_story
 from logproof.reports.run_story import story_lines
 
 WITHOUT_A_RUN = {
-    "deposed_controller_refuses",
-    "in_flight_limit_per_connection",
-    "doubtful_batches_written_again",
-    "retries_go_first",
-    "other_partitions_keep_sequences",
     "follower_out_of_range_resets",
     "preferred_replica_kept",
     "old_batch_confirmed_at_once",
-    "any_first_sequence",
-    "observer_refuses_pre_votes",
     "truncation_below_high_watermark",
-    "leader_epoch_not_persisted",
 }
-"""The bugs of which no run is kept, since random runs hardly ever show them."""
+"""The bugs that no run has shown."""
 SHOWN_BY = {
     "revocation_forgotten": "coordinator_handle_heartbeat",
     "old_assignment_applied": "consumer_",
@@ -52,7 +44,19 @@ SHOWN_BY = {
 }
 
 
+WRITTEN = {
+    "deposed_controller_refuses",
+    "retries_go_first",
+    "other_partitions_keep_sequences",
+    "observer_refuses_pre_votes",
+}
+"""The bugs whose runs are from written scenarios, since random runs hardly ever show them."""
 WITH_A_RUN = [name for name in PROFILES if name not in WITHOUT_A_RUN]
+
+
+def test_nine_of_ten_runs_have_at_most_40_events() -> None:
+    lengths = [len(known_run(mutant).fields["events"].value) for mutant in WITH_A_RUN]
+    assert sum(length <= 40 for length in lengths) >= 0.9 * len(lengths)
 
 
 @pytest.mark.parametrize("mutant", WITH_A_RUN)
@@ -75,6 +79,6 @@ def test_the_same_events_are_right_without_the_bug(mutant: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("mutant", WITH_A_RUN)
+@pytest.mark.parametrize("mutant", [name for name in WITH_A_RUN if name not in WRITTEN])
 def test_random_runs_find_every_known_bug(mutant: str) -> None:
     assert any(simulate(seed, RunOptions(PROFILES[mutant], bugs_of(mutant))).violations for seed in range(1000))

@@ -64,10 +64,10 @@ def test_a_step_finds_its_request_although_that_was_sent_at_another_time():
 def test_shrinking_tells_its_progress_and_keeps_to_its_budget():
     result, told = first_failure(RunOptions("groups", bugs_of("revocation_forgotten")), range(30)), []
     unshrunk, partly, small = (
-        shrink(result.plan, result.violation, it, lambda *news: told.append(news)) for it in (0, 2000, 10**6)
+        shrink(result.plan, result.violation, it, lambda *news: told.append(news)) for it in (0, 8000, 10**6)
     )
     assert len(result.plan) == len(unshrunk.plan) > len(partly.plan) > 25 >= len(small.plan)
-    assert (told[-1][0], 1 in dict(told).values()) == (len(small.plan), True)
+    assert (told[-1][0], any(share == 1 for _, share in told)) == (len(small.plan), True)
     for left_out in range(len(small.plan)):
         steps = *small.plan.steps[:left_out], *small.plan.steps[left_out + 1 :]
         assert Search(small.violation.property).reproduce(replace(small.plan, steps=steps)) is None

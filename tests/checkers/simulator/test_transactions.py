@@ -4,6 +4,7 @@ from collections import Counter
 
 import pytest
 
+from logproof import simulator as s
 from logproof.checkers.simulator.checks.transactions import Transactions
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import simulate
@@ -60,3 +61,16 @@ def test_what_can_not_run_is_refused(capsys, tmp_path, monkeypatch, arguments, s
     monkeypatch.chdir(tmp_path)
     assert logproof(*arguments.split())[0] == 2
     assert said in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("acks", "fault"), [(0, s.ShutDown(0)), (1, s.Isolate(0, 900)), (1, s.Isolate(0, 100, s.Role.CLIENTS, "sent"))]
+)
+def test_inputs_of_weak_producers_may_be_lost_or_repeated(acks, fault):
+    system = s.cluster_with(acks=acks, transactions=1, consumers=0)
+    simulation = s.Simulation(s.Scenario(system, [s.Send(when=s.Every(30))]))
+    simulation.run_for(150)
+    simulation.apply(fault)
+    simulation.run_for(900)
+    simulation.heal()
+    assert simulation.verdict == "holds"

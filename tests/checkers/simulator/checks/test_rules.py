@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from logproof import simulator as s
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import simulate
 from logproof.model.client.fetcher import Position
@@ -17,6 +18,15 @@ from logproof.model.cluster.producer_state import MemoryProducers
 from logproof.model.quorum.quorum import Quorum
 
 ALONE = RunOptions(size=Size(groups=0))
+SENDS, SOME_BROKER = [s.Send(records=range(1, 4), when=s.Every(10))], s.AnyOf(s.Role.BROKERS)
+UNCLEAN = s.Scenario(
+    s.cluster_with(s.Topic("t", 1, 2, 1, unclean_leader_election_enable=True), brokers=2),
+    SENDS,
+    [s.Isolate(SOME_BROKER, range(200, 900), when=s.Every(300)), s.Stop(SOME_BROKER, 500, when=s.Every(500))],
+)
+SLOW_READER = s.Scenario(
+    s.cluster_with(s.Topic("t", 1, 3, 2, retention_ms=5000)), SENDS, [s.Pause(201, 600, when=s.At(100))], events=1000
+)
 PLANTED = [
     (
         ControllerQuorum.claim_or_renounce, "node.epoch, []", "node.epoch, controller.heartbeats",
@@ -28,7 +38,7 @@ PLANTED = [
     ),
     (
         Position.handle_epoch_end, "result.leader_epoch, FetchState", "self.offset_epoch, FetchState",
-        ALONE, 535, "positions_have_their_epoch",
+        UNCLEAN, 0, "positions_have_their_epoch",
     ),
     (
         Quorum.leave_role, "sorted(self.parked[number])", "()",
@@ -36,7 +46,7 @@ PLANTED = [
     ),
     (
         Log.apply_retention, "<= retention_ms", "<= 0",
-        RunOptions(size=Size(2, 2, 1)), 67, "no_record_is_skipped",
+        SLOW_READER, 0, "no_record_is_skipped",
     ),
 ]  # fmt: skip
 """A method, a piece of it, what takes its place, the runs, the seed that is tried first, and what a judge says."""
@@ -50,5 +60,7 @@ def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, planted: Any) -
     assert right in source
     exec(f"from __future__ import annotations\n{source.replace(right, wrong)}", method.__globals__, names)  # noqa: S102
     monkeypatch.setattr(f"{method.__module__}.{method.__qualname__}", names[method.__name__])
-    found = ((number, simulate(number, order).violation) for number in (seed, *range(1000)))
-    print(next(number for number, it in found if it and problem == it.property))
+    is_drawn = isinstance(order, RunOptions)
+    runs = ((n, simulate(n, order) if is_drawn else s.Simulation(order, n).run()) for n in (seed, *range(12)))
+    found = ((number, violation) for number, simulation in runs for violation in simulation.violations)
+    print(next(number for number, it in found if problem == it.property or print(number,str(it)[:150])))

@@ -77,7 +77,7 @@ def produce_twice(partition: Partition, *arguments: int) -> bool:
         ((Controller, "elect"), elect_again, ("spec", "controller_elect_leader(leader=0)", "the spec does not allow")),
         ((Replica, "expand_isr"), note_epoch, ("journal", "", "the cluster did not tell of a change")),
         ((Replica, "shrink_isr"), lambda *_: None, ("schedule", "leader_request_isr_shrink(0, 1)", "does not take")),
-        ((Partition, "produce"), produce_twice, ("schedule", "", "the cluster takes further steps")),
+        ((Partition, "produce"), produce_twice, ("schedule", "", "it takes further steps")),
     ],
     ids=["accepts what is refused", "changes while it refuses", "refuses what is allowed", "takes two steps"],
 )
