@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from logproof.checkers.simulator.checks.check import Check
@@ -15,6 +16,7 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 SESSION = Property("REP-5", "sessions_last", "a controller fences only a broker that it has not heard for a session")
 PRODUCERS = Property("TXN-1", "producer_state_follows_the_log", "a replica restores the last batches of each producer")
 POSITION = Property("OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it")
+RETENTION = Property("LOG-1", "retention_keeps_young_records", "retention removes only what is older than retention.ms")
 
 
 class Rules(Check):
@@ -61,6 +63,14 @@ class Rules(Check):
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note where epochs begin."""
         self.epoch_starts.setdefault((partition.id, batch.header.leader_epoch), batch.header.base_offset)
+
+    def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
+        """The log must not start beyond a batch that is young."""
+        retention_ms = replica.state.topic.retention_ms
+        for header in (batch.header for batch in before if retention_ms is not None):
+            if header.next_offset <= replica.log.start_offset and now - header.max_timestamp <= (retention_ms or 0):
+                found = f"offset {header.base_offset} was removed after {now - header.max_timestamp} ms"
+                self.run.report(RETENTION.violated(found, self.run.ledger.places[replica.partition]))
 
     def truncate_position(self, position: Position) -> None:
         """The epoch of the position must have begun before it."""

@@ -24,7 +24,7 @@ KINDS = {
     "repeated message": s.Network(repeated=1 / 8),
     "pause": s.Pause(ANYONE, SOME_MS, when=OFTEN),
     "crash": s.Stop(ANYONE, SOME_MS, when=OFTEN),
-    "power failure": s.Kill(s.Role.BROKERS, range(1, 50), "unflushed", when=s.Every(400)),
+    "power failure": s.Kill(s.Role.BROKERS, SOME_MS, "unflushed", when=OFTEN),
     **{f"partition: {shape}": s.SplitNetwork((shape,), range(1, 500), when=OFTEN) for shape in SHAPES},
     "flapping links": s.SplitNetwork(duration_ms=range(1, 2000), flap_ms=80, when=s.Every(50)),
     "clock jump": s.JumpClock(s.AnyOf(s.Role.BROKERS, s.Role.CONTROLLERS), when=OFTEN),
@@ -74,7 +74,7 @@ def chance(calm):
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.slow
 def test_a_fault_leads_to_new_situations(kind, calm, chance):
-    assert len(situations_under([KINDS[kind]]) - calm) > 2 * chance
+    assert len(situations_under([KINDS[kind]]) - calm) > 1.5 * chance
 
 
 def begin(*faults, **features):

@@ -70,4 +70,6 @@ def test_shrinking_tells_its_progress_and_keeps_to_its_budget():
     assert (told[-1][0], any(share == 1 for _, share in told)) == (len(small.plan), True)
     for left_out in range(len(small.plan)):
         steps = *small.plan.steps[:left_out], *small.plan.steps[left_out + 1 :]
-        assert Search(small.violation.property).reproduce(replace(small.plan, steps=steps)) is None
+        assert (
+            Search(small.violation.property, stages=(small.stage,)).reproduce(replace(small.plan, steps=steps)) is None
+        )

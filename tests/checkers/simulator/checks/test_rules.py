@@ -24,9 +24,7 @@ UNCLEAN = s.Scenario(
     SENDS,
     [s.Isolate(SOME_BROKER, range(200, 900), when=s.Every(300)), s.Stop(SOME_BROKER, 500, when=s.Every(500))],
 )
-SLOW_READER = s.Scenario(
-    s.cluster_with(s.Topic("t", 1, 3, 2, retention_ms=5000)), SENDS, [s.Pause(201, 600, when=s.At(100))], events=1000
-)
+RETENTION = s.Scenario(s.cluster_with(s.Topic("t", 1, 3, 2, retention_ms=300)), SENDS)
 PLANTED = [
     (
         ControllerQuorum.claim_or_renounce, "node.epoch, []", "node.epoch, controller.heartbeats",
@@ -46,7 +44,7 @@ PLANTED = [
     ),
     (
         Log.apply_retention, "<= retention_ms", "<= 0",
-        SLOW_READER, 0, "no_record_is_skipped",
+        RETENTION, 0, "retention_keeps_young_records",
     ),
 ]  # fmt: skip
 """A method, a piece of it, what takes its place, the runs, the seed that is tried first, and what a judge says."""
@@ -61,6 +59,6 @@ def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, planted: Any) -
     exec(f"from __future__ import annotations\n{source.replace(right, wrong)}", method.__globals__, names)  # noqa: S102
     monkeypatch.setattr(f"{method.__module__}.{method.__qualname__}", names[method.__name__])
     is_drawn = isinstance(order, RunOptions)
-    runs = ((n, simulate(n, order) if is_drawn else s.Simulation(order, n).run()) for n in (seed, *range(12)))
+    runs = ((n, simulate(n, order) if is_drawn else s.Simulation(order, n).run()) for n in (seed, *range(300)))
     found = ((number, violation) for number, simulation in runs for violation in simulation.violations)
-    print(next(number for number, it in found if problem == it.property or print(number,str(it)[:150])))
+    print(next(number for number, it in found if problem == it.property))
