@@ -38,8 +38,6 @@ class Outcome:
     """What was broken on purpose, and is found: the name of a variant or of a recording."""
     figures: Mapping[str, Any] = field(default_factory=dict)
     """Counts and bounds, ready for JSON."""
-    guarantee: str | None = None
-    """The one that a violation is of, if it tells. For the others of its check, the result is then unknown."""
 
     @property
     def exit_code(self) -> int:
