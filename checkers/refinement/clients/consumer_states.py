@@ -12,7 +12,7 @@ from typing import Final
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.spec_judge import Journal
 from logproof.model.client.fetcher import ConsumedRecord, FetchState, Position, PositionObserver, Query
-from logproof.model.log.records.batch import BatchHeader, records
+from logproof.model.log.records.batch import ITEMS_MAX, BatchHeader, checked_records
 from logproof.model.log.validation import split_batches
 from logproof.model.protocol import (
     EARLIEST,
@@ -47,10 +47,8 @@ def consumer_oracle() -> Oracle:
 @lru_cache(maxsize=256)
 def batches_in(data: bytes) -> list[tuple[BatchHeader, list[ConsumedRecord]]]:
     """The batches of a response, with their records."""
-    return [
-        (header, [ConsumedRecord(it.offset, it.value, it.key, header.leader_epoch) for it in records(batch)])
-        for header, batch in split_batches(data)
-    ]
+    found = ((header, checked_records(header, batch, ITEMS_MAX)) for header, batch in split_batches(data))
+    return [(h, [ConsumedRecord(it.offset, it.value, it.key, h.leader_epoch) for it in some]) for h, some in found]
 
 
 def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:

@@ -172,7 +172,9 @@ class ProducerStates:
             if not header.record_count:
                 self._fence(header)
             return None
-        entry = self.entries.get(header.producer_id, ProducerEntry(header.producer_id)).in_epoch(header.producer_epoch)
+        entry = (self.entries.get(header.producer_id) or ProducerEntry(header.producer_id)).in_epoch(
+            header.producer_epoch
+        )
         if end is not None:
             return self._end(entry, header, end)
         sent = SentBatch(header.last_sequence, header.last_offset, header.last_offset_delta, header.max_timestamp)

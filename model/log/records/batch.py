@@ -21,6 +21,7 @@ from logproof.model.log.records.header import (
     APPEND_TIME_BIT,
     ATTRIBUTES_AT,
     CHECKED,
+    COMPRESSION_MASK,
     CONTROL_BIT,
     DELETE_HORIZON_BIT,
     HEADER_BYTES,
@@ -263,14 +264,14 @@ def _check_crc(data: Bytes, at: int, header: BatchHeader) -> bytes:
 
 def _decode_body(header: BatchHeader, base: RecordBase, checked: bytes, at: int, bytes_max: int) -> list[Record]:
     """Decode the records in `checked`, which is the part that the CRC covers of the batch at byte `at`."""
-    if header.compression is Compression.NONE:
+    if not header.attributes & COMPRESSION_MASK:
         try:
             found = decode_records(checked, CHECKED.size, header.record_count, base)
         except CorruptBatch as error:
             raise error.relocate(at + ATTRIBUTES_AT) from None
     else:
         found = _decode_compressed(header, base, checked[CHECKED.size :], at, bytes_max)
-    if header.timestamp_type is TimestampType.LOG_APPEND_TIME:
+    if header.attributes & APPEND_TIME_BIT:
         return [Record(each.offset, header.max_timestamp, each.key, each.value, each.headers) for each in found]
     return found
 

@@ -103,7 +103,7 @@ class BatchHeader(NamedTuple):
     @property
     def next_offset(self) -> int:
         """The offset after the batch."""
-        return self.last_offset + 1
+        return self.base_offset + self.last_offset_delta + 1
 
     @property
     def compression(self) -> Compression:
