@@ -95,10 +95,15 @@ def hear_of_leader(s: State, position: int, leader_epoch: int) -> bool:
     return True
 
 
-@action(position=POSITION, stage=STAGE, asked=Maybe(OFFSET), leader_epoch=EPOCH)
-def ask(s: State, position: int, stage: int, asked: int, leader_epoch: int) -> bool:
-    """The consumer fetches at its offset, or asks for its epoch. A leader from before the position can't judge it."""
+@action(position=POSITION, stage=STAGE, asked=Maybe(OFFSET), leader_epoch=EPOCH, is_right_broker=Bool())
+def ask(s: State, position: int, stage: int, asked: int, leader_epoch: int, is_right_broker: bool) -> bool:  # noqa: FBT001, PLR0913, PLR0917 - parameters of an action
+    """The consumer fetches at its offset, or asks for its epoch. A leader from before the position can't judge it.
+
+    The right broker is the leader. For a fetch, it is also the replica that the leader has named, until that refuses.
+    """
     p = s.positions[position]
+    if not is_right_broker:
+        return False
     if stage != p.stage or leader_epoch != p.leader_epoch or leader_epoch < p.epoch or p.fetched_offset != NONE:
         return False
     return stage == AWAIT_RESET or asked == (p.offset if stage == FETCHING else p.epoch)

@@ -30,6 +30,9 @@ from logproof.specs.language import NONE
 
 POSITIONS: Final = 32
 """So many partitions a consumer may read at once."""
+CANNOT_SERVE: Final = frozenset(
+    (Error.NETWORK_EXCEPTION, Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.OFFSET_OUT_OF_RANGE)
+)
 STAGES: Final = {
     FetchState.FETCHING: spec.FETCHING,
     FetchState.AWAIT_VALIDATION: spec.AWAIT_VALIDATION,
@@ -75,6 +78,8 @@ class ConsumerStates(PositionObserver, Journal):
         self.due: dict[int, list[ConsumedRecord]] = {}
         """The records that the application must get next."""
         self.is_at_leader: dict[int, bool] = {}
+        self.read_replicas: dict[int, int] = {}
+        """The replica that a leader has named, unless it has refused a fetch since."""
         self.offsets: dict[int, int] = {}
         """The offset of each partition's last fetch."""
 
@@ -108,24 +113,30 @@ class ConsumerStates(PositionObserver, Journal):
 
     def ask(self, position: Position, broker: int, query: Query) -> None:
         """Only a fetch may go to another broker than the leader."""
-        is_at_leader = self.is_at_leader[position.partition] = broker == position.leader.broker
+        partition = position.partition
+        is_right_broker = self.is_at_leader[partition] = broker == position.leader.broker
         if isinstance(query, FetchPartition):
-            stage, asked, self.offsets[position.partition] = spec.FETCHING, query.fetch_offset, query.fetch_offset
+            stage, asked, self.offsets[partition] = spec.FETCHING, query.fetch_offset, query.fetch_offset
+            is_right_broker |= broker == self.read_replicas.get(partition)
         elif isinstance(query, EpochQuery):
-            stage, asked = spec.AWAIT_VALIDATION if is_at_leader else spec.STOPPED, query.leader_epoch
+            stage, asked = spec.AWAIT_VALIDATION, query.leader_epoch
         else:
             wanted = LATEST if position.settings.auto_offset_reset == "latest" else EARLIEST
-            stage, asked = spec.AWAIT_RESET if is_at_leader and query.timestamp == wanted else spec.STOPPED, NONE
-        self.write("ask", position, stage, asked, query.current_leader_epoch)
+            stage, asked = spec.AWAIT_RESET if query.timestamp == wanted else spec.STOPPED, NONE
+        self.write("ask", position, stage, asked, query.current_leader_epoch, is_right_broker)
 
     def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
         """Other errors change no position, and neither does a fetch without batches."""
         partition = position.partition
+        if result.error in CANNOT_SERVE:
+            self.read_replicas.pop(partition, None)
         if result.error is Error.OFFSET_OUT_OF_RANGE:
             self.write("take_out_of_range", position, self.is_at_leader[partition])
         elif result.error:
             return
         elif isinstance(result, Fetched):
+            if result.preferred_read_replica is not None:
+                self.read_replicas[partition] = result.preferred_read_replica
             if result.records:
                 due = self.due[partition] = visible_records(result, self.offsets[partition])
                 last = batches_in(result.records)[-1][0]

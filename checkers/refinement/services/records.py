@@ -133,6 +133,10 @@ class RecordRules:
             if verdict is not result.error:
                 what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
                 self.complain("TXN-1", "only_gaps_are_refused", f"a leader refuses {what} that leaves no gap")
+        if result.error is Error.DUPLICATE_SEQUENCE_NUMBER and is_replicated:
+            found = (it.header for it in replica.log.batches if it.data[CRC_AT:] == data[CRC_AT:])
+            if any(header.next_offset > replica.high_watermark for header in found):
+                self.complain("REP-1", "responses_follow_commits", "a retry is confirmed before its batch is committed")
         if result.error:
             return
         batch = log.batch_at(result.base_offset)

@@ -15,13 +15,8 @@ from logproof.checkers.simulator.saved.settings import read_quorum, read_system
 from logproof.checkers.simulator.story import tell_story
 from logproof.reports.run_story import story_lines
 
-WITHOUT_A_RUN = {
-    "follower_out_of_range_resets",
-    "preferred_replica_kept",
-    "old_batch_confirmed_at_once",
-    "truncation_below_high_watermark",
-}
-"""The bugs that no run has shown."""
+WITHOUT_A_RUN = {"truncation_below_high_watermark"}
+"""It shows only after another bug, at which a run ends. tests/model/quorum/test_replication.py has both."""
 SHOWN_BY = {
     "revocation_forgotten": "coordinator_handle_heartbeat",
     "old_assignment_applied": "consumer_",
@@ -39,7 +34,10 @@ SHOWN_BY = {
     "unfenced_commit": "zombie_write",
     "one_batch_remembered": "duplicate",
     "last_batch_only": "duplicate",
-    "position_not_validated": "no_record_is_skipped",
+    "position_not_validated": "hear_of_leader",
+    "preferred_replica_kept": "ask",
+    "follower_out_of_range_resets": "take_out_of_range",
+    "old_batch_confirmed_at_once": "responses_follow_commits",
     "abandoned_join_replaces_member": "static_members_keep_their_place",
 }
 
@@ -49,6 +47,8 @@ WRITTEN = {
     "retries_go_first",
     "other_partitions_keep_sequences",
     "observer_refuses_pre_votes",
+    "follower_out_of_range_resets",
+    "old_batch_confirmed_at_once",
 }
 """The bugs whose runs are from written scenarios, since random runs hardly ever show them."""
 WITH_A_RUN = [name for name in PROFILES if name not in WITHOUT_A_RUN]
