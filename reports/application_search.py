@@ -2,114 +2,153 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from logproof.checkers.printable import printable, printable_lines
 from logproof.checkers.quantity import quantity
-from logproof.systems.applications.application import Breach
-from logproof.systems.applications.faults import COMMITS
-from logproof.systems.applications.search import REPEATS, Search
+from logproof.systems.applications.application import Task
+from logproof.systems.applications.causes import cause_of
+from logproof.systems.applications.search import Finding, Search
+from logproof.systems.applications.traffic import Event
 from logproof.systems.applications.trial import Outcome
 
 SHOWN_MAX: Final = 3
 EVENTS_SHOWN: Final = 16
 
 
+def listed(names: Sequence[str]) -> str:
+    """The first few."""
+    more = f" and {len(names) - SHOWN_MAX} more" if names[SHOWN_MAX:] else ""
+    return ", ".join(name[:60] for name in names[:SHOWN_MAX]) + more
+
+
+def describe(task: Task, outcome: Outcome) -> str:
+    """A violation in a sentence."""
+    assert outcome.violation is not None
+    kind, names, found = outcome.violation
+    count = f"{len(names)} of {max(outcome.messages, len(names))} {'messages' if task.expect == 'input' else 'outputs'}"
+    if kind == "reordered":
+        return f"{names[1][:60]} came out before {names[0][:60]}, which has the same key, against the promise of order"
+    if kind == "stuck":
+        return f"the application is stuck, with {count} not done: {listed(names)}"
+    if kind == "wrong":
+        return f"the last values should be {listed(names)}, but are {listed(found) or 'missing'}"
+    return (
+        f"{count} {'is' if len(names) == 1 else 'are'} {kind}, against {' and '.join(task.promises)}: {listed(names)}"
+    )
+
+
 def headline(search: Search) -> str:
     """The verdict in a sentence, without its name."""
-    promises = " and ".join(search.task.promises)
-    if search.violation is None or search.violation.breach is None:
-        scenarios, messages_sent = quantity(search.ran.total(), "scenario"), len(search.task.messages)
-        if search.verdict == "unknown" and not search.doubt:
-            return "the requests that some kinds of faults wait for never came"
-        return search.doubt or f"{promises} in {scenarios}, with {quantity(messages_sent, 'message')}"
-    kind, messages = search.violation.breach
-    names = [message.identity[:60] for message in messages]
-    if kind == "reordered":
-        return f"{names[1]} came out before {names[0]}, which has the same key, against the promise of order"
-    listed = ", ".join(names[:SHOWN_MAX]) + (f" and {len(names) - SHOWN_MAX} more" if names[SHOWN_MAX:] else "")
-    count = f"{len(names)} of {len(search.task.messages)} messages"
-    if kind == "stuck":
-        return f"the application is stuck, with {count} not done: {listed}"
-    return f"{count} {'is' if len(names) == 1 else 'are'} {kind}, against {promises}: {listed}"
+    if search.failure is not None:
+        return describe(search.task, search.failure)
+    promises, scenarios = " and ".join(search.task.promises), quantity(search.ran.total(), "scenario")
+    if search.verdict == "holds":
+        return f"{promises} in {scenarios}, with {quantity(len(search.task.messages), 'message')}"
+    if search.left and not search.doubt:
+        return f"no violation in {scenarios}, but {search.ended_by} with {len(search.left)} left"
+    return search.doubt or f"no violation in {scenarios}, but {search.scope.gaps[0].reason}"
 
 
-def cure_of(outcome: Outcome, breach: Breach) -> str:
-    """What usually helps."""
-    actions = {(fault.action, fault.at.api in COMMITS) for fault in outcome.happened}
-    is_unsure = actions & {("lose answer", False), ("fail after", False)}
-    if breach.kind == "stuck":
-        return "after an error that the client does not retry, seek back to the committed offsets, or exit"
-    if not actions:
-        return "give each input exactly one output; if some are meant to have none, leave them out of the records"
-    if breach.kind == "reordered":
-        return "enable idempotence, and after a failed send, send nothing later of its key before it"
-    if breach.kind == "repeated":
-        atomic = "write outputs and offsets in one transaction; for at-most-once, wait for the commit before you write"
-        return "enable idempotence, and leave retries to the producer" if is_unsure else atomic
-    if actions & {("refuse", False), ("cut off leader", False)} or is_unsure:
-        checks = "check the result of every send, and commit no offset beyond one that has failed"
-        return f"use acks=all, {checks}" if ("cut off leader", False) in actions else checks
-    return (
-        "commit an offset only when its outputs are acknowledged with acks=all: flush first, and turn auto-commit off"
-    )
+def repetition(finding: Finding) -> str:
+    """How well a violation repeats."""
+    if not finding.runs:
+        return "it was seen once, and the search ended before it was repeated"
+    return f"it happened again in {finding.repeats} of {finding.runs} runs"
+
+
+def is_marked(event: Event, outcome: Outcome) -> bool:
+    """Whether a write has a message of the violation."""
+    return outcome.violation is not None and not set(event.names).isdisjoint(outcome.violation.names)
+
+
+def shown_events(outcome: Outcome) -> Iterator[str]:
+    """Those around the first fault, and the last ones."""
+    events, half = outcome.events, EVENTS_SHOWN // 2
+    fault = next((n for n, event in enumerate(events) if event.lane == "fault"), 0)
+    first = max(min(fault - half // 2, len(events) - EVENTS_SHOWN), 0)
+    lines = [f"  {event.seconds:5.2f} s  {printable(event.text)}" for event in events[first:]]
+    if (left_out := len(lines) - EVENTS_SHOWN) > 1:
+        lines[-left_out - half // 2 : -half // 2] = [f"           ({left_out} more events)"]
+    yield from lines
 
 
 def lines_of(search: Search) -> Iterator[str]:
     """For a terminal, or for the message of a test."""
     yield f"{search.verdict}: {printable(headline(search))}"
-    found = search.violation
-    if found is not None and found.breach is not None:
+    for number, finding in enumerate(findings := list(search.findings)):
+        found, cause = finding.outcome, cause_of(search.task, finding.outcome)
+        yield from [f"also: {printable(describe(search.task, found))}"] if number else []
+        earlier = len(found.script.rounds) - 1
         yield from (f"  fault: {fault}" for fault in found.happened or ["none"])
-        yield f"  it happened again in {search.repeats} of {REPEATS} runs"
-        yield f"  the usual cure: {cure_of(found, found.breach)}\n"
-        first = next((n for n, (_, text) in enumerate(found.events) if text.startswith("fault")), 0)
-        first = max(min(first - EVENTS_SHOWN // 2, len(found.events) - EVENTS_SHOWN), 0)
-        yield from (f"  {at:5.2f} s  {printable(text)}" for at, text in found.events[first : first + EVENTS_SHOWN])
+        yield from [f"  after {quantity(earlier, 'earlier round')} of messages and faults"] if earlier else []
+        yield f"  {repetition(finding)}"
+        yield f"  the cause: {cause.name}"
+        yield f"  the usual fix: {cause.fix}"
+        yield from [f"  its logs and topics: {printable(found.directory)}"] if found.directory else []
+        yield from ["", *shown_events(found), ""] if not number else [""]
+    yield from (f"  Note: {printable(note)}." for note in list(search.notes))
     yield from (f"  {line}" for line in search.scope.lines())
-    last = found if found and found.breach and found.breach.kind == "stuck" else None
-    if last := last or (search.baseline if search.verdict == "unknown" and not search.planned else None):
-        yield "\nIts last output:" if last.printed else "\nIt has printed nothing."
-        yield from (f"  {line}" for line in printable_lines(last.printed).splitlines())
+    if findings and findings[0].outcome.printed:
+        yield "\nThe last output of the process that failed:"
+        yield from (f"  {line}" for line in printable_lines(findings[0].outcome.printed).splitlines())
+    elif not findings and search.baseline is not None and search.baseline.doubt:
+        yield "\nIts last output:" if search.baseline.outcome.printed else "\nIt has printed nothing."
+        yield from (f"  {line}" for line in printable_lines(search.baseline.outcome.printed).splitlines())
+
+
+def finding_as_json(task: Task, finding: Finding) -> dict[str, Any]:
+    """All about one violation."""
+    found, cause = finding.outcome, cause_of(task, finding.outcome)
+    assert found.violation is not None
+    return {
+        "summary": describe(task, found),
+        "kind": found.violation.kind,
+        "messages": found.violation.names,
+        "faults": [str(fault) for fault in found.happened],
+        "repeats": [finding.repeats, finding.runs],
+        "cause": cause.name,
+        "cure": cause.fix,
+        "directory": found.directory and str(found.directory),
+        "events": [{"seconds": round(it.seconds, 3), "text": it.text} for it in found.events],
+    }
+
+
+def shown_outcome(search: Search) -> Outcome | None:
+    """The trial of the violation, or else the run without faults."""
+    return search.failure or (search.baseline.outcome if search.baseline else None)
 
 
 def as_json(search: Search) -> dict[str, Any]:
     """All of it."""
-    result: dict[str, Any] = {
+    violations = [finding_as_json(search.task, finding) for finding in list(search.findings)]
+    ran = dict(sorted(search.ran.items()))
+    return {
         "verdict": search.verdict,
         **search.scope.as_json(),
         "summary": headline(search),
         "promises": search.task.promises,
-        "scenarios": {
-            "planned": search.planned,
-            "ran": dict(sorted(search.ran.items())),
-            "unreached": search.unreached,
-        },
-        "violation": None,
-        "output": (shown.printed if (shown := search.violation or search.baseline) else ""),
+        "scenarios": {"planned": search.planned, "ran": ran, "unreached": search.unreached, "left": len(search.left)},
+        "violation": violations[0] if violations else None,
+        "other_violations": violations[1:],
+        "notes": list(search.notes),
+        "output": shown.printed if (shown := shown_outcome(search)) else "",
     }
-    if (found := search.violation) is not None and found.breach is not None:
-        result["violation"] = {
-            "kind": found.breach.kind,
-            "messages": [message.identity for message in found.breach.messages],
-            "faults": [str(fault) for fault in found.happened],
-            "repeats": [search.repeats, REPEATS],
-            "cure": cure_of(found, found.breach),
-            "events": [{"seconds": round(at, 3), "text": text} for at, text in found.events],
-        }
-    return result
 
 
-def as_page(search: Search) -> str:
-    """A page with all events of the violation, or else of the run without faults."""
+def as_page(search: Search, command: str = "") -> str:
+    """A page with the timeline of the violation and the command that repeats it, or with the run without faults."""
     from logproof.reports.pages.page import render_page  # noqa: PLC0415 - few need pages
 
-    shown = search.violation or search.baseline
+    shown, result = shown_outcome(search), as_json(search)
     return render_page(
         "application.html",
         headline(search),
-        **{name: value for name, value in as_json(search).items() if name in ("verdict", "violation", "output")},
+        styles=("application.css",),
+        **{name: result[name] for name in ("verdict", "violation", "other_violations", "notes", "output")},
+        repetition=repetition(search.findings[0]) if search.findings else "",
         scope=search.scope,
-        events=[(f"{at:.2f} s", text) for at, text in (shown.events if shown else ())],
+        command=command,
+        events=[(event, is_marked(event, shown)) for event in shown.events] if shown else [],
     )

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
+import sys
 from argparse import ArgumentParser, Namespace
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from shlex import join
 from typing import TYPE_CHECKING
@@ -13,17 +14,14 @@ from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomic
 from logproof.checkers.printable import printable
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.interruption import on_interrupt
-from logproof.systems.applications.application import (
-    PROMISES,
-    Application,
-    Task,
-    default_values,
-    messages_of,
-    read_values,
-)
+from logproof.cli.serve import topic_in
+from logproof.systems.applications.application import EXPECTATIONS, PROMISES, Application, Task
+from logproof.systems.applications.process import printed_effects
+from logproof.systems.applications.records import read_lines, with_input
 
 if TYPE_CHECKING:
-    from logproof.systems.applications.faults import Scenario
+    from logproof.systems.applications.faults import Script
+    from logproof.systems.applications.search import Search
 
 SAVED = Path("logproof-scenario.json")
 
@@ -36,66 +34,127 @@ def add(parser: ArgumentParser) -> None:
         metavar="-- COMMAND",
         help="starts the application, with KAFKA_BOOTSTRAP_SERVERS; {bootstrap} and {directory} are replaced",
     )
-    parser.add_argument("--input", metavar="TOPIC", help="the topic that it reads")
-    parser.add_argument("--output", action="append", metavar="TOPIC", help="a topic that it writes; repeatable")
-    parser.add_argument("--promise", action="append", choices=PROMISES, help="repeatable (at-least-once)")
-    parser.add_argument("--records", type=Path, metavar="FILE", help="the payloads of the input, one on each line")
-    parser.add_argument("--id", metavar="FIELD", help="the field that an output has in common with its input")
-    parser.add_argument("--key", metavar="FIELD", help="the field of a payload that is its key")
-    parser.add_argument("--scenario", type=Path, metavar="FILE", help="repeat a saved scenario instead of searching")
-    parser.add_argument("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({SAVED})")
-    parser.add_argument("--thorough", action="store_true", help="place faults at every request, not at three of a kind")
-    parser.add_argument("--jobs", type=int, metavar="N", help="how many scenarios run at once (4 for each core)")
-    parser.add_argument(
-        "--patience", type=float, default=15.0, metavar="SECONDS", help="without progress, it is stuck then (15)"
-    )
-    parser.add_argument("--html", type=Path, metavar="FILE", help="also write a page")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
+    add = parser.add_argument
+    add("--input", action="append", metavar="TOPIC", help="a topic that it reads; repeatable")
+    add("--output", action="append", metavar="TOPIC", help="a topic that it writes; repeatable")
+    add("--effects", metavar="COMMAND", help="prints what it has stored elsewhere, one record on each line")
+    add("--promise", action="append", choices=PROMISES, help="repeatable (at-least-once)")
+    add("--expect", choices=EXPECTATIONS, help="outputs are like the input, or like those without faults (input)")
+    add("--records", type=Path, metavar="FILE", help="the input: a payload on each line, or the output of kcat -J")
+    add("--id", metavar="FIELD", help="the field that an output has in common with its input")
+    add("--key", metavar="FIELD", help="the field of a payload that is its key")
+    add("--topic", action="append", metavar="NAME[:PARTITIONS]", help="create this topic in advance; repeatable")
+    add("--port", type=int, default=0, metavar="N", help="serve at this port and the next two, one scenario at a time")
+    add("--scenario", type=Path, metavar="FILE", help="repeat a saved scenario instead of searching")
+    add("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({SAVED})")
+    add("--thorough", action="store_true", help="faults at every request, and outages of five minutes")
+    add("--budget", type=float, metavar="SECONDS", help="end the search then, and say what is left")
+    add("--keep-going", action="store_true", help="go on after a violation, and show one for each cause")
+    add("--keep", type=Path, metavar="DIR", help="keep the logs, files and topics of each trial there")
+    add("--jobs", type=int, metavar="N", help="how many scenarios run at once (6 or 12 for each core)")
+    add("--patience", type=float, default=15.0, metavar="SECONDS", help="so long behind its own pace, it is stuck (15)")
+    add("--html", type=Path, metavar="FILE", help="also write a page")
+    add("--json", action="store_true", help="print one JSON object")
 
 
-def task_of(arguments: Namespace) -> tuple[Task, list[Scenario] | None]:
+def task_of(arguments: Namespace) -> tuple[Task, Script | None]:
     """What is asked, and the scenario of a file. Raises UserError."""
     from logproof.systems.applications.scenario_file import load_scenario  # noqa: PLC0415 - --help starts without
 
     if arguments.scenario is not None:
-        for name in ("input", "output", "promise", "records", "id", "key", "thorough"):
+        for name in ("input", "output", "promise", "expect", "records", "id", "key", "topic", "thorough"):
             if getattr(arguments, name):
                 raise UserError(f"--{name} does not go with --scenario, whose file has all but the command")
-        task, scenario = load_scenario(arguments.scenario)
-        return task, [scenario]
-    if arguments.input is None:
-        raise UserError("name the topic that the application reads, as in --input in")
-    values = default_values() if arguments.records is None else read_values(arguments.records)
-    outputs, promises = (tuple(dict.fromkeys(it)) for it in (arguments.output or (), arguments.promise or ()))
-    messages = messages_of(values, arguments.id, arguments.key)
-    return Task(arguments.input, outputs, promises or ("at-least-once",), messages, arguments.id), None
+        return load_scenario(arguments.scenario)
+    inputs, outputs, promises = (
+        tuple(dict.fromkeys(it or ())) for it in (arguments.input, arguments.output, arguments.promise)
+    )
+    topics, expect = dict(map(topic_in, arguments.topic or ())), arguments.expect or "input"
+    task = Task(inputs, outputs, promises or ("at-least-once",), (), arguments.id, expect, topics)
+    return with_input(task, None if arguments.records is None else read_lines(arguments.records), arguments.key), None
+
+
+class Result:
+    """Saves a violation as soon as it is seen, and tells how far the search has come whenever it ends."""
+
+    def __init__(self, arguments: Namespace) -> None:
+        self.arguments = arguments
+        self.path: Path | None = arguments.save or (SAVED if arguments.scenario is None else None)
+        self.search: Search | None = None
+        self.saved: Script | None = None
+        self.problem = ""
+
+    def see(self, search: Search) -> None:
+        """Save the best violation, unless that has been done."""
+        from logproof.systems.applications.scenario_file import save_scenario  # noqa: PLC0415
+
+        self.search = search
+        if self.path is not None and search.failure is not None and search.failure.script != self.saved:
+            try:
+                save_scenario(self.path, search.task, search.failure.script)
+                self.saved, self.problem = search.failure.script, ""
+            except UserError as error:
+                self.problem = str(error)
+
+    @property
+    def command(self) -> str:
+        """The command that repeats the violation, if there is one."""
+        arguments = self.arguments
+        path = self.path if self.saved else arguments.scenario
+        if path is None or self.search is None or self.search.failure is None:
+            return ""
+        words = ["logproof", "app", "--scenario", str(path)]
+        for name, usual in (("effects", None), ("port", 0), ("jobs", None), ("patience", 15.0)):
+            words += [f"--{name}", str(value)] if (value := getattr(arguments, name)) != usual else []
+        return printable(join([*words, "--", *arguments.program]))
+
+    def text(self) -> str:
+        """What is printed."""
+        from logproof.reports.application_search import as_json, lines_of  # noqa: PLC0415
+
+        assert self.search is not None
+        if self.arguments.json:
+            return json.dumps(as_json(self.search) | ({"scenario": str(self.path)} if self.saved else {}))
+        return "\n".join([*lines_of(self.search), *([f"\nAgain: {self.command}"] if self.command else [])])
+
+    def interrupted(self, progress: str) -> str:
+        """What is printed after Ctrl-C."""
+        if self.search is None or not (self.search.findings or self.search.planned):
+            return f"unknown: interrupted at {progress}"
+        self.search.ended_by = "the search was interrupted"
+        self.search.doubt = self.search.doubt or f"interrupted at {progress}" * (not self.search.findings)
+        return self.text()
 
 
 def run(arguments: Namespace) -> int:
     """Returns 0 if the promises hold in all scenarios, 1 if one is broken, and 2 if there is no verdict."""
-    from logproof.reports import application_search  # noqa: PLC0415
+    from logproof.reports.application_search import as_page  # noqa: PLC0415
     from logproof.reports.progress import text_progress  # noqa: PLC0415
-    from logproof.systems.applications.scenario_file import save_scenario  # noqa: PLC0415
     from logproof.systems.applications.search import SearchOptions, search_application  # noqa: PLC0415
 
-    task, scenarios = task_of(arguments)
-    saved = arguments.save or (SAVED if scenarios is None else None)
-    for path in (saved, arguments.html):
+    (task, script), result = task_of(arguments), Result(arguments)
+    for path in (result.path, arguments.html):
         refuse_unwritable(path)
-    application = Application(tuple(arguments.program), patience=arguments.patience)
-    with text_progress() as (progress, latest):
-        on_interrupt(lambda: f"unknown: interrupted at {latest()}")
-        options = SearchOptions(is_thorough=arguments.thorough, scenarios=scenarios, progress=progress)
-        options = options if arguments.jobs is None else replace(options, jobs=arguments.jobs)
-        search = search_application(application, task, options)
-    lines, result = list(application_search.lines_of(search)), application_search.as_json(search)
-    if search.violation is not None and saved is not None:
-        save_scenario(saved, task, search.violation.scenario)
-        result["scenario"] = str(saved)
-        lines.append(
-            f"\nAgain: {printable(join(['logproof', 'app', '--scenario', str(saved), '--', *arguments.program]))}"
-        )
-    print(json.dumps(result) if arguments.json else "\n".join(lines))
-    if arguments.html is not None:
-        write_atomically(arguments.html, application_search.as_page(search).encode())
+    effects = None if arguments.effects is None else partial(printed_effects, arguments.effects)
+    application = Application(tuple(arguments.program), effects, patience=arguments.patience, port=arguments.port)
+    with text_progress() as (show, latest):
+
+        def progress(search: Search, text: str) -> None:
+            result.see(search)
+            show(text)
+
+        on_interrupt(lambda: result.interrupted(latest()))
+        limits = arguments.jobs, arguments.thorough, script, arguments.budget, arguments.keep_going, arguments.keep
+        search = search_application(application, task, SearchOptions(*limits, progress))
+    result.see(search)
+    print(result.text(), flush=True)
+    try:
+        if arguments.html is not None:
+            write_atomically(arguments.html, as_page(search, result.command).encode())
+    except UserError as error:
+        if not search.findings:
+            raise
+        result.problem = result.problem or str(error)
+    if result.problem:
+        print(f"logproof: {printable(result.problem)}", file=sys.stderr)
     return EXIT_CODES[search.verdict]

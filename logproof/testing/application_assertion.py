@@ -7,13 +7,13 @@ import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
 from pathlib import Path
 from shlex import split
 from typing import TYPE_CHECKING
 
 from logproof.checkers.verdict import UserError
-from logproof.systems.applications.application import Application, Task, default_values, messages_of
+from logproof.systems.applications.application import Application, Task
+from logproof.systems.applications.records import with_input
 
 if TYPE_CHECKING:
     from logproof.systems.applications.search import Search
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 def assert_app_holds(  # noqa: PLR0913 - those of the command
     command: str | Sequence[str | os.PathLike[str]],
     *,
-    input: str,  # noqa: A002 - as in --input
+    input: str | Sequence[str],  # noqa: A002 - as in --input
     output: str | Sequence[str] = (),
     promise: str | Sequence[str] = "at-least-once",
     records: Iterable[object] | None = None,
@@ -33,31 +33,38 @@ def assert_app_holds(  # noqa: PLR0913 - those of the command
     jobs: int | None = None,
     patience: float = 15.0,
     thorough: bool = False,
+    expect: str = "input",
+    topics: Mapping[str, int] | None = None,
+    port: int = 0,
+    budget: float | None = None,
+    keep_going: bool = False,
+    keep: str | os.PathLike[str] | None = None,
 ) -> Search:
     """Assert that no fault makes an application break its promise. Raises AssertionError also if there is no verdict.
 
-    The arguments are the options of `logproof app`. Records that are no text are written as JSON. `effects` reads what
-    the application has written elsewhere than to a topic. It gets the directory of a trial, which the application finds
-    in LOGPROOF_DIRECTORY or as {directory}, and returns the payloads or their ids. It is called again and again, from
-    the start on, and in several threads.
+    The arguments are the options of `logproof app`. Records that are neither text nor bytes are written as JSON.
+    `effects` reads what the application has written elsewhere than to a topic. It gets the directory of a trial, which
+    the application finds in LOGPROOF_DIRECTORY or as {directory}, and returns the payloads or their ids. It is called
+    again and again, from the start on, and in several threads.
     """
     from logproof.reports.application_search import lines_of  # noqa: PLC0415 - they need the extra `wire`
     from logproof.systems.applications.search import SearchOptions, search_application  # noqa: PLC0415
 
     __tracebackhide__ = True
-    values = default_values()
+    lines = None
     if records is not None:
-        texts = (
-            it.decode() if isinstance(it, bytes) else it if isinstance(it, str) else json.dumps(it) for it in records
+        data = (
+            it if isinstance(it, bytes) else (it if isinstance(it, str) else json.dumps(it)).encode() for it in records
         )
-        if not (values := [(f"records[{number}]", text) for number, text in enumerate(texts)]):
+        if not (lines := [(f"records[{number}]", line) for number, line in enumerate(data)]):
             raise UserError("assert_app_holds: records is empty; give six to ten payloads")
-    outputs, promises = ((it,) if isinstance(it, str) else tuple(dict.fromkeys(it)) for it in (output, promise))
-    task = Task(input, outputs, promises, messages_of(values, id, key), id)
+    inputs, outputs, promises = (
+        (it,) if isinstance(it, str) else tuple(dict.fromkeys(it)) for it in (input, output, promise)
+    )
+    task = with_input(Task(inputs, outputs, promises, (), id, expect, topics or {}), lines, key)
     words = tuple(split(command) if isinstance(command, str) else (os.fspath(word) for word in command))
-    options = SearchOptions(is_thorough=thorough)
-    options = options if jobs is None else replace(options, jobs=jobs)
-    arguments = Application(words, effects, env or {}, patience), task, options
+    options = SearchOptions(jobs, thorough, None, budget, keep_going, None if keep is None else Path(keep))
+    arguments = Application(words, effects, env or {}, patience, port), task, options
     if is_on_event_loop():
         with ThreadPoolExecutor(1) as thread:
             search = thread.submit(search_application, *arguments).result()

@@ -21,12 +21,12 @@ from typing import Any, Final
 
 from logproof.checkers.verdict import UserError
 from logproof.model.client.partitioner import partition_of
-from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.call import Call, Disconnect
 from logproof.systems.wire.apis.records import has_records
 from logproof.systems.wire.apis.table import APIS, REFUSABLE, error_code
 from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.control import Control, StoredRecord, until
-from logproof.systems.wire.listeners import Disconnect, Listeners, Serve
+from logproof.systems.wire.listeners import Listeners, Serve
 from logproof.systems.wire.recording import Recording
 from logproof.testing.recorded_history import RecordedHistory
 

@@ -1,5 +1,7 @@
 """Searches for the fault that makes an unmodified application lose or repeat messages.
 
-`application` says what is run and what it promises. A `trial` runs it once on a live cluster, with some `faults`.
-`search` plans the trials, and makes a violation small and repeatable. `scenario_file` saves it.
+`application` says what is run and what it promises, and `records` reads its input. A `trial` runs it on a live cluster,
+round after round: each round has new messages and some `faults`, and the `ledger` compares its outputs with those that
+are due. The `baseline` is a trial without faults, which teaches the application's pace and its requests. `search` plans
+the rounds, and makes a violation small and repeatable. `scenario_file` saves it.
 """

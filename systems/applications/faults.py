@@ -1,25 +1,35 @@
 """The faults that are placed at an application's requests, and the scenarios that a search tries.
 
-A fault names its request as the k-th of a kind, since that repeats from run to run. Only fetches that return records
-are counted. Scenarios follow from the requests of a run without faults.
+A fault names its request as the k-th of a kind in its round, since that repeats from run to run. Only fetches that
+return records of an input are counted, and commits that change something. Scenarios follow from the run without faults.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import product
 from typing import Final, Literal, NamedTuple
 
 Action = Literal[
-    "kill before", "kill after", "lose answer", "refuse", "fail after", "move leader", "rebalance", "expel", "hold",
-    "add instance", "cut off leader",
+    "refuse", "stall", "refuse always", "outage", "terminate after", "terminate before", "kill before", "kill after",
+    "lose answer", "fail after", "cut off leader", "move leader", "rebalance", "expel", "late answer", "kill unnoticed",
+    "aborted input", "hold", "add instance",
 ]  # fmt: skip
-WRITES: Final = ("Produce",)
+Trait = Literal[
+    "acks=0", "acks=1", "acks=all", "no idempotence", "transactions", "transactions of version 2",
+    "write outside a transaction", "commit outside a transaction", "no generation", "read_uncommitted", "classic group",
+    "group",
+]  # fmt: skip
+"""What requests tell of an application's settings."""
+WRITES: Final = ("Produce", "Produce elsewhere")
+"""A write to an output, and one to any other topic."""
 COMMITS: Final = ("OffsetCommit", "TxnOffsetCommit", "EndTxn")
 JOINS: Final = ("JoinGroup", "ConsumerGroupHeartbeat")
 REFUSALS: Final[Mapping[str, tuple[str, ...]]] = {
-    "Produce": ("INVALID_RECORD", "TOPIC_AUTHORIZATION_FAILED", "NOT_ENOUGH_REPLICAS"),
+    "Produce": ("INVALID_RECORD", "TOPIC_AUTHORIZATION_FAILED", "NOT_ENOUGH_REPLICAS", "NOT_LEADER_OR_FOLLOWER"),
+    "Produce elsewhere": ("INVALID_RECORD",),
     "OffsetCommit": ("REBALANCE_IN_PROGRESS", "GROUP_AUTHORIZATION_FAILED", "COORDINATOR_LOAD_IN_PROGRESS"),
     "TxnOffsetCommit": ("ILLEGAL_GENERATION", "GROUP_AUTHORIZATION_FAILED", "COORDINATOR_LOAD_IN_PROGRESS"),
     "EndTxn": ("INVALID_PRODUCER_EPOCH", "CONCURRENT_TRANSACTIONS"),
@@ -27,22 +37,36 @@ REFUSALS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """The requests that get faults. For each, an error of each class: for this request, fatal, and retriable."""
 PHRASES: Final[Mapping[Action, str]] = {
+    "refuse": "{point} is refused with {error}",
+    "stall": "from {point} on, no write reaches the brokers for up to {seconds:.0f} s; then kill -9",
+    "refuse always": "a record of {point} is refused with {error} whenever it is sent, for up to {seconds:.0f} s",
+    "outage": "from {point} on, all writes are refused with {error} for up to {seconds:.0f} s",
+    "terminate after": "SIGTERM {seconds:.3f} s after the answer to {point}",
+    "terminate before": "SIGTERM while {point} is delayed",
     "kill before": "kill -9 before {point} reaches the broker",
     "kill after": "kill -9 after the broker has carried out {point}",
     "lose answer": "the answer to {point} is lost",
-    "refuse": "{point} is refused with {error}",
     "fail after": "{point} is carried out, but answered with {error}",
-    "move leader": "the leader changes before {point}",
     "cut off leader": "the leader is cut off from the other brokers before {point}",
+    "move leader": "the leader changes before {point}",
     "rebalance": "a rebalance begins before {point}",
     "expel": "the consumer is expelled from its group before {point}",
+    "late answer": "the answer to {point} waits until the consumer was expelled and has joined again",
+    "kill unnoticed": "kill -9 after {point}, which the brokers notice only when the next process has run for a while",
+    "aborted input": "the input is written in transactions, so that it has gaps",
     "hold": "{point} is delayed until {until} is done",
     "add instance": "a second instance starts before {point}",
 }
+"""The likeliest faults come first."""
+LASTING: Final = ("stall", "refuse always", "outage")
+OUTAGE_SECONDS, LONG_OUTAGE_SECONDS = 32.0, 310.0
+"""They outlast request.timeout.ms, and the time-outs of transactions (60 s) and of delivery (120 s and 300 s)."""
+RARE_COMMIT_SECONDS: Final = 2.0
+"""A commit that takes longer gets faults only at its first request, since each has to be waited for."""
 
 
 class Point(NamedTuple):
-    """A request: the k-th of its kind, counted from 1 over all processes of the application."""
+    """A request: the k-th of its kind in a round, counted from 1 over all processes of the application."""
 
     api: str
     number: int
@@ -61,12 +85,33 @@ class Fault(NamedTuple):
     at: Point
     error: str = ""
     until: Point | None = None
+    seconds: float = 0.0
 
     def __str__(self) -> str:
-        return PHRASES[self.action].format(point=self.at, error=self.error, until=self.until)
+        return PHRASES[self.action].format(point=self.at, error=self.error, until=self.until, seconds=self.seconds)
+
+    def is_possible(self, traits: Collection[Trait]) -> bool:
+        """Whether Apache Kafka can do this to a client."""
+        if self.action in ("rebalance", "expel", "late answer", "add instance") and "group" not in traits:
+            return False
+        if self.at.api in WRITES:
+            if self.error in ("NOT_ENOUGH_REPLICAS", "REQUEST_TIMED_OUT"):
+                return "acks=all" in traits
+            return "acks=0" not in traits or self.action not in ("lose answer", "late answer")
+        if self.error in ("REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION"):
+            return "classic group" in traits and "no generation" not in traits
+        return True
 
 
 Scenario = tuple[Fault, ...]
+"""The faults of one round."""
+
+
+class Script(NamedTuple):
+    """The rounds of one trial, and the version of transactions that its cluster offers."""
+
+    rounds: tuple[Scenario, ...]
+    transaction_version: int = 2
 
 
 def kind_of(scenario: Scenario) -> str:
@@ -100,66 +145,98 @@ def in_the_order_of(requests: Sequence[Point], scenario: Scenario) -> Scenario:
     return tuple(map(ordered, scenario))
 
 
-def plan(requests: Sequence[Point], joins: str | None, *, is_thorough: bool = False) -> list[Scenario]:
-    """The scenarios for an application that makes some requests, the likeliest first.
-
-    `joins` is the request with which it joins a group, if it does. Faults are placed at the first two requests of each
-    kind and at the last one, or else at all of them.
-    """
-    last = Counter(point.api for point in requests)
-    points = [it for it in requests if is_thorough or it.number in (1, last[it.api]) or it == (it.api, 2)]
-    points = [it for it in points if is_thorough or it.api != "Fetch" or it.number <= 2]
-    firsts = [point for point in points if is_thorough or point.number == 1]
-    singles = [(fault,) for point in points for fault in faults_at(point, joins)]
-    singles.sort(key=lambda it: (it[0].at.number, list(PHRASES).index(it[0].action)))
-    overtaking = list(overtaken_writes(requests, points))
-    rivals = two_instances(requests, firsts) if joins else ()
-    return list(dict.fromkeys((*overtaking[:1], *singles, *overtaking, *rivals, *pairs(requests, firsts, joins))))
-
-
-def faults_at(point: Point, joins: str | None) -> Iterator[Fault]:
-    """The single faults that make sense at a request."""
-    actions: list[Action] = ["kill before", "lose answer", "move leader"]
-    actions += ["kill after"] if point.api != "Fetch" else []
-    actions += ["rebalance", "expel"] if joins else []
-    yield from (Fault(action, point) for action in actions)
-    for error in REFUSALS[point.api]:
-        if joins == "JoinGroup" or error not in ("REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION"):
-            yield Fault("refuse", point, error)
-    if point.api in WRITES:
-        yield Fault("fail after", point, "REQUEST_TIMED_OUT")
-        yield Fault("cut off leader", point)
-
-
 def after(requests: Sequence[Point], point: Point, apis: Sequence[str]) -> Point | None:
     """The first request of some kinds that follows another one."""
     return next((it for it in requests[requests.index(point) + 1 :] if it.api in apis), None)
 
 
-def overtaken_writes(requests: Sequence[Point], points: Sequence[Point]) -> Iterator[Scenario]:
-    """A write is slow, and the process dies as soon as it has committed. A correct one waits for the write."""
-    last = next((it for it in reversed(requests) if it.api in COMMITS), None)
-    for point in (point for point in points if point.api in WRITES):
-        if commit := after(requests, point, COMMITS) or last:
-            yield Fault("hold", point, until=commit), Fault("kill after", commit)
+@dataclass(frozen=True, slots=True)
+class Planner:
+    """Plans for an application whose round without faults has some requests."""
 
+    requests: Sequence[Point]
+    traits: Collection[Trait]
+    commit_seconds: float = 0.0
+    work_seconds: float = 0.0
+    """From a fetch to its first output."""
+    is_thorough: bool = False
 
-def pairs(requests: Sequence[Point], points: Sequence[Point], joins: str | None) -> Iterator[Scenario]:
-    """A fault that the process survives, then another one at the next request of that kind or at the next commit."""
-    for point in (point for point in points if point.api != "Fetch"):
-        firsts = [it for it in faults_at(point, joins) if it.action in ("lose answer", "refuse", "expel")]
-        again, commit = Point(point.api, point.number + 1), after(requests, point, COMMITS)
-        seconds = [Fault("kill before", again), Fault("lose answer", again)]
-        seconds += [Fault("kill after", commit)] if commit else []
-        yield from product(firsts, seconds)
+    def plan(self) -> list[Script]:
+        """Scripts of one round each, the likeliest first.
 
+        Faults are placed at the first two requests of each kind and at the last one, or else at all of them. A client
+        with transactions of version 2 also gets its first refusals, lost answers and kills with version 1.
+        """
+        last = Counter(point.api for point in self.requests)
+        points = [it for it in self.requests if self.is_thorough or it.number in self._numbers(it.api, last[it.api])]
+        firsts = [it for it in points if self.is_thorough or (it.number == 1 and it.api != "Produce elsewhere")]
+        singles = [(fault,) for point in points for fault in self._faults_at(point)]
+        singles.sort(key=lambda it: (it[0].at.number, list(PHRASES).index(it[0].action), it[0].at.api != "Produce"))
+        overtaking = list(self._overtaken_writes(firsts if self._commits_rarely else points))
+        found = (*singles[:1], *self._lasting(), *overtaking[:1], *singles, *overtaking, *self._combined(firsts))
+        possible = [it for it in dict.fromkeys(found) if all(fault.is_possible(self.traits) for fault in it)]
+        scripts = [Script((scenario,)) for scenario in possible]
+        if "transactions of version 2" in self.traits:
+            old = (it for it in possible if kind_of(it) in ("refuse", "lose answer", "kill after", "kill unnoticed"))
+            scripts += (Script((it,), 1) for it in old if it[0].at in firsts and it[0].at.api != "Fetch")
+        return scripts
 
-def two_instances(requests: Sequence[Point], points: Sequence[Point]) -> Iterator[Scenario]:
-    """A second instance joins. Or it takes over from one that is expelled, and whose request arrives late."""
-    totals = Counter(point.api for point in requests)
-    for point in points:
-        rival = Fault("add instance", point)
-        yield (rival,)
-        if point.api != "Fetch":
+    @property
+    def _commits_rarely(self) -> bool:
+        return self.commit_seconds > RARE_COMMIT_SECONDS and not self.is_thorough
+
+    def _numbers(self, api: str, last: int) -> tuple[int, ...]:
+        if api == "Produce elsewhere" or (api in COMMITS and self._commits_rarely):
+            return (1,)
+        return (1, 2) if api == "Fetch" else (1, last) if api in ("TxnOffsetCommit", "EndTxn") else (1, 2, last)
+
+    def _faults_at(self, point: Point) -> Iterator[Fault]:
+        actions: list[Action] = ["kill before", "lose answer", "move leader", "rebalance", "expel"]
+        actions += ["kill after"] if point.api != "Fetch" else []
+        actions += ["cut off leader"] if point.api in WRITES else []
+        if point.number == 1 or self.is_thorough:
+            actions += ["late answer", "kill unnoticed", *(["terminate before"] if point.api != "Fetch" else [])]  # type: ignore[list-item]
+        yield from (Fault(action, point) for action in actions)
+        yield from (Fault("refuse", point, error) for error in self._errors(point.api))
+        if point.api in WRITES:
+            yield Fault("fail after", point, "REQUEST_TIMED_OUT")
+        elif point.number <= 2 and point.api != "TxnOffsetCommit":  # the next message is in hand then
+            yield Fault("terminate after", point, seconds=round(self.work_seconds / 2, 3))
+        if point == ("Fetch", 1):
+            yield Fault("aborted input", point)
+
+    def _errors(self, api: str) -> tuple[str, ...]:
+        """One retriable error of a write is enough, and it comes last."""
+        unused = "NOT_LEADER_OR_FOLLOWER" if "acks=all" in self.traits else "NOT_ENOUGH_REPLICAS"
+        return tuple(error for error in REFUSALS[api] if api != "Produce" or error != unused)
+
+    def _lasting(self) -> Iterator[Scenario]:
+        if (write := next((it for api in WRITES for it in self.requests if it.api == api), None)) is None:
+            return
+        usual = max(OUTAGE_SECONDS, round(1.2 * self.commit_seconds + 2))
+        yield (Fault("refuse always", write, "INVALID_RECORD", seconds=usual),)
+        for seconds in (usual, max(usual, LONG_OUTAGE_SECONDS)) if self.is_thorough else (usual,):
+            yield (Fault("stall", write, seconds=seconds),)
+            yield (Fault("outage", write, self._errors("Produce")[-1], seconds=seconds),)
+
+    def _overtaken_writes(self, points: Sequence[Point]) -> Iterator[Scenario]:
+        """A write is slow, and the process dies as soon as it has committed. A correct one waits for the write."""
+        last = next((it for it in reversed(self.requests) if it.api in COMMITS), None)
+        for point in (point for point in points if point.api == "Produce"):
+            if commit := after(self.requests, point, COMMITS) or last:
+                yield Fault("hold", point, until=commit), Fault("kill after", commit)
+
+    def _combined(self, points: Sequence[Point]) -> Iterator[Scenario]:
+        """A second instance joins, or takes over from one whose request arrives late. Or one fault follows another."""
+        totals = Counter(point.api for point in self.requests)
+        often = [it for it in points if it.api in WRITES or (it.api in COMMITS and not self._commits_rarely)]
+        yield from ((Fault("add instance", point),) for point in points if point in often or point.api == "Fetch")
+        for point in often:
             hold = Fault("hold", point, until=Point(point.api, max(totals[point.api], point.number + 1)))
-            yield Fault("expel", point), rival, hold
+            yield Fault("expel", point), Fault("add instance", point), hold
+        for point in often:
+            firsts = [it for it in self._faults_at(point) if it.action in ("lose answer", "refuse", "expel")]
+            again, commit = Point(point.api, point.number + 1), after(self.requests, point, COMMITS)
+            seconds = [Fault("kill before", again), Fault("lose answer", again)]
+            seconds += [Fault("kill after", commit)] if commit and not self._commits_rarely else []
+            yield from product(firsts, seconds)

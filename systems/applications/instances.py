@@ -2,75 +2,124 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
+from math import inf
 from pathlib import Path
 from typing import Final
 
 from logproof.systems.applications.application import Application
 from logproof.systems.applications.process import Process
-from logproof.systems.wire.apis.call import Call
-from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.control import Control
-from logproof.systems.wire.listeners import Listeners, Serve
+from logproof.systems.wire.listeners import Listeners
 
-OUTPUT: Final = "logproof-output.txt"
 RESTART_SECONDS: Final = 0.1
 """The pause before the second restart of a process that ends by itself. It doubles up to a second."""
+GRACE_SECONDS: Final = 10.0
+"""From SIGTERM to SIGKILL, as with Docker."""
+UNNOTICED_SECONDS: Final = 3.0
+"""So long a process has been connected when the brokers notice that the one before it has died."""
+Place = tuple[str, int]
+"""A topic and the index of a partition."""
 
 
 class Instance:
     """A process that is started again whenever it ends, as under a supervisor."""
 
     def __init__(
-        self,
-        number: int,
-        application: Application,
-        control: Control,
-        directory: Path,
-        intercept: Callable[[Instance, Call, Serve], Awaitable[Fields | None]],
+        self, number: int, application: Application, control: Control, directory: Path, note: Callable[[str], None]
     ) -> None:
         self.number, self.application, self.control, self.directory = number, application, control, directory
-        self.listeners = Listeners(control.new_site(), lambda call, serve: intercept(self, call, serve))
+        self.name, self.note = "the second instance" if number else "the application", note
+        self.listeners = Listeners(control.new_site())
         self.listeners.site.fetch_bytes_max = 1
         self.process: Process | None = None
-        self.exits, self.start_at = 0, 0.0
-        self.positions: dict[int, int] = {}
+        self.is_wanted = number == 0
+        self.starts = self.exits = 0
+        """`exits` counts those in a row that nobody has asked for."""
+        self.started_at = self.polled_at = self._start_at = 0.0
+        """`polled_at` is when its consumer has last fetched or sent a heartbeat."""
+        self.connected_at = self._kill_at = inf
+        self.is_ready = False
+        """Whether the start-up of its process is over."""
+        self.must_rejoin = False
+        self.positions: dict[Place, int] = {}
         """The offset from which its process has last fetched each partition of the input."""
+        self.resumed: dict[Place, int] = {}
+        """The offset from which it has done so first."""
+        self._dead_members, self._dead_producers = set[tuple[str, int]](), set[str]()
 
-    def tend(self, now: float) -> str | None:
-        """Start a process, or notice that it has ended. Returns which of these has happened."""
-        if self.process is None and now >= self.start_at:
-            places = {"{bootstrap}": self.listeners.bootstrap_servers, "{directory}": str(self.directory)}
-            command = [filled(argument, places) for argument in self.application.command]
-            environment = {name: filled(value, places) for name, value in self.application.environment.items()}
-            own = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], "LOGPROOF_DIRECTORY": places["{directory}"]}
-            own["LOGPROOF_INSTANCE"] = str(self.number)
-            self.process = Process(command, own | environment, self.directory / OUTPUT)
-            return "starts"
-        if self.process is not None and (code := self.process.exit_code) is not None:
+    @property
+    def output(self) -> Path:
+        """The file with what its latest process has printed."""
+        return self.directory / f"instance-{self.number}-process-{self.starts}.txt"
+
+    @property
+    def is_terminating(self) -> bool:
+        """Whether its process has got SIGTERM, and still runs."""
+        return self._kill_at < inf
+
+    def tend(self, now: float) -> None:
+        """Start a process, or notice that it has ended."""
+        if self.process is None:
+            if self.is_wanted and now >= self._start_at:
+                self._start(now)
+        elif (code := self.process.exit_code) is not None:
+            self.note(f"{self.name} exits with {code}")
+            if not self.is_terminating:
+                self._start_at = now + (self.exits and min(RESTART_SECONDS * 2 ** min(self.exits - 1, 4), 1.0))
+                self.exits += 1
+            self.kill(is_noticed=not self.is_terminating)
+        elif now > self._kill_at:
+            self.note(f"{self.name} has not ended in time: kill -9")
             self.kill()
-            self.start_at = now + (self.exits and min(RESTART_SECONDS * 2 ** min(self.exits - 1, 4), 1.0))
-            self.exits += 1
-            return f"exits with {code}"
-        return None
+        elif now > self.connected_at + UNNOTICED_SECONDS:
+            self._notice_deaths()
 
-    def kill(self) -> None:
-        """Kill its process. Its sessions and transactions end at once, which would take timeouts otherwise."""
+    def _start(self, now: float) -> None:
+        places = {"{bootstrap}": self.listeners.bootstrap_servers, "{directory}": str(self.directory / "files")}
+        command = [filled(argument, places) for argument in self.application.command]
+        environment = {name: filled(value, places) for name, value in self.application.environment.items()}
+        own = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], "LOGPROOF_DIRECTORY": places["{directory}"]}
+        own["LOGPROOF_INSTANCE"] = str(self.number)
+        self.starts, self.started_at = self.starts + 1, now
+        self.process = Process(command, own | environment, self.output)
+        self.note(f"{self.name} starts")
+
+    def terminate(self, now: float, slowness: float) -> None:
+        """Send SIGTERM. A process that does not leave its group, such as a static member, is still in it afterwards."""
+        if self.process is not None and not self.is_terminating:
+            self.process.terminate()
+            self._kill_at = now + GRACE_SECONDS * slowness
+
+    def kill(self, *, is_noticed: bool = True) -> None:
+        """Kill its process. If that is noticed, its sessions and transactions end at once, without time-outs."""
         if self.process is not None:
             self.process.kill()
-        self.process = None
+        self.process, self.is_ready, self.must_rejoin = None, False, False
+        self.connected_at = self._kill_at = inf
         self.listeners.drop_connections()
-        self.expel()
         site = self.listeners.site
-        for transactional_id in sorted(site.transactional_ids):
-            self.control.abort(transactional_id)
-        site.members.clear()
-        site.transactional_ids.clear()
+        self._dead_members |= site.members
+        self._dead_producers |= site.transactional_ids
+        for gone in (site.members, site.transactional_ids, self.positions, self.resumed):
+            gone.clear()
+        if is_noticed:
+            self._notice_deaths()
+
+    def _notice_deaths(self) -> None:
+        site = self.listeners.site
+        for group_id, member in sorted(self._dead_members - site.members):
+            self.control.expel(group_id, member)
+        for transactional_id in sorted(self._dead_producers - site.transactional_ids):
+            self.control.cluster.abort(transactional_id)
+        self._dead_members.clear()
+        self._dead_producers.clear()
 
     def expel(self) -> None:
         """Remove its consumers from their groups."""
         for group_id, member in sorted(self.listeners.site.members):
             self.control.expel(group_id, member)
+            self.must_rejoin = True
         self.positions.clear()
 
 

@@ -1,15 +1,11 @@
-"""A process of an application, which can't outlive logproof.
-
-It has a process group of its own. A shell in that group waits for the end of a pipe from logproof, and then kills the
-group. So nothing is left behind, however logproof ends.
-"""
+"""A process of an application, under a `supervisor`, and the command that prints its effects."""
 
 from __future__ import annotations
 
 import os
 import shutil
-import signal
 import subprocess
+import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -17,8 +13,13 @@ from typing import Final
 
 from logproof.checkers.verdict import UserError
 
-WATCHED: Final = 'exec 3<&0; (read -r _ <&3; kill -9 0) >/dev/null 2>&1 & exec "$@" </dev/null 3<&-'
+SUPERVISOR: Final = Path(__file__).with_name("supervisor.py")
 TAIL_BYTES, TAIL_LINES = 4096, 12
+EFFECTS_SECONDS: Final = 60.0
+
+
+class EffectsUnreadable(Exception):
+    """The command that prints the effects has failed. It may do so until the application has made its table."""
 
 
 def require_program(command: Sequence[str]) -> None:
@@ -33,32 +34,58 @@ class Process:
     """It runs from its creation on, and appends what it prints to a file."""
 
     def __init__(self, command: Sequence[str], environment: Mapping[str, str], output: Path) -> None:
-        with output.open("ab") as file:
-            self._process = subprocess.Popen(  # noqa: S603 - the user's own command
-                ["/bin/sh", "-c", WATCHED, "logproof", *command],
-                stdin=subprocess.PIPE,
-                stdout=file,
-                stderr=file,
-                env={**os.environ, "PYTHONUNBUFFERED": "1", **environment},
-                start_new_session=True,
-            )
+        output.touch()
+        self._supervisor = subprocess.Popen(  # noqa: S603 - the user's own command
+            [sys.executable, "-I", "-S", SUPERVISOR, output, *command],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            bufsize=0,
+            env={**os.environ, "PYTHONUNBUFFERED": "1", **environment},
+            start_new_session=True,
+        )
 
     @property
     def exit_code(self) -> int | None:
         """None while it runs."""
-        return self._process.poll()
+        return self._supervisor.poll()
+
+    def terminate(self) -> None:
+        """Send SIGTERM."""
+        assert self._supervisor.stdin is not None
+        with suppress(BrokenPipeError):
+            self._supervisor.stdin.write(b"T")
 
     def kill(self) -> None:
         """Kill it and all that it has started."""
-        assert self._process.stdin is not None
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(self._process.pid, signal.SIGKILL)
-        self._process.stdin.close()
-        self._process.wait()
+        assert self._supervisor.stdin is not None
+        self._supervisor.stdin.close()
+        self._supervisor.wait()
 
 
 def last_lines(output: Path) -> str:
-    """The end of what processes have printed."""
-    with output.open("rb") as file:
+    """The end of what a process has printed."""
+    with suppress(OSError), output.open("rb") as file:
         file.seek(max(output.stat().st_size - TAIL_BYTES, 0))
         return "\n".join(file.read().decode(errors="replace").splitlines()[-TAIL_LINES:])
+    return ""
+
+
+def printed_effects(command: str, directory: Path) -> list[bytes]:
+    """The lines that a command of the shell prints. Raises EffectsUnreadable."""
+    try:
+        done = subprocess.run(  # noqa: S602 - the user's own command
+            command.replace("{directory}", str(directory)),
+            shell=True,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            env={**os.environ, "LOGPROOF_DIRECTORY": str(directory)},
+            timeout=EFFECTS_SECONDS,
+            check=False,
+        )
+    except subprocess.TimeoutExpired as error:
+        raise EffectsUnreadable(f"it took more than {EFFECTS_SECONDS:.0f} s") from error
+    if done.returncode:
+        said = done.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+        raise EffectsUnreadable(f"it exits with {done.returncode}" + (f": {said[:200]}" if said else ""))
+    return [line for line in done.stdout.splitlines() if line.strip()]

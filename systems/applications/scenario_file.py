@@ -1,4 +1,7 @@
-"""A saved scenario: the task of an application, and the faults under which it fails. It never has a command."""
+"""A saved scenario: the task of an application, and the faults under which it fails. It never has a command.
+
+Version 1 has one input, records that are text, and one round. Its cluster had transactions of version 1.
+"""
 
 from __future__ import annotations
 
@@ -10,8 +13,10 @@ import msgspec
 from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.files.decompress import read_chunks
 from logproof.checkers.verdict import UserError
-from logproof.systems.applications.application import MESSAGES_MAX, Message, Task, identity_of
-from logproof.systems.applications.faults import REFUSALS, Action, Fault, Point, Scenario
+from logproof.systems.applications.application import Message, Task, identity_of
+from logproof.systems.applications.baseline import ROUNDS_MAX
+from logproof.systems.applications.faults import LASTING, REFUSALS, WRITES, Action, Fault, Point, Script
+from logproof.systems.applications.records import MESSAGES_MAX
 from logproof.systems.wire.apis.table import error_code
 
 BYTES_MAX: Final = 64 << 20
@@ -31,51 +36,113 @@ class SavedFault(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True)
     at: SavedPoint
     error: str = ""
     until: SavedPoint | None = None
+    seconds: Annotated[float, msgspec.Meta(ge=0, le=86_400)] = 0.0
 
 
-class SavedRecord(msgspec.Struct, forbid_unknown_fields=True):
-    """A record of the input."""
+class Binary(msgspec.Struct, forbid_unknown_fields=True):
+    """Bytes that are no UTF-8."""
 
-    key: str
-    value: str
+    base64: bytes
+
+
+Data = str | Binary | None
+
+
+class SavedRecord(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
+    """A record of the input. Without a topic, it is one of the first input."""
+
+    key: Data
+    value: Data
+    headers: tuple[tuple[Data, Data], ...] = ()
+    topic: str = ""
 
 
 class Saved(msgspec.Struct, forbid_unknown_fields=True):
-    """The file."""
+    """The file. `earlier` has the faults of the rounds before the one that fails."""
 
     format: Literal["logproof-scenario"]
-    version: Literal[1]
-    input: str
+    version: Literal[1, 2]
+    input: str | tuple[str, ...]
     outputs: tuple[str, ...]
     promises: tuple[str, ...]
     id: str | None
     faults: tuple[SavedFault, ...]
     records: Annotated[tuple[SavedRecord, ...], msgspec.Meta(min_length=1, max_length=MESSAGES_MAX)]
+    earlier: Annotated[tuple[tuple[SavedFault, ...], ...], msgspec.Meta(max_length=ROUNDS_MAX)] = ()
+    numbered: bool = False
+    expect: str = "input"
+    topics: dict[str, Annotated[int, msgspec.Meta(ge=1)]] = {}
+    transaction_version: Literal[1, 2] = 1
 
 
-def save_scenario(path: Path, task: Task, scenario: Scenario) -> None:
+def saved_data(data: bytes | None) -> Data:
+    """Bytes as text, if they are."""
+    try:
+        return None if data is None else data.decode()
+    except UnicodeDecodeError:
+        return Binary(data or b"")
+
+
+def bytes_of(data: Data) -> bytes | None:
+    """The bytes that were saved."""
+    return data.encode() if isinstance(data, str) else data.base64 if data else None
+
+
+def save_scenario(path: Path, task: Task, script: Script) -> None:
     """Write a file. Raises UserError."""
-    faults = tuple(
-        SavedFault(action, SavedPoint(*at), error, None if until is None else SavedPoint(*until))
-        for action, at, error, until in scenario
+    *earlier, faults = (
+        tuple(
+            SavedFault(it.action, SavedPoint(*it.at), it.error, it.until and SavedPoint(*it.until), it.seconds)
+            for it in scenario
+        )
+        for scenario in script.rounds
     )
-    records = tuple(SavedRecord(message.key, message.value) for message in task.messages)
-    saved = Saved("logproof-scenario", 1, task.input, task.outputs, task.promises, task.id_field, faults, records)
+    records = tuple(
+        SavedRecord(
+            saved_data(it.key),
+            saved_data(it.value),
+            tuple((saved_data(name.encode(errors="surrogateescape")), saved_data(value)) for name, value in it.headers),
+            "" if it.topic == task.inputs[0] else it.topic,
+        )
+        for it in task.messages
+    )
+    saved = Saved(
+        *("logproof-scenario", 2, task.inputs, task.outputs, task.promises, task.id_field, faults, records),
+        *(
+            tuple(earlier),
+            task.is_numbered,
+            task.expect,
+            dict(task.topics),
+            2 if script.transaction_version == 2 else 1,
+        ),
+    )
     write_atomically(path, msgspec.json.format(msgspec.json.encode(saved)) + b"\n")
 
 
-def load_scenario(path: Path) -> tuple[Task, Scenario]:
+def load_scenario(path: Path) -> tuple[Task, Script]:
     """Read a file. Raises UserError."""
     data = b"".join(read_chunks(path, bytes_max=BYTES_MAX))
     try:
         saved = msgspec.json.decode(data, type=Saved)
-        messages = tuple(Message(it.key, it.value, identity_of(it.value, saved.id)) for it in saved.records)
-        if len({message.identity for message in messages}) < len(messages):
+        inputs = (saved.input,) if isinstance(saved.input, str) else saved.input
+        messages = tuple(message_of(record, inputs) for record in saved.records)
+        if saved.expect == "input" and len({identity_of(it.value, saved.id) for it in messages}) < len(messages):
             raise UserError("each record must be unique")
-        task = Task(saved.input, saved.outputs, saved.promises, messages, saved.id)
-        return task, tuple(map(fault_of, saved.faults))
+        task = Task(
+            inputs, saved.outputs, saved.promises, messages, saved.id, saved.expect, saved.topics, saved.numbered
+        )
+        rounds = tuple(tuple(map(fault_of, faults)) for faults in (*saved.earlier, saved.faults))
+        return task, Script(rounds, saved.transaction_version)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError, UserError) as error:
         raise UserError(f"{path}: no scenario as `logproof app --save` writes it: {error}") from error
+
+
+def message_of(saved: SavedRecord, inputs: tuple[str, ...]) -> Message:
+    """A record of a file. Raises UserError."""
+    if (topic := saved.topic or next(iter(inputs), "")) not in inputs:
+        raise UserError(f"the topic {topic!r} of a record must be an input")
+    headers = (((bytes_of(name) or b"").decode(errors="surrogateescape"), bytes_of(it)) for name, it in saved.headers)
+    return Message(topic, bytes_of(saved.key), bytes_of(saved.value), tuple(headers))
 
 
 def fault_of(saved: SavedFault) -> Fault:
@@ -85,8 +152,10 @@ def fault_of(saved: SavedFault) -> Fault:
     for point in (at, until or at):
         if point.api not in REFUSALS:
             raise UserError(f"the request {point.api!r} must be one of {', '.join(REFUSALS)}")
-    if saved.action in ("refuse", "fail after"):
+    if saved.action in ("refuse", "fail after", "refuse always", "outage"):
         error_code(saved.error)
+    if saved.action in LASTING and (at.api not in WRITES or not saved.seconds):
+        raise UserError(f"the fault at {at}: {saved.action} needs `seconds`, and begins at a Produce")
     if saved.action != "kill before" and (saved.action == "hold") != (until is not None):
         raise UserError(f"the fault at {at}: a hold needs `until`, a kill before may have it, and no other fault")
-    return Fault(saved.action, at, saved.error, until)
+    return Fault(saved.action, at, saved.error, until, saved.seconds)

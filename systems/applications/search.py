@@ -1,7 +1,8 @@
-"""Runs an application without faults, and then through every scenario, several at a time.
+"""Runs an application without faults, and then through every scenario, in several trials at a time.
 
-A violation is run again, and made as small as it repeats. One that does not repeat every time is still a violation, but
-the search looks for a better one. That an application is stuck counts only if it repeats: the machine may be slow.
+Most faults don't end the process, so a trial has many rounds. The scenario of a round that fails is run again alone,
+and made as small as it repeats. A violation that does not repeat every time is still one, but the search looks for a
+better one. That an application is stuck counts only if it repeats: the machine may be slow.
 """
 
 from __future__ import annotations
@@ -9,31 +10,61 @@ from __future__ import annotations
 import asyncio
 import os
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import Final
+from pathlib import Path
+from typing import Final, TypeVar
 
 from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError, VerdictName
 from logproof.systems.applications.application import Application, Task
-from logproof.systems.applications.faults import Scenario, in_the_order_of, kind_of, plan, simpler
+from logproof.systems.applications.baseline import (
+    Baseline,
+    agreed,
+    doubt_before_input,
+    first_habits,
+    run_baseline,
+    skips_old_records,
+)
+from logproof.systems.applications.causes import cause_of
+from logproof.systems.applications.faults import Planner, Script, in_the_order_of, kind_of, simpler
+from logproof.systems.applications.ledger import Violation
 from logproof.systems.applications.process import require_program
-from logproof.systems.applications.trial import Outcome, Pace, run_trial
+from logproof.systems.applications.trial import Outcome, Trial, open_trial
 
+T = TypeVar("T")
 REPEATS: Final = 4
-JOBS_PER_CORE, JOBS_MAX = 4, 64
+EXAMINED_MAX: Final = 3
+"""So many violations are repeated in search of one that repeats every time."""
+JOBS_PER_CORE, JOBS_MAX = 6, 64
+LIGHT_SECONDS: Final = 1.0
+"""An application whose run without faults takes less of the CPU gets twice as many jobs, since it mostly waits."""
 
 
 @dataclass(frozen=True, slots=True)
 class SearchOptions:
     """How much is tried, and how."""
 
-    jobs: int = field(default_factory=lambda: min(JOBS_PER_CORE * (os.cpu_count() or 1), JOBS_MAX // 2))
+    jobs: int | None = None
     is_thorough: bool = False
-    scenarios: Sequence[Scenario] | None = None
-    """Those to run in place of the planned ones."""
-    progress: Callable[[str], None] = lambda _: None
+    script: Script | None = None
+    """What to run in place of the planned scenarios."""
+    budget: float | None = None
+    keeps_going: bool = False
+    keep: Path | None = None
+    progress: Callable[[Search, str], None] = lambda _search, _text: None
+    """It is also called as soon as there is a violation, or a better one."""
+
+
+@dataclass(slots=True)
+class Finding:
+    """A violation, and in how many of some further runs it came again."""
+
+    outcome: Outcome
+    repeats: int = 0
+    runs: int = 0
 
 
 @dataclass
@@ -42,16 +73,32 @@ class Search:
 
     task: Task
     planned: int = 0
+    left: list[Script] = field(default_factory=list)
+    """The scenarios that have not ended."""
     ran: Counter[str] = field(default_factory=Counter)
     """The scenarios of each kind in which all faults have happened."""
     not_reached: Counter[str] = field(default_factory=Counter)
     """The scenarios of each kind that ended before the request of a fault came."""
-    violation: Outcome | None = None
-    repeats: int = 0
-    """In how many of `REPEATS` further runs the violation came again."""
+    faults: Counter[str] = field(default_factory=Counter)
+    """How many faults each kind of request has got."""
+    findings: list[Finding] = field(default_factory=list)
+    """One for each cause, the best first."""
     doubt: str = ""
     """Why there is no verdict, unless there is a violation."""
-    baseline: Outcome | None = None
+    skipped: list[NotExamined] = field(default_factory=list)
+    ended_by: str = "the search ended before"
+    notes: dict[str, None] = field(default_factory=dict)
+    baseline: Baseline | None = None
+
+    @property
+    def failure(self) -> Outcome | None:
+        """The trial of the best finding."""
+        return self.findings[0].outcome if self.findings else None
+
+    @property
+    def violation(self) -> Violation | None:
+        """That of the best finding."""
+        return self.failure.violation if self.failure else None
 
     @property
     def unreached(self) -> int:
@@ -60,124 +107,261 @@ class Search:
 
     @property
     def scope(self) -> Scope:
-        """The scenarios that have run, and those that have not."""
+        """The scenarios that have run, the requests that have got their faults, and what was not tried."""
         rule = "the requests differ from run to run, and other scenarios of this kind have run"
         skipped = [NotExamined("the application's promises", self.doubt)] if self.doubt else []
         skipped += (
             NotExamined(f"{kind} ({count})", "a fault's request never came", rule * (kind in self.ran))
             for kind, count in sorted(self.not_reached.items())
         )
-        if left := self.planned - self.ran.total() - self.unreached:
-            skipped.append(NotExamined(quantity(left, "scenario"), "the search ended before"))
-        examined = (Examined(count, "scenario", f"of {kind}") for kind, count in sorted(self.ran.items()))
-        return Scope(tuple(examined), tuple(skipped))
+        left = Counter(kind_of(script.rounds[-1]) for script in list(self.left))
+        skipped += (NotExamined(f"{kind} ({count})", self.ended_by) for kind, count in left.items())
+        if self.planned > 1 and not left and self.baseline is not None:
+            apis = sorted({point.api for point in self.baseline.requests} - self.faults.keys())
+            skipped += (NotExamined(api, "no such request got a fault") for api in apis)
+        examined = [Examined(count, "scenario", f"of {kind}") for kind, count in sorted(self.ran.items())]
+        examined += (Examined(count, "fault", f"at {api}") for api, count in sorted(self.faults.items()))
+        return Scope(tuple(examined), (*skipped, *self.skipped))
 
     @property
     def verdict(self) -> VerdictName:
         """It holds only if faults of each planned kind have happened, and nothing is in doubt."""
-        return Conclusion(self.scope, is_violated=self.violation is not None).verdict
+        return Conclusion(self.scope, is_violated=bool(self.findings)).verdict
 
 
 def search_application(application: Application, task: Task, options: SearchOptions) -> Search:
     """Search for a fault that makes an application break a promise. Raises UserError."""
     require_program(application.command)
     if not task.outputs and application.effects is None:
-        raise UserError("name the topic that the application writes to, as in --output out")
-    if not 1 <= options.jobs <= JOBS_MAX:
-        raise UserError(f"jobs {options.jobs}: must be 1 to {JOBS_MAX}")
-    if not 0 < application.patience < float("inf"):
-        raise UserError(f"patience {application.patience}: must be a number of seconds above 0")
-    return asyncio.run(Searcher(application, task, options).run())
+        raise UserError("name the topic that the application writes to, as in --output out, or use --effects")
+    usual = 1 if application.port else min(JOBS_PER_CORE * (os.cpu_count() or 1), JOBS_MAX // 2)
+    if not 1 <= (jobs := usual if options.jobs is None else options.jobs) <= JOBS_MAX:
+        raise UserError(f"jobs {jobs}: must be 1 to {JOBS_MAX}")
+    if application.port and jobs > 1:
+        raise UserError(f"jobs {jobs}: must be 1 with a fixed port, which only one cluster can have")
+    for name, seconds in (("patience", application.patience), ("budget", options.budget)):
+        if seconds is not None and not 0 < seconds < float("inf"):
+            raise UserError(f"{name} {seconds}: must be a number of seconds above 0")
+    try:
+        if options.keep is not None:
+            options.keep.mkdir(exist_ok=True)
+    except OSError as error:
+        raise UserError(f"{options.keep}: can't be made as a directory: {error.strerror}") from error
+    return asyncio.run(Searcher(application, task, options, jobs).run())
 
 
-def doubt_about(task: Task, baseline: Outcome) -> str:
-    """Why a run without faults shows that no search can tell anything."""
-    if not baseline.has_connected:
-        return (
-            "the application never connected; it must read KAFKA_BOOTSTRAP_SERVERS, or get {bootstrap} as an argument"
-        )
-    if not any(point.api == "Fetch" for _, point in baseline.requests):
-        return f"the application fetched no record of {task.input}; a new group must read from the earliest offset"
-    if not baseline.outputs:
-        return f"the application wrote nothing to {', '.join(task.outputs) or 'its effects'}"
-    if not any(baseline.outputs[message.identity] for message in task.messages):
-        first, right = next(iter(baseline.outputs))[:60], "name a field that both have with --id"
-        return f"no output is like an input: the first is {first}; {right}"
-    return ""
+async def all_of(jobs: Iterable[Awaitable[T]], until: Callable[[], bool] = lambda: False) -> list[T]:
+    """The results of some jobs. When one fails, or ends with a condition true, the others are ended."""
+    tasks = [asyncio.ensure_future(job) for job in jobs]
+    try:
+        for done in asyncio.as_completed(tasks):
+            await done
+            if until():
+                return []
+        return [task.result() for task in tasks]
+    finally:
+        for task in reversed(tasks):
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
 
 
 class Searcher:
     """One search."""
 
-    def __init__(self, application: Application, task: Task, options: SearchOptions) -> None:
-        self.application, self.options, self.search, self.pace = application, options, Search(task), Pace()
-        self.slots = asyncio.Semaphore(options.jobs)
+    def __init__(self, application: Application, task: Task, options: SearchOptions, jobs: int) -> None:
+        self.application, self.options, self.jobs, self.search = application, options, jobs, Search(task)
+        self.habits, self.slots = first_habits(application.patience), asyncio.Semaphore(jobs)
+        self.waiting: list[Script] = []
+        self.suspects: list[Outcome] = []
 
-    async def trial(self, scenario: Scenario) -> Outcome:
-        """Run a scenario when there is room for it."""
-        async with self.slots:
-            return await run_trial(self.application, self.search.task, scenario, self.pace)
+    def tell(self, text: str) -> None:
+        """Show the progress."""
+        self.options.progress(self.search, text)
+
+    @asynccontextmanager
+    async def trial(self, transaction_version: int = 2) -> AsyncIterator[Trial]:
+        """A trial, when there is room for it."""
+        arguments, keep = (self.application, self.search.task, self.habits), self.options.keep
+        async with self.slots, open_trial(*arguments, transaction_version=transaction_version, keep=keep) as trial:
+            yield trial
+            self.search.notes |= trial.notes
 
     async def run(self) -> Search:
-        """Search."""
-        search, options = self.search, self.options
-        options.progress("a run without faults")
-        baseline = search.baseline = await self.trial(())
-        search.doubt, self.pace = doubt_about(search.task, baseline), baseline.pace
-        if baseline.breach is not None and not search.doubt:
-            await self.examine(baseline)
-        if search.doubt or search.violation:
-            return search
-        requests = [point for _, point in baseline.requests]
-        planned = options.scenarios or plan(requests, baseline.joins, is_thorough=options.is_thorough)
-        left, search.planned = list(planned), len(planned)
-        while left and (suspect := await self.find_suspect(left)):
-            await self.examine(suspect)
-            if search.repeats == REPEATS:
-                break
-        if not search.ran and not search.doubt:
-            search.doubt = "the requests that the faults wait for never came"
+        """Search. What was found stays, whatever ends the search."""
+        search = self.search
+        try:
+            async with asyncio.timeout(self.options.budget):
+                await self.learn()
+                await self.try_all()
+        except TimeoutError:
+            search.ended_by = f"the budget of {self.options.budget:g} s was used up"
+            search.doubt = search.doubt or f"{search.ended_by} in the run without faults" * (not search.planned)
+        except (OSError, UserError) as error:
+            if isinstance(error, UserError) and not search.findings:
+                raise
+            search.doubt = f"the search could not go on: {error}"
         return search
 
-    async def find_suspect(self, left: list[Scenario]) -> Outcome | None:
-        """Run scenarios until one breaks a promise. Those that have ended are removed."""
-        search, trials = self.search, [asyncio.ensure_future(self.trial(scenario)) for scenario in left]
-        try:
-            for done in asyncio.as_completed(trials):
-                outcome = await done
-                left.remove(outcome.scenario)
-                if len(outcome.happened) == len(outcome.scenario):
-                    search.ran[kind_of(outcome.scenario)] += 1
-                else:
-                    search.not_reached[kind_of(outcome.scenario)] += 1
-                self.options.progress(f"{search.planned - len(left)} of {search.planned} scenarios")
-                if outcome.breach is not None:
-                    return outcome
-            return None
-        finally:
-            for trial in reversed(trials):
-                trial.cancel()
-            await asyncio.gather(*trials, return_exceptions=True)
+    async def learn(self) -> None:
+        """Run without faults, and plan."""
+        search, script = self.search, self.options.script
+        self.tell("a run without faults")
 
-    async def repeats_of(self, scenario: Scenario, kind: str) -> list[Outcome]:
-        """Those of several runs of a scenario that end with a kind of breach."""
-        outcomes = await asyncio.gather(*(self.trial(scenario) for _ in range(REPEATS)))
-        return [outcome for outcome in outcomes if outcome.breach is not None and outcome.breach.kind == kind]
+        async def baseline() -> Baseline:
+            async with self.trial(script.transaction_version if script else 2) as trial:
+                return await run_baseline(trial, len(script.rounds) + 1 if script else None)
+
+        async def probe() -> None:
+            async with self.trial() as trial:
+                if await skips_old_records(trial):
+                    search.notes["it begins at the latest offset, so a new group would skip what is there"] = None
+
+        probing = [] if script else [probe()]
+        before = os.times()
+        results = await all_of([*(baseline() for _ in range(1 + (search.task.expect != "input"))), *probing])
+        is_light = sum(os.times()[2:4]) - sum(before[2:4]) < LIGHT_SECONDS * len(results)
+        if is_light and self.options.jobs is None and not self.application.port:
+            self.jobs *= 2
+            self.slots = asyncio.Semaphore(self.jobs)
+        found = [it for it in results if it is not None]
+        first = search.baseline = agreed(found[0], found[-1])
+        search.doubt, self.habits = first.doubt, first.habits
+        search.notes |= {f"without a fault, the brokers refused {it}": None for it in first.refusals}
+        if first.outcome.violation is not None:
+            self.suspect(first.outcome)
+        elif not first.doubt:
+            search.left = [script] if script else self.plan(first)
+            search.planned = len(search.left)
+
+    def plan(self, baseline: Baseline) -> list[Script]:
+        """The scenarios for what the application does."""
+        traits, skipped = baseline.outcome.traits, self.search.skipped
+        planned = Planner(
+            baseline.requests, traits, self.habits.commit, baseline.work_seconds, self.options.is_thorough
+        )
+        if not baseline.has_committed:
+            reason = "no commit was seen without faults; if it comes later than after a minute, raise --patience"
+            skipped.append(NotExamined("faults at a commit", reason))
+        if not self.application.port:
+            return planned.plan()
+        skipped.append(NotExamined("two instances", "they need two addresses", "--port asks for one instance"))
+        return [script for script in planned.plan() if kind_of(script.rounds[0]) != "two instances"]
+
+    async def try_all(self) -> None:
+        """Run the scenarios that are left, and examine what fails."""
+        search, examined = self.search, 0
+        while True:
+            while self.suspects:
+                await self.examine(self.suspects.pop(0))
+                examined += 1
+            is_enough = examined >= EXAMINED_MAX or any(it.repeats == it.runs for it in search.findings)
+            if search.findings and is_enough and not self.options.keeps_going:
+                return
+            if not search.left or search.doubt:
+                break
+            self.waiting = list(search.left)
+            workers = (self.work() for _ in range(min(self.jobs, len(self.waiting))))
+            await all_of(workers, lambda: bool(search.doubt or (self.suspects and not self.options.keeps_going)))
+        if search.planned and not search.ran and not search.doubt:
+            search.doubt = "the requests that the faults wait for never came"
+
+    async def work(self) -> None:
+        """Run trials until no scenario waits, or one has failed."""
+        while self.waiting and not self.search.doubt and (self.options.keeps_going or not self.suspects):
+            script = self.waiting.pop(0)
+            async with self.trial(script.transaction_version) as trial:
+                await self.play_rounds(trial, script)
+
+    async def play_rounds(self, trial: Trial, script: Script | None) -> None:
+        """Play scenarios in one trial. A last round without faults shows that the application still works."""
+        search, violation = self.search, None
+        await trial.start()
+        search.doubt = search.doubt or doubt_before_input(trial)
+        while script is not None and not search.doubt:
+            for scenario in script.rounds:
+                violation = violation or await trial.play(scenario)
+            if (
+                violation is not None
+                and not trial.injector.happened
+                and any(trial.rounds[:-1])
+                and not self.options.script
+            ):
+                self.waiting.insert(0, script)  # an earlier fault is to blame
+                break
+            self.count(script, trial)
+            has_room = len(trial.rounds) + 1 < self.habits.rounds and kind_of(trial.rounds[-1]) != "aborted input"
+            alike = (it for it in self.waiting if it.transaction_version == trial.transaction_version)
+            if script := next(alike, None) if has_room and violation is None else None:
+                self.waiting.remove(script)
+        if violation is None and len(trial.rounds) < self.habits.rounds and not search.doubt:
+            violation = await trial.play(())
+        if violation is not None:
+            self.suspect(trial.outcome(violation))
+
+    def count(self, script: Script, trial: Trial) -> None:
+        """Account for a scenario that has ended."""
+        search, scenario, happened = self.search, script.rounds[-1], trial.injector.happened
+        search.left.remove(script)
+        (search.ran if len(happened) == len(scenario) else search.not_reached)[kind_of(scenario)] += 1
+        search.faults.update(fault.at.api for fault in happened)
+        self.tell(f"{search.planned - len(search.left)} of {search.planned} scenarios")
+
+    def suspect(self, outcome: Outcome) -> None:
+        """Keep a violation at once, unless the application is only stuck, and have it examined."""
+        assert outcome.violation is not None
+        is_known = any(self.cause(it) == self.cause(outcome) for it in self.suspects)
+        self.suspects += [] if is_known else [outcome]
+        if outcome.violation.kind != "stuck":
+            self.keep(Finding(outcome))
+
+    def cause(self, outcome: Outcome) -> tuple[str, str]:
+        """What tells one finding from another."""
+        assert outcome.violation is not None
+        return outcome.violation.kind, cause_of(self.search.task, outcome).name
+
+    def keep(self, finding: Finding) -> None:
+        """Keep the best finding of each cause."""
+        ranked = sorted([*self.search.findings, finding], key=lambda it: (-it.repeats, -it.runs))
+        best = {self.cause(it.outcome): it for it in reversed(ranked)}
+        self.search.findings = [it for it in ranked if best[self.cause(it.outcome)] is it]
+        assert finding.outcome.violation is not None
+        self.tell(f"repeating and shortening a scenario in which messages are {finding.outcome.violation.kind}")
+
+    async def repeats_of(self, script: Script, kind: str) -> list[Outcome]:
+        """Those of several runs of a script that end with a kind of violation."""
+
+        async def run() -> Outcome:
+            async with self.trial(script.transaction_version) as trial:
+                await trial.start()
+                for scenario in (*script.rounds, ())[: max(self.habits.rounds, len(script.rounds))]:
+                    if violation := await trial.play(scenario):
+                        break
+                return trial.outcome(violation)
+
+        outcomes = await all_of(run() for _ in range(REPEATS))
+        return [it for it in outcomes if it.violation is not None and it.violation.kind == kind]
 
     async def examine(self, suspect: Outcome) -> None:
-        """Repeat a breach, leave out the faults that it does not need, and keep it if it is the best so far."""
-        assert suspect.breach is not None
-        search, kind = self.search, suspect.breach.kind
-        self.options.progress(f"repeating and shortening a scenario in which messages are {kind}")
-        scenario = tuple(fault for fault in suspect.scenario if fault in suspect.happened or fault.action == "hold")
-        scenario = in_the_order_of([point for _, point in suspect.requests], scenario)
-        again = await self.repeats_of(scenario, kind)
-        while self.options.scenarios is None and (smaller := list(simpler(scenario))):
-            tried = await asyncio.gather(*(self.repeats_of(one, kind) for one in smaller))
+        """Repeat a violation, and leave out the rounds and the faults that it does not need."""
+        assert suspect.violation is not None
+        kind, script = suspect.violation.kind, suspect.script
+        scenario = tuple(fault for fault in script.rounds[-1] if fault in suspect.happened or fault.action == "hold")
+        alone = self.options.script or script._replace(rounds=(in_the_order_of(suspect.requests, scenario),))
+        again = await self.repeats_of(alone, kind)
+        if not again and len(script.rounds) > len(alone.rounds):
+            again = await self.repeats_of(script, kind)
+        while again and not self.options.script and (smaller := list(simpler(again[0].script.rounds[-1]))):
+            tried = await all_of(self.repeats_of(alone._replace(rounds=(one,)), kind) for one in smaller)
             if len(best := max(tried, key=len)) < REPEATS:
                 break
-            scenario, again = best[0].scenario, best
-        if kind == "stuck" and not again:
-            search.doubt = f"it was stuck once, but not again, after: {'; '.join(map(str, scenario)) or 'no fault'}"
-        elif search.violation is None or len(again) > search.repeats:
-            search.violation, search.repeats = again[0] if again else suspect, len(again)
+            again = best
+        if again or kind != "stuck":
+            self.search.findings = [it for it in self.search.findings if it.outcome is not suspect]
+            self.keep(Finding(again[0] if again else suspect, len(again), REPEATS))
+        elif self.search.planned:
+            faults = "; ".join(map(str, scenario)) or "no fault"
+            self.search.notes[f"it was slow once, but not in {quantity(REPEATS, 'further run')}, after: {faults}"] = (
+                None
+            )
+        else:
+            self.search.doubt = "it was stuck once without a fault, but not again; raise --patience"

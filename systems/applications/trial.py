@@ -1,74 +1,98 @@
-"""Runs an application once, on a new cluster, through the faults of a scenario, until its outcome is certain.
+"""Runs an application on a new cluster, round after round. Each round goes on until its outcome is certain.
 
-A message counts as lost only if the application is idle without it, and does not fetch it again after a restart. So
-a slow application may be called stuck, but is never accused of a loss.
+A message counts as lost only if the application is past it, and is idle without it also after a restart. So a slow
+application may be called stuck, but is never accused of a loss.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import dataclass
-from itertools import pairwise
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
+from contextlib import ExitStack, asynccontextmanager, suppress
+from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Final, NamedTuple
+from tempfile import TemporaryDirectory, mkdtemp
+from typing import Final
 
-from logproof.systems.applications.application import PARTITIONS, Application, Breach, Message, Task, identity_of
-from logproof.systems.applications.faults import COMMITS, WRITES, Point, Scenario
-from logproof.systems.applications.instances import OUTPUT, Instance
-from logproof.systems.applications.process import last_lines
-from logproof.systems.applications.saboteur import Saboteur
+from logproof.systems.applications.application import Application, Task
+from logproof.systems.applications.faults import COMMITS, LASTING, Point, Scenario, Script, Trait
+from logproof.systems.applications.injector import FaultInjector, slowness
+from logproof.systems.applications.instances import Instance
+from logproof.systems.applications.ledger import Due, Ledger, Output, Violation, due_like_input
+from logproof.systems.applications.process import EffectsUnreadable, last_lines
+from logproof.systems.applications.topics import Topics
+from logproof.systems.applications.traffic import Event, Traffic
 from logproof.systems.wire.control import Control
 
-TICK_SECONDS: Final = 0.05
-BATCH_RECORDS: Final = 2
-"""A fetch gets so many records of a partition, so that there are moments between them."""
-COMMIT_SECONDS: Final = 6.0
-"""So long the run without faults waits for a commit. Clients commit by themselves every 5 s."""
+TICK_SECONDS, LAG_SECONDS = 0.05, 0.5
+QUIET_SECONDS, IDLE_SECONDS = 0.3, 1.0
+"""So long an application that has committed all must be quiet before the next round, and before it counts as idle."""
+STOPPED_SECONDS: Final = 5.0
+"""A consumer has stopped if it has neither fetched nor sent a heartbeat for so long."""
+STARTS_EXCUSED: Final = 3
+"""So many start-ups in a row don't count against the patience."""
+EFFECTS_SHARE: Final = 0.1
+"""Reading the effects takes at most this share of the time."""
 
 
-class Pace(NamedTuple):
-    """After how many seconds without a request an application counts as idle, and how long a request is held."""
+@dataclass(frozen=True, slots=True)
+class Habits:
+    """What the run without faults has taught. Times are in seconds."""
 
-    idle: float = 2.0
-    hold: float = 0.0
+    idle: float
+    """After so long without a request, the application has done all that it will do."""
+    commit: float = 0.0
+    """From a message to its commit."""
+    startup: float = 0.0
+    rounds: int = 1
+    """So many rounds a trial can have."""
+    due: Sequence[Sequence[Due]] = ()
+    """The outputs of each round, unless they are like the input."""
+    written: Collection[str] | None = None
+    """The topics that it writes. Any other one holds dead letters."""
+    awaits_commits: bool = False
+    """Whether a round must be committed before the next, whose outputs can't be told from its own."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of a trial."""
+    """What came of a trial. The script ends with the last round in which a fault happened."""
 
-    scenario: Scenario
+    script: Script
     happened: Scenario
-    """The faults whose requests came."""
-    breach: Breach | None
-    outputs: Counter[str]
-    requests: Sequence[tuple[float, Point]]
-    events: Sequence[tuple[float, str]]
-    joins: str | None
-    has_connected: bool
+    violation: Violation | None
+    messages: int
+    """So many outputs were due in the last round."""
+    requests: Sequence[Point]
+    events: Sequence[Event]
     printed: str
-    """The last lines of the application."""
-
-    @property
-    def pace(self) -> Pace:
-        """That of an application that has run without faults."""
-        times = [time for time, point in self.requests if point.api not in COMMITS]
-        gaps = [later - earlier for earlier, later in pairwise(times)]
-        first_write = next((time for time, point in self.requests if point.api in WRITES), 0.0)
-        commit = next((time for time, point in self.requests if point.api in COMMITS and time > first_write), 0.0)
-        return Pace(1.0 + 2 * max(gaps, default=0.0), 0.7 + 1.2 * max(commit - first_write, 0.0))
+    """The last lines of the process that got the fault."""
+    traits: Collection[Trait] = ()
+    refused: Mapping[str, int] = field(default_factory=dict)
+    is_committed: bool = False
+    """Whether the group has committed past a missing message."""
+    directory: Path | None = None
+    """Where its logs and topics are kept."""
 
 
-async def run_trial(application: Application, task: Task, scenario: Scenario, pace: Pace) -> Outcome:
-    """Run an application through a scenario. No process and no file is left."""
-    with TemporaryDirectory(prefix="logproof-app-", ignore_cleanup_errors=True) as directory:
-        trial = Trial(application, task, scenario, pace, Path(directory))
+@asynccontextmanager
+async def open_trial(
+    application: Application, task: Task, habits: Habits, *, transaction_version: int = 2, keep: Path | None = None
+) -> AsyncIterator[Trial]:
+    """A trial whose application has not started yet. It leaves no process, and no file but in `keep`."""
+    with ExitStack() as stack:
+        if keep is None:
+            directory = stack.enter_context(TemporaryDirectory(prefix="logproof-app-", ignore_cleanup_errors=True))
+        else:
+            directory = mkdtemp(prefix=f"trial-{sum(1 for _ in keep.iterdir()) + 1:03}-", dir=keep)
+        topics = Topics(task, Control(transaction_version, is_judged=False))
+        trial = Trial(application, topics, habits, Path(directory).absolute())
+        trial.is_kept = keep is not None
         try:
             await trial.prepare()
-            return trial.outcome(await trial.run())
+            yield trial
         finally:
             closing = asyncio.ensure_future(trial.close())
             try:
@@ -80,43 +104,38 @@ async def run_trial(application: Application, task: Task, scenario: Scenario, pa
 class Trial:
     """A cluster, the instances of an application, and what they have written."""
 
-    def __init__(self, application: Application, task: Task, scenario: Scenario, pace: Pace, directory: Path) -> None:
-        self.application, self.task, self.pace, self.directory = application, task, pace, directory
-        self.control, self.saboteur = Control(), Saboteur(task, scenario, pace.hold, self.add_instance)
-        self.clock = self.saboteur.clock
-        self.instances: list[Instance] = []
-        self.running = 1
-        """So many of them are started."""
-        self.offsets: dict[Message, int] = {}
-        self.ends = Counter[int]()
-        self.outputs: list[list[str]] = []
-        self.counts, self.committed = Counter[str](), Counter[int]()
-        self.advanced_at = self.clock()
-        """When there was last a new message among the outputs, or a higher commit."""
+    def __init__(self, application: Application, topics: Topics, habits: Habits, directory: Path) -> None:
+        self.application, self.topics, self.habits, self.directory = application, topics, habits, directory
+        self.task, self.traffic, self.ledger = topics.task, Traffic(topics.task), Ledger(topics.task)
+        self.instances = [
+            Instance(number, application, topics.control, directory, self.traffic.note)
+            for number in range(1 if application.port else 2)
+        ]
+        self.injector, self.clock = FaultInjector(self.traffic, topics, self.instances), self.traffic.clock
+        self.transaction_version = topics.control.cluster.transaction_version
+        self.rounds: list[Scenario] = []
+        self.is_kept = False
+        self.fed_at = self.advanced_at = 0.0
+        """`advanced_at` is when there was last a new message among the outputs, a higher commit, or a start-up."""
+        self.output_times: list[float] = []
+        self.notes = dict[str, None]()
+        """What the user should know although it breaks no promise."""
+        self.effects_error = ""
+        self._effects: list[Output] = []
+        self._effects_at = 0.0
+        self._starts = self._first_event = 0
+        self._last_faults: tuple[int, int, Scenario] | None = None
+        """The number of the last round in which faults happened, its first event, and these faults."""
 
     async def prepare(self) -> None:
-        """Create the topics, fill the input, and open the ports."""
-        control, task = self.control, self.task
-        await control.start()
-        await control.create_topic(task.input, PARTITIONS)
-        for topic in task.outputs:
-            await control.create_topic(topic)
-        for partition in range(PARTITIONS):
-            messages = [message for message in task.messages if message.partition == partition]
-            self.offsets |= {message: offset for offset, message in enumerate(messages)}
-            self.ends[partition] = len(messages)
-            for first in range(0, len(messages), BATCH_RECORDS):
-                entries = [(it.key.encode(), it.value.encode()) for it in messages[first : first + BATCH_RECORDS]]
-                await control.write(task.input, partition, control.batch_of(entries))
-        for number in range(1 + any(fault.action == "add instance" for fault in self.saboteur.scenario)):
-            self.instances.append(Instance(number, self.application, control, self.directory, self.saboteur.intercept))
-            await self.instances[-1].listeners.open()
-        self.advanced_at = self.saboteur.started = self.clock()
-
-    def add_instance(self) -> None:
-        """Let the second instance run, too."""
-        self.running = 2
-        self.saboteur.rejoining.add(self.instances[1])
+        """Create the topics, and open the ports."""
+        (self.directory / "files").mkdir()
+        await self.topics.create()
+        for instance in self.instances:
+            instance.listeners.intercept = partial(self.injector.intercept, instance)
+            instance.listeners.complain = lambda text: self.traffic.refusals.setdefault(text.partition(": ")[2])
+            await instance.listeners.open(port=self.application.port)
+        self.traffic.zero += self.clock()
 
     async def close(self) -> None:
         """Kill the processes, and stop the cluster."""
@@ -124,101 +143,254 @@ class Trial:
             instance.kill()
         for instance in self.instances:
             await instance.listeners.close()
-        self.control.cluster.close()
+        if self.is_kept:
+            with suppress(OSError):
+                self.topics.export(self.directory)
+                lines = (f"{it.seconds:8.3f} s  {it.text}\n" for it in self.traffic.events)
+                (self.directory / "events.txt").write_text("".join(lines), encoding="utf-8", errors="backslashreplace")
+        self.topics.control.cluster.close()
 
-    def outcome(self, breach: Breach | None) -> Outcome:
-        """What came of the trial."""
-        seen, printed = self.saboteur, last_lines(self.directory / OUTPUT)
-        faults, joins = (seen.scenario, tuple(seen.happened)), min(seen.joins, default=None)
-        return Outcome(*faults, breach, self.counts, seen.requests, seen.events, joins, seen.has_connected, printed)
+    def outcome(self, violation: Violation | None) -> Outcome:
+        """What came of the trial so far."""
+        last, first_event, happened = self._last_faults or (len(self.rounds) - 1, self._first_event, ())
+        if self.injector.happened:
+            last, first_event, happened = len(self.rounds) - 1, self._first_event, tuple(self.injector.happened)
+        first, output = self.instances[0], self.injector.victim_output
+        printed = (
+            last_lines(output)
+            if happened
+            else last_lines(first.output) or last_lines(first.output.with_name("instance-0-process-1.txt"))
+        )
+        return Outcome(
+            Script(tuple(self.rounds[: last + 1]), self.transaction_version),
+            *(happened, violation, len(self.ledger.due), [point for _, point in self.traffic.requests]),
+            *(self.traffic.events[first_event:], printed, frozenset(self.traffic.traits), self.injector.refused),
+            is_committed=self._is_skipping,
+            directory=self.directory if self.is_kept else None,
+        )
 
-    # -- the course of a trial
+    # -- the course of a round
 
-    async def run(self) -> Breach | None:
-        """Wait until the application has kept its promises or broken one."""
-        while True:
+    async def start(self) -> bool:
+        """Wait until the application reads, so that it gets its input wherever it begins. Returns whether it does."""
+        first, wanted = self.instances[0], self.topics.places_of(self.task.messages).keys()
+        await self.wait(lambda: first.is_ready or first.exits > 0)
+        since = self.clock()
+        await self.wait(lambda: first.exits > 0 or first.positions.keys() >= wanted or self.has_waited(since, 0, 0.2))
+        return first.is_ready or first.exits > 0
+
+    async def play(self, scenario: Scenario) -> Violation | None:
+        """Play the next round."""
+        await self.begin(scenario)
+        return await self.finish()
+
+    async def begin(self, scenario: Scenario) -> None:
+        """Give the application the messages of the next round."""
+        number, habits, injector = len(self.rounds), self.habits, self.injector
+        if number and habits.awaits_commits:
+            await self.wait(lambda: self.is_committed and self.is_quiet(QUIET_SECONDS))
+        if injector.happened:
+            self._last_faults = number - 1, self._first_event, tuple(injector.happened)
+        messages = self.task.messages_of_round(number)
+        self.rounds.append(scenario)
+        self._first_event = len(self.traffic.events) if number else 0
+        learned = habits.due[number] if number < len(habits.due) else ()
+        self.ledger.begin(due_like_input(self.task, messages) if self.task.expect == "input" else learned)
+        self.traffic.begin()
+        has_rival = any(fault.action == "add instance" for fault in scenario)
+        injector.begin(scenario, 2 + 2 * habits.startup if has_rival else 0.7 + 1.2 * habits.commit)
+        self.instances[0].exits, self.output_times = 0, []
+        self.traffic.note(f"{len(messages)} messages are appended to {', '.join(self.task.inputs)}")
+        await self.topics.feed(messages, self._transactions_of_input(scenario))
+        self.fed_at = self.clock()
+        self._advance()
+
+    def _transactions_of_input(self, scenario: Scenario) -> tuple[bool, ...]:
+        """An aborted copy before each batch, unless it is read and that is allowed. Fetches get all from then on."""
+        if (fault := next((it for it in scenario if it.action == "aborted input"), None)) is None:
+            return ()
+        self.injector.happen(fault, self.instances[0])
+        self.instances[0].listeners.site.fetch_bytes_max = 1 << 20
+        has_aborts = "read_uncommitted" not in self.traffic.traits or "exactly-once" in self.task.promises
+        return (False, True) if has_aborts else (True,)
+
+    async def finish(self) -> Violation | None:
+        """Wait until the application has kept its promises in this round, or broken one."""
+        violation = None
+        while violation is None:
             await self.tick()
-            missing, is_due = self.missing, self.task.forbids("lost")
-            if breach := self.task.breach_in(self.outputs):
-                return breach
-            if not missing and not self.task.forbids("repeated") and self.saboteur.scenario:
-                return None
-            if self.is_idle and not (missing and is_due) and (self.saboteur.scenario or self.has_shown_all):
-                return None
-            is_skipped = missing and all(self.committed[it.partition] > self.offsets[it] for it in missing)
-            if is_due and is_skipped and self.is_idle:
-                return await self.restart_once_more(is_stuck=False)
-            if self.is_out_of_patience:
-                if not missing or not (self.counts or self.saboteur.scenario):  # the latter gets no verdict
-                    return None
-                if self.running == 1:
-                    return await self.restart_once_more(is_stuck=True)
-                self.stop_rival()
+            if (violation := self.ledger.violation()) or self._is_over:
+                break
+            if self.task.forbids("lost") and self._is_skipping and self.is_idle:
+                violation = await self._restart(is_stuck=False)
+            elif self._has_stopped:
+                self.notes["after some faults, its consumer stops while its process runs on; it was restarted"] = None
+                self.traffic.note("the consumer has stopped: kill -9")
+                self.instances[0].kill()
+            elif self.is_out_of_patience and not self._stop_rival():
+                if not self.ledger.missing:
+                    break
+                violation = await self._restart(is_stuck=not self._may_stop)
+        self._stop_rival()
+        if self.ledger.dead_lettered:
+            self.notes["it writes what it can't deliver to a topic of dead letters, which keeps its promise"] = None
+        return violation
 
-    async def restart_once_more(self, *, is_stuck: bool) -> Breach | None:
+    async def _restart(self, *, is_stuck: bool) -> Violation | None:
         """See whether a new process makes up for what is missing."""
-        before = self.missing
-        self.stop_rival()
-        self.saboteur.note("nothing more happens: a last restart")
-        self.instances[0].kill()
-        self.saboteur.resumed.clear()
-        self.saboteur.rejoining.clear()
-        while self.missing and not self.is_idle and not self.is_out_of_patience:
-            await self.tick()
-        resumed = self.saboteur.resumed
-        lost = tuple(it for it in self.missing if resumed.get(it.partition, -1) > self.offsets[it])
-        if lost and self.task.forbids("lost"):
-            return Breach("lost", lost)
-        return self.task.breach_in(self.outputs) or (Breach("stuck", before) if is_stuck or self.missing else None)
+        before, first = tuple(it.name for it in self.ledger.missing), self.instances[0]
+        self._stop_rival()
+        self.traffic.note("nothing more happens: kill -9, and a last restart")
+        first.kill()
+        self._advance()
+        patiences = 1.0 if self.traffic.has_stages else 0.1
 
-    def stop_rival(self) -> None:
-        """Go on with one instance, since two may keep each other from working."""
-        for instance in self.instances[1:]:
-            instance.kill()
-        self.saboteur.rejoining -= set(self.instances[1:])
-        self.running, self.advanced_at = 1, self.clock()
+        def is_done() -> bool:
+            return self.is_idle and self.has_waited(self.traffic.active_at, self.habits.idle, patiences)
+
+        await self.wait(lambda: not self.ledger.missing or is_done())
+        await self._read_effects()
+        await self.tick()
+        passed = self.topics.committed | Counter(first.resumed)
+        lost = [it for it in self.ledger.missing if self.topics.is_behind(it.message, passed)]
+        if lost and self.task.forbids("lost") and self._is_at_end:
+            return self.ledger.loss_of(lost)
+        is_stuck |= bool(self.ledger.missing) and (self.task.forbids("lost") or not self._is_at_end)
+        return self.ledger.violation() or (Violation("stuck", before) if is_stuck else None)
+
+    def _stop_rival(self) -> bool:
+        """Go on with one instance, since two may keep each other from working. Returns whether there were two."""
+        rival = self.instances[-1]
+        if is_running := rival.number > 0 and rival.is_wanted:
+            rival.is_wanted = False
+            rival.kill()
+            self._advance()
+        return is_running
+
+    # -- time
+
+    async def wait(self, is_so: Callable[[], bool]) -> None:
+        """Wait for something, or until the patience ends."""
+        while not is_so() and not self.is_out_of_patience:
+            await self.tick()
 
     async def tick(self) -> None:
         """Let a moment pass, look after the processes, and read what they have done."""
-        for instance in self.instances[: self.running]:
-            if news := instance.tend(self.clock()):
-                self.saboteur.note(f"{'the application' if instance.number == 0 else 'the second instance'} {news}")
-                self.saboteur.rejoining -= {instance} if instance.process is None else set()
+        before, ledger = self.clock(), self.ledger
+        for instance in self.instances:
+            instance.tend(before)
         await asyncio.sleep(TICK_SECONDS)
-        task, control, effects = self.task, self.control, self.application.effects
-        written: list[Sequence[object]] = [[it.value for it in control.read(topic, 0)] for topic in task.outputs]
-        if effects is not None:
-            written.append(await asyncio.to_thread(lambda: list(effects(self.directory))))
-        self.outputs = [[identity_of(value, task.id_field) for value in values] for values in written]
-        counts, committed = Counter(identity for output in self.outputs for identity in output), Counter[int]()
-        for group_id in self.saboteur.groups:
-            committed |= Counter(control.committed(group_id, task.input))
-        if counts != self.counts:
-            self.saboteur.active_at = self.clock()
-        missing, self.counts = len(self.missing), counts
-        if len(self.missing) < missing or committed - self.committed:
+        self.traffic.zero += max(self.clock() - before - LAG_SECONDS, 0)
+        if self.clock() >= self._effects_at:
+            await self._read_effects()
+        missing = len(ledger.missing)
+        if is_changed := ledger.see([*self.topics.read(self.task.outputs), *self._effects]):
+            self.traffic.active_at = self.clock()
+            self.output_times.append(self.clock())
+        if missing and self.habits.written is not None:
+            others = sorted(self.traffic.written.difference(self.habits.written))
+            if letters := [it.value for it in self.topics.read(others)]:
+                ledger.see_dead_letters(letters, self.topics.messages, self.injector.refused)
+        has_committed = self.topics.read_commits(self.traffic.groups)
+        if has_committed or len(ledger.missing) < missing or (is_changed and not ledger.due):
+            self._advance()
+        elif self._is_starting:
             self.advanced_at = self.clock()
-        self.committed |= committed
+        self.injector.tend(is_skipping=self._is_skipping)
+
+    async def _read_effects(self) -> None:
+        if (effects := self.application.effects) is not None:
+            began = self.clock()
+            try:
+                values = await asyncio.to_thread(lambda: list(effects(self.directory / "files")))
+                self._effects, self.effects_error = [Output("", 0, None, value) for value in values], ""
+            except EffectsUnreadable as error:
+                self.effects_error = str(error)
+            self._effects_at = began + min((self.clock() - began) / EFFECTS_SHARE, IDLE_SECONDS)
+
+    def _advance(self) -> None:
+        self.advanced_at, self._starts = self.clock(), sum(it.starts for it in self.instances)
+
+    def has_waited(self, since: float, seconds: float, patiences: float) -> bool:
+        """Whether some seconds have passed, and some multiple of the patience, which grows with the machine's load."""
+        return self.clock() - since > seconds + patiences * self.application.patience * slowness()
+
+    # -- what the application is doing
 
     @property
-    def missing(self) -> tuple[Message, ...]:
-        """The messages without an output."""
-        return tuple(message for message in self.task.messages if not self.counts[message.identity])
+    def is_committed(self) -> bool:
+        """Whether a group has committed all messages."""
+        return self.topics.is_behind(None, self.topics.committed)
+
+    def is_quiet(self, seconds: float) -> bool:
+        """Whether the application has recovered, and has waited at the end of its input for some time."""
+        running = [it for it in self.instances if it.is_wanted]
+        is_calm = not any(it.must_rejoin or it.is_terminating for it in running) and not self.injector.is_at_work
+        return is_calm and self._is_at_end and self.clock() - self.traffic.active_at > seconds
 
     @property
     def is_idle(self) -> bool:
-        """Whether the application waits at the end of its input, and has done nothing else for a while."""
-        seen, instances = self.saboteur, self.instances[: self.running]
-        is_at_end = all(any(it.positions.get(p, -1) >= end for it in instances) for p, end in (+self.ends).items())
-        return is_at_end and not seen.holds and not seen.rejoining and self.clock() - seen.active_at > self.pace.idle
-
-    @property
-    def has_shown_all(self) -> bool:
-        """Whether an application without faults has made all its requests, its last commit among them."""
-        return not self.ends - self.committed or self.clock() - self.saboteur.active_at > COMMIT_SECONDS
+        """Whether the application has done all that it will do, but for a commit."""
+        is_done = self.is_committed and not self.ledger.missing and not self.traffic.has_stages
+        return self.is_quiet(min(self.habits.idle, IDLE_SECONDS) if is_done else self.habits.idle)
 
     @property
     def is_out_of_patience(self) -> bool:
-        """Whether the application has made no progress for too long."""
-        since = max(self.advanced_at, self.saboteur.fault_at)
-        return not self.saboteur.holds and self.clock() - since > self.application.patience
+        """Whether the application has made no progress for longer than its pace explains."""
+        pace = 1.2 * self.habits.commit if self.rounds and not self.is_committed and self.traffic.has_offsets else 0
+        since = max(self.advanced_at, self.injector.fault_at)
+        is_first = self.habits.written is None
+        return not self.injector.is_at_work and self.has_waited(
+            since, max(pace, 0 if is_first else self.habits.idle), 1
+        )
+
+    @property
+    def _is_at_end(self) -> bool:
+        positions = Counter[tuple[str, int]]()
+        for instance in self.instances:
+            positions |= Counter(instance.positions)
+        return self.topics.is_behind(None, positions)
+
+    @property
+    def _is_starting(self) -> bool:
+        """Whether a process is in a start-up that may still end. It has longer once it has connected."""
+        is_excused = sum(it.starts for it in self.instances) - self._starts <= STARTS_EXCUSED
+        return is_excused and any(
+            not self.has_waited(it.started_at, 2 * self.habits.startup, 3 if it.connected_at < self.clock() else 1)
+            for it in self.instances
+            if it.process is not None and not it.is_ready
+        )
+
+    @property
+    def _is_skipping(self) -> bool:
+        """Whether a group has committed past a message whose output is missing."""
+        return any(self.topics.is_behind(it.message, self.topics.committed) for it in self.ledger.missing)
+
+    @property
+    def _awaits_fault(self) -> bool:
+        """Whether a fault waits for a commit that may still come."""
+        is_left = any(it.at.api in COMMITS and it not in self.injector.happened for it in self.injector.scenario)
+        return is_left and not self.is_committed and not self.is_quiet(1.2 * self.habits.commit + 2 * IDLE_SECONDS)
+
+    @property
+    def _is_over(self) -> bool:
+        """Whether this round can't go wrong any more. The right last value may be one on the way to a wrong one."""
+        is_missing = bool(self.ledger.missing)
+        if self._awaits_fault or (is_missing and self.task.forbids("lost")):
+            return False
+        if is_missing or self.task.forbids("repeated") or self.task.expect == "last-per-key":
+            return self.is_idle
+        return self.is_quiet(QUIET_SECONDS)
+
+    @property
+    def _may_stop(self) -> bool:
+        """Whether a fault has lasted so long that an application may give up."""
+        return any(fault.action in LASTING for fault in self.injector.happened)
+
+    @property
+    def _has_stopped(self) -> bool:
+        """Whether the process has closed its consumer after a fault, which a health check would see."""
+        first, has_faults = self.instances[0], bool(self.injector.happened or self._last_faults)
+        since = max(first.polled_at, self.injector.fault_at)
+        is_silent = self.clock() - since > STOPPED_SECONDS * slowness() + self.habits.idle
+        return has_faults and first.is_ready and is_silent and not self.injector.is_at_work

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import dataclasses
 import struct
+import sys
 import typing
 from collections.abc import Mapping
 from datetime import timedelta  # noqa: TID251 - it reads no clock
@@ -19,6 +20,8 @@ from typing import Any, Final, NamedTuple, cast
 
 from logproof.checkers.verdict import UserError
 
+# kio registers strategies if it can import Hypothesis, which takes a second and leaves a folder `.hypothesis`.
+sys.modules.setdefault("hypothesis", cast("Any", None))
 try:
     from kio.index import load_request_schema, load_response_schema
     from kio.schema.errors import ErrorCode
@@ -26,6 +29,9 @@ try:
     from kio.serial.errors import SerialError
 except ImportError as error:
     raise UserError("real clients need the extra `wire` of logproof: pip install 'kio>=0.6.5'") from error
+finally:
+    if sys.modules["hypothesis"] is None:
+        del sys.modules["hypothesis"]
 
 __all__ = ["ErrorCode", "Fields", "Header", "Malformed", "decode_request", "encode_response", "read_header"]
 
@@ -34,6 +40,7 @@ HEADER: Final = struct.Struct(">hhi")
 MILLISECOND: Final = timedelta(milliseconds=1)
 BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"", "uuid": None, "datetime_i64": None}
 """What a field of a response has if nobody sets it, and the protocol has no default. For other types, it is 0."""
+request_schema, response_schema = cache(load_request_schema), cache(load_response_schema)
 
 
 class Malformed(Exception):
@@ -57,7 +64,7 @@ def read_header(frame: bytes) -> Header:
 
 def decode_request(header: Header, frame: bytes) -> tuple[str, Fields]:
     """The client id and the fields of a request. Raises Malformed."""
-    schema: Any = load_request_schema(header.api_key, header.version)
+    schema: Any = request_schema(header.api_key, header.version)
     try:
         head, size = entity_reader(schema.__header_schema__)(frame, 0)
         body, _ = entity_reader(schema)(frame, size)
@@ -82,7 +89,7 @@ def plain(value: Any) -> Any:
 
 def encode_response(header: Header, fields: Fields) -> bytes:
     """The frame, with its size, that answers a request."""
-    schema: Any = load_response_schema(header.api_key, header.version)
+    schema: Any = response_schema(header.api_key, header.version)
     buffer = BytesIO()
     entity_writer(schema.__header_schema__)(buffer, schema.__header_schema__(correlation_id=header.correlation_id))
     entity_writer(schema)(buffer, entity_of(schema, fields))

@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import count
 from typing import Any, Final
 
 from logproof.checkers.verdict import UserError
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
-from logproof.model.log.records.batch import Batch, encode, records
+from logproof.model.log.records.batch import Batch, Producer, encode, records
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     ACKS_ALL,
@@ -21,13 +22,19 @@ from logproof.model.protocol import (
     NO_MEMBER,
     NO_PRODUCER_ID,
     TRANSACTIONS_TOPIC,
+    AddPartitionsToTxnRequest,
     ConsumerGroupHeartbeatRequest,
+    EndTxnRequest,
     GroupRequest,
     InitTransactionsRequest,
     JoinGroupRequest,
     LeaveGroupRequest,
+    OffsetCommitRequest,
     PartitionId,
+    PartitionOffset,
     ProduceRequest,
+    Request,
+    TransactionalProduceRequest,
 )
 from logproof.systems.wire.apis.call import Call, Registry, Site
 from logproof.systems.wire.apis.configs import complaint_about, topic_of
@@ -64,8 +71,9 @@ class StoredRecord:
 class Control:
     """A live cluster. Its methods raise UserError for what does not exist."""
 
-    def __init__(self, transaction_version: int = 1) -> None:
-        self.cluster, self.registry = LiveCluster(transaction_version), Registry()
+    def __init__(self, transaction_version: int = 1, *, is_judged: bool = True) -> None:
+        self.cluster, self.registry = LiveCluster(transaction_version, is_judged=is_judged), Registry()
+        self._transactions = count()
 
     def new_site(self) -> Site:
         """For clients that get ports of their own."""
@@ -128,20 +136,41 @@ class Control:
             raise UserError(f"{topic}-{index}: the leader answers {result.error.name}")
         return int(result.base_offset)
 
-    def read(self, topic: str, index: int) -> list[StoredRecord]:
-        """All records that a consumer with read_committed can read now."""
+    async def write_records(
+        self, topic: str, index: int, found: Sequence[Record], *, commits: bool | None = None
+    ) -> int:
+        """Append records, in a transaction of their own if it is said whether that commits. Returns their offset."""
+        if commits is None:
+            return await self.write(topic, index, encode(Batch(0, found)))
+
+        async def ask(broker: int, request: Request) -> Any:
+            response = await self.cluster.ask(broker, request)
+            result = response.partitions[0] if isinstance(request, TransactionalProduceRequest) else response
+            if result.error:
+                raise UserError(f"{topic}-{index}: a transaction fails with {result.error.name}")
+            return result
+
+        name, partition = f"logproof-{next(self._transactions)}", self.partition(topic, index)
+        coordinator = self.leader(TRANSACTIONS_TOPIC, 0)
+        begun = await ask(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
+        producer = begun.producer_id, begun.producer_epoch
+        await ask(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
+        batch = encode(Batch(0, found, producer=Producer(*producer, 0), is_transactional=True))
+        write = TransactionalProduceRequest(name, round(WAIT_SECONDS * 1000), partition, batch, version=1)
+        offset = (await ask(self.leader(topic, index), write)).base_offset
+        await ask(coordinator, EndTxnRequest(name, producer, commits, version=1))
+        return int(offset)
+
+    def read(self, topic: str, index: int, offset: int = 0) -> list[StoredRecord]:
+        """All records that a consumer with read_committed can read now, from the batch with an offset on."""
         replica = self.cluster.model.partitions[self.partition(topic, index)].replicas[self.leader(topic, index)]
         log = replica.log
+        batches = log.read(max(offset, log.start_offset), len(log.batches), replica.last_stable_offset)
         return [
             StoredRecord(index, it.offset, it.timestamp, it.key, it.value, it.headers)
-            for batch in log.committed_only(log.read(log.start_offset, len(log.batches), replica.last_stable_offset))
+            for batch in log.committed_only(batches)
             for it in records(batch.data)
         ]
-
-    def abort(self, transactional_id: str) -> None:
-        """Abort the open transaction of a producer, and fence it, as if its time were up."""
-        leader = self.cluster.model.metadata.partitions[self.partition(TRANSACTIONS_TOPIC, 0)].leader
-        self.cluster.ask(leader or 0, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
 
     # -- groups
 
@@ -155,6 +184,11 @@ class Control:
         hosted = self.group(group_id)
         known = hosted.offsets.committed if hosted else {}
         return {i: known[p].offset for i, p in enumerate(self.partitions(topic)) if p in known and known[p].offset >= 0}
+
+    async def commit_the_start(self, group_id: str, topics: Sequence[str]) -> None:
+        """Commit offset 0 of some topics for a group without members."""
+        offsets = tuple(PartitionOffset(partition, 0) for topic in topics for partition in self.partitions(topic))
+        await self._ask_coordinator(OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group_id))
 
     def _ask_coordinator(self, request: GroupRequest) -> asyncio.Future[Any]:
         partition = self.cluster.model.offsets_partition(request.group_id)

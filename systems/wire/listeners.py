@@ -17,7 +17,7 @@ from typing import Final
 
 from logproof.checkers.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
-from logproof.systems.wire.apis.call import Call, Site
+from logproof.systems.wire.apis.call import Call, Disconnect, Site
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
 from logproof.systems.wire.codec import ErrorCode, Fields, Malformed, decode_request, encode_response, read_header
 
@@ -30,10 +30,6 @@ TLS_HANDSHAKE: Final = b"\x16\x03"
 
 Serve = Callable[[], Awaitable[Fields | None]]
 Interceptor = Callable[[Call, Serve], Awaitable[Fields | None]]
-
-
-class Disconnect(Exception):
-    """An interceptor closes the connection instead of answering."""
 
 
 async def pass_through(_call: Call, serve: Serve) -> Fields | None:

@@ -17,6 +17,7 @@ from typing import Any, Final
 from logproof.checkers.clock import epoch_ms
 from logproof.checkers.verdict import UserError
 from logproof.model.cluster import events
+from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.settings import KAFKA
 from logproof.model.deployment import OUTSIDE, Deployment, System
@@ -24,9 +25,12 @@ from logproof.model.events import NEVER, Event, Message
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_PRODUCER_ID,
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
     GroupRequest,
+    InitTransactionsRequest,
     PartitionId,
     Request,
     RequestId,
@@ -56,14 +60,19 @@ JUDGEMENT_SECONDS: Final = 1.0
 
 
 class LiveCluster:
-    """Three brokers and a controller. It must be created and used on a running event loop."""
+    """Three brokers and a controller. It must be created and used on a running event loop.
 
-    def __init__(self, transaction_version: int = 1) -> None:
+    The judges take seconds to compile, and some of the time of each request. They can be left out.
+    """
+
+    def __init__(self, transaction_version: int = 1, *, is_judged: bool = True) -> None:
+        self._is_judged = is_judged
         self.loop, self.transaction_version = asyncio.get_running_loop(), transaction_version
         log = Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=COMPACTED)
         self.transactions = TransactionSettings(transaction_version, log, group=GROUPS)
         self.judges = Judges(self.transactions)
-        self._nodes = Deployment(System(replace(SETTINGS, transactions=self.transactions)), self.judges)
+        system = System(replace(SETTINGS, transactions=self.transactions))
+        self._nodes = Deployment(system, self.judges if is_judged else Observer())
         self.model = self.judges.cluster = self._nodes.cluster
         self.brokers = range(SETTINGS.brokers)
         self.down, self.cut = set[int](), set[int]()
@@ -97,10 +106,10 @@ class LiveCluster:
         self._waiting[request_id] = answer
         answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))
         if broker not in self.down:
-            if isinstance(request, GroupRequest):
+            if self._is_judged and isinstance(request, GroupRequest):
                 self.judges.show_group(broker, request, is_handled=False)
             self.model.handle(broker, request_id, request, self.now)
-            if isinstance(request, GroupRequest):
+            if self._is_judged and isinstance(request, GroupRequest):
                 self.judges.show_group(broker, request, is_handled=True)
             self._nodes.send_answers()
             self._settle()
@@ -146,6 +155,12 @@ class LiveCluster:
         self.cut.discard(broker)
         if broker not in self.down:
             self.perform(events.Unfence(broker))
+
+    def abort(self, transactional_id: str) -> None:
+        """Abort the open transaction of a producer, and fence it, as if its time were up."""
+        metadata = self.model.metadata
+        leader = metadata.partitions[metadata.topics[TRANSACTIONS_TOPIC][0]].leader
+        self.ask(leader or 0, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
 
     def move_leader(self, partition: PartitionId) -> int | None:
         """Let the next replica that is in sync lead. Returns it, or None if there is none."""

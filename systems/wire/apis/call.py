@@ -34,6 +34,11 @@ FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
 """The id of a topic is this, plus the number of its first partition."""
 VERSION_2_SINCE: Final = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
 """The first versions of requests that belong to transactions of version 2 (KIP-890)."""
+FENCED: Final = (Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_EPOCH)
+
+
+class Disconnect(Exception):
+    """The connection is closed instead of an answer."""
 
 
 class Numbering(Generic[T]):
@@ -143,6 +148,8 @@ class Call:
     """An error code with which the broker answers, whatever it would have said."""
     is_carried_out: bool = True
     """Whether the broker gets the request before it is refused."""
+    refused_partitions: dict[tuple[str, int], int] = field(default_factory=dict)
+    """The error codes for single batches of a write, by their topics and the indexes of their partitions."""
 
     @property
     def registry(self) -> Registry:
@@ -160,7 +167,9 @@ class Call:
         return 2 if self.api in VERSION_2_SINCE and self.version >= VERSION_2_SINCE[self.api] else 1
 
     async def ask(self, request: Request) -> Any:
-        """The response of the broker."""
+        """The response of the broker. A producer that is told that it is fenced is so, and its transaction aborts."""
+        if self.refusal in FENCED and (transactional_id := getattr(request, "transactional_id", None)):
+            self.site.cluster.abort(transactional_id)
         response = await self.site.cluster.ask(self.broker, request) if self.is_carried_out else None
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
 

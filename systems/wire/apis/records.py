@@ -7,9 +7,11 @@ Left out: fetch sessions, fetch.min.bytes, fetching from followers, hints at the
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Final
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final, cast
 
-from logproof.model.log.records.batch import records
+from logproof.model.log.records.batch import CorruptBatch, InvalidBatch, decode, encode, read_header, records
 from logproof.model.log.records.header import LENGTH_AT, LENGTH_END
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
@@ -31,7 +33,7 @@ from logproof.model.protocol import (
     ProduceRequest,
     TransactionalProduceRequest,
 )
-from logproof.systems.wire.apis.call import Call, RequestedPartition, by_topic, paired
+from logproof.systems.wire.apis.call import Call, Disconnect, RequestedPartition, by_topic, paired
 from logproof.systems.wire.apis.topics import is_internal
 from logproof.systems.wire.codec import Fields
 
@@ -47,14 +49,20 @@ OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
 
 
 async def produce(call: Call) -> Fields | None:
-    """Append batches. With acks=0, there is no response."""
+    """Append batches. With acks=0, there is no response, and a refusal closes the connection."""
     body = call.body
-    named = [(one, refusal_of_batch(one)) for one in call.partitions(body["topic_data"], "partition_data", "index")]
-    batches = tuple((one.partition or 0, bytes(one.fields["records"])) for one, error in named if not error)
+    named = [
+        (one, refusal_of_batch(call, one)) for one in call.partitions(body["topic_data"], "partition_data", "index")
+    ]
+    batches = tuple(
+        (one.partition or 0, with_max_timestamp(bytes(one.fields["records"]))) for one, error in named if not error
+    )
     request = ProduceRequest(body["acks"], body["timeout"], batches)
     if not request.acks:
         if call.is_carried_out:
             call.site.cluster.ask(call.broker, request).cancel()
+        if call.refusal or any(error for _, error in named):
+            raise Disconnect
         return None
     if body["transactional_id"] is None:
         results = iter((await call.ask(request)).partitions)
@@ -74,8 +82,19 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
     return Produced(old) if call.version < since else result
 
 
-def refusal_of_batch(one: RequestedPartition) -> Error:
+def with_max_timestamp(data: bytes) -> bytes:
+    """A batch whose max timestamp is set, as Apache Kafka's leader does it. sarama left it at -1 until 2025."""
+    with suppress(CorruptBatch, InvalidBatch):
+        header = read_header(data)
+        if header.max_timestamp < header.base_timestamp and header.size_bytes == len(data):
+            return encode(replace(decode(data), max_timestamp=None))
+    return data
+
+
+def refusal_of_batch(call: Call, one: RequestedPartition) -> Error:
     """Why a batch does not get to the broker, if it does not."""
+    if error := call.refused_partitions.get((one.topic["name"], one.number)):
+        return cast("Error", error)
     if one.partition is None:
         return one.unknown
     if is_internal(one.topic["name"]):

@@ -1,4 +1,4 @@
-"""What counts as a broken promise, and how records and scenarios are read."""
+"""What counts as a broken promise, how records and scenarios are read, and which faults are planned."""
 
 import json
 from itertools import pairwise, product
@@ -6,20 +6,80 @@ from itertools import pairwise, product
 import pytest
 
 from logproof.cli.main import main
-from logproof.systems.applications.application import Message, Task, identity_of, messages_of, read_values
-from logproof.systems.applications.faults import Fault, Point, in_the_order_of, plan
+from logproof.systems.applications.application import Message, Task, identity_of
+from logproof.systems.applications.faults import Fault, Planner, Point, Script, in_the_order_of
+from logproof.systems.applications.ledger import Due, Ledger, Output, due_like_input
+from logproof.systems.applications.records import read_lines, with_input
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario
 
-MESSAGES = tuple(Message(key, name, name) for key, name in zip("kkjk", "abcd", strict=True))
+MESSAGES = tuple(Message("in", key.encode(), name.encode()) for key, name in zip("kkjk", "abcd", strict=True))
 REQUESTS = [Point("Fetch", 1), *(Point(api, n) for n in range(1, 7) for api in ("Produce", "OffsetCommit"))]
+IN_A_GROUP = {"acks=all", "group", "classic group"}
 
 
-def test_breaches_are_those_of_the_definitions():
-    ordered, once = (Task("in", ("out",), (promise,), MESSAGES) for promise in ("order", "at-most-once"))
+def task_with(promise="at-least-once", **more):
+    return Task(("in",), ("out",), (promise,), MESSAGES, **more)
+
+
+def ledger_after(task, outputs, due=None):
+    ledger = Ledger(task)
+    ledger.begin(due or due_like_input(task, MESSAGES))
+    ledger.see(outputs)
+    return ledger
+
+
+def outputs_of(names, partition=0, key=None):
+    return [Output("out", partition, key, name.encode()) for name in names]
+
+
+def test_violations_are_those_of_the_definitions():
     for output in product("abcdx", repeat=4):
         firsts = [output.index(name) for name in "abd" if name in output]
-        assert bool(ordered.breach_in([output])) == any(a > b for a, b in pairwise(firsts))
-        assert bool(once.breach_in([output[:2], output[2:]])) == any(output.count(name) > 1 for name in "abcd")
+        ordered = ledger_after(task_with("order"), outputs_of(output))
+        assert bool(ordered.violation()) == any(a > b for a, b in pairwise(firsts))
+        assert [it.name for it in ordered.missing] == [name for name in "abcd" if name not in output]
+        once = ledger_after(task_with("at-most-once"), outputs_of(output[:2]) + outputs_of(output[2:], 1))
+        assert bool(once.violation()) == any(output.count(name) > 1 for name in "abcd")
+
+
+def test_an_output_of_an_earlier_round_does_not_count_again():
+    ledger = ledger_after(task := task_with("exactly-once"), outputs_of("abcd"))
+    ledger.begin(due_like_input(task, MESSAGES))
+    ledger.see(outputs_of("abcdabc"))
+    assert ([it.name for it in ledger.missing], ledger.violation()) == (["d"], None)
+    ledger.begin([Due("e", None)])
+    ledger.see(outputs_of("abcdabcea"))
+    assert ledger.violation()[:2] == ("repeated", ("a",))
+
+
+def test_a_copy_in_one_topic_does_not_make_up_for_another():
+    task, right = task_with(expect="baseline"), [Output(topic, 0, b"k", b"a") for topic in ("out", "audit")]
+    ledger = ledger_after(task, [right[0], right[0]], ledger_after(task, right).as_due())
+    assert [it.name for it in ledger.missing] == ["audit[k] = a"]
+
+
+@pytest.mark.parametrize(("values", "found"), [("123", None), ("3", None), ("1234", "4"), ("12", "2")])
+def test_only_the_last_value_of_a_key_counts(values, found):
+    task = task_with("exactly-once", expect="last-per-key")
+    ledger = ledger_after(task, outputs_of(values, key=b"k"), ledger_after(task, outputs_of("13", key=b"k")).as_due())
+    wrong = ledger.loss_of(ledger.missing) if ledger.missing else None
+    assert wrong == (found and ("wrong", ("out[k] = 3",), (f"out[k] = {found}",)))
+
+
+@pytest.mark.parametrize(
+    ("letter", "is_excused"),
+    [
+        (b'{"id":1}', True),
+        (rb'{"error": "x", "record": "{\"id\": 1}"}', True),
+        (b'{"id": 11}', False),
+        (b"1 failed", False),
+    ],
+)
+def test_a_dead_letter_must_have_its_message(letter, is_excused):
+    task, messages = task_with(id_field="id"), [Message("in", None, b'{"id": 1}')]
+    ledger = ledger_after(task, [], due_like_input(task, messages))
+    ledger.see_dead_letters([letter], messages, ["1"])
+    assert (not ledger.missing) == is_excused
 
 
 @pytest.mark.parametrize(
@@ -38,27 +98,61 @@ def test_an_output_is_known_however_it_is_written(one, other, field):
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_records_are_read_as_people_save_them(tmp_path, encoding):
     (tmp_path / "records").write_bytes('{"id": "é"}\r\n\r\n{"id": 2}'.encode(encoding))
-    messages = messages_of(read_values(tmp_path / "records"), "id", None)
-    assert [(it.value, it.identity, it.partition) for it in messages] == [
-        ('{"id": "é"}', "é", 0),
-        ('{"id": 2}', "2", 1),
-    ]
+    task = with_input(task_with(id_field="id"), read_lines(tmp_path / "records"))
+    assert [it.value.decode() for it in task.messages] == ['{"id": "é"}', '{"id": 2}']
+    assert task.messages[0].key != task.messages[1].key
 
 
-def test_a_kill_before_a_write_waits_for_the_commit_that_came_first(tmp_path):
+def test_binary_records_and_headers_are_read_and_saved(tmp_path):
+    kcat = b'{"topic":"b","partition":3,"offset":7,"headers":["h","\xfe","n",null],"key":null,"payload":"\\u0000\xff"}'
+    (tmp_path / "records").write_bytes(kcat + b'\n{"key_base64": "gA==", "value_base64": null, "headers": {"h": "1"}}')
+    task = with_input(Task(("a", "b"), ("out",), ("order",), topics={"a": 3}), read_lines(tmp_path / "records"))
+    assert task.messages == (
+        Message("b", None, b"\0\xff", (("h", b"\xfe"), ("n", None))),
+        Message("b", b"\x80", None, (("h", b"1"),)),
+    )
+    save_scenario(tmp_path / "saved.json", task, script := Script(((), (Fault("expel", Point("Fetch", 1)),)), 1))
+    assert load_scenario(tmp_path / "saved.json") == (task, script)
+
+
+def test_a_kill_before_a_write_waits_for_the_commit_that_came_first():
     kills = tuple(Fault("kill before", Point("Produce", number)) for number in (1, 3))
-    ordered = in_the_order_of(REQUESTS, kills)
-    assert [fault.until for fault in ordered] == [None, Point("OffsetCommit", 2)]
-    save_scenario(tmp_path / "saved.json", Task("in", ("out",), ("order",), MESSAGES), ordered)
-    assert load_scenario(tmp_path / "saved.json")[1] == ordered
+    assert [fault.until for fault in in_the_order_of(REQUESTS, kills)] == [None, Point("OffsetCommit", 2)]
 
 
 def test_every_planned_scenario_can_be_saved(tmp_path):
-    task, scenarios = Task("in", ("out",), ("order",), MESSAGES), plan(REQUESTS, "JoinGroup")
-    for scenario in scenarios:
-        save_scenario(tmp_path / "saved.json", task, scenario)
-        assert load_scenario(tmp_path / "saved.json") == (task, scenario)
-    assert len(plan(REQUESTS, None)) < len(scenarios) < len(plan(REQUESTS, "JoinGroup", is_thorough=True))
+    task, scripts = task_with(), Planner(REQUESTS, IN_A_GROUP).plan()
+    for script in scripts:
+        save_scenario(tmp_path / "saved.json", task, script)
+        assert load_scenario(tmp_path / "saved.json") == (task, script)
+    thorough = Planner(REQUESTS, IN_A_GROUP, is_thorough=True).plan()
+    assert len(Planner(REQUESTS, {"acks=all"}).plan()) < len(scripts) < len(thorough)
+
+
+def planned_faults(*arguments, **more):
+    return [fault for script in Planner(REQUESTS, *arguments, **more).plan() for fault in script.rounds[0]]
+
+
+@pytest.mark.parametrize("acks", ["acks=0", "acks=1", "acks=all"])
+def test_only_what_apache_kafka_can_do_is_planned(acks):
+    writes = [fault for fault in planned_faults({acks, "group"}) if fault.at.api == "Produce"]
+    assert any(it.error in ("NOT_ENOUGH_REPLICAS", "REQUEST_TIMED_OUT") for it in writes) == (acks == "acks=all")
+    assert any(it.action in ("lose answer", "late answer") for it in writes) == (acks != "acks=0")
+    assert {"outage", "stall", "refuse always"} <= {it.action for it in writes}
+
+
+def test_an_outage_outlasts_the_commit_interval_and_the_time_outs():
+    def longest(**more):
+        return max(it.seconds for it in planned_faults(IN_A_GROUP, **more) if it.action == "stall")
+
+    assert longest() > 30
+    assert longest(commit_seconds=60) > 60
+    assert longest(is_thorough=True) > 300
+
+
+def test_transactions_of_version_2_are_also_tried_with_version_1():
+    for traits, versions in ((IN_A_GROUP, {2}), (IN_A_GROUP | {"transactions of version 2"}, {1, 2})):
+        assert {script.transaction_version for script in Planner(REQUESTS, traits).plan()} == versions
 
 
 @pytest.mark.parametrize(
@@ -74,6 +168,13 @@ def test_every_planned_scenario_can_be_saved(tmp_path):
         ("--input in --output out --records FILE -- true", "a\nb\na", "line 3: a is also in"),
         ("--input in --output out --records FILE -- true", "\n".join(map(str, range(1001))), "1,000 records at most"),
         ("--input in --output out --records FILE --id id -- true", '{"id": 1}\n[]', "line 2: '[]' must be a JSON"),
+        ("--input in --output out --records FILE -- true", '{"value_base64": "!"}', "line 1: value_base64 is '!'"),
+        ("--input in --output out --records FILE -- true", '{"value_base64": "", "headers": [1]}', "headers is [1]"),
+        ("--input in --output out --topic in:0 -- true", "", "must be 1 to 200"),
+        ("--input in --output out --port 9092 --jobs 2 -- true", "", "must be 1 with a fixed port"),
+        ("--input in --output out --budget -1 -- true", "", "seconds above 0"),
+        ("--input in --output out --keep FILE -- true", "", "can't be made as a directory"),
+        ("--input in --output out --expect last-per-key --promise order -- true", "", "needs the promise"),
         ("--scenario FILE -- true", json.dumps({"command": "true"}), "unknown field `command`"),
         ("--scenario FILE --input in -- true", "", "--input does not go with --scenario"),
     ],

@@ -9,8 +9,8 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from logproof.systems.applications.application import default_values
-from logproof.systems.applications.faults import Fault, Point
+from logproof.systems.applications.application import default_payload
+from logproof.systems.applications.faults import Fault, Point, Script
 from logproof.systems.applications.process import Process
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.kafka_client.requests import describe_topic
@@ -26,7 +26,7 @@ SCENARIOS = {
     "kafka_python commits_first": (Fault("kill before", WRITE),),
 }
 SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"}
-VALUES = [value for _, value in default_values()]
+VALUES = [default_payload(number).decode() for number in range(1, 7)]
 
 
 def wait_until(is_so, seconds):
@@ -95,8 +95,8 @@ class Case:
 
 def test_four_mistakes_show_on_the_reference_cluster_and_their_twins_do_not():
     for name, scenario in SCENARIOS.items():
-        assert search(name, scenarios=[scenario]).violation.breach.kind == MISTAKES[name][1]
-        assert search(name, "fixed", scenarios=[scenario]).verdict == "holds"
+        assert search(name, script=Script((scenario,))).violation.kind == MISTAKES[name][1]
+        assert search(name, "fixed", script=Script((scenario,))).verdict == "holds"
 
 
 def test_they_do_the_same_on_apache_kafka(tmp_path):

@@ -16,12 +16,14 @@ import pytest
 from logproof import assert_app_holds
 from logproof.cli.main import main
 from logproof.reports.application_search import as_page, lines_of
-from logproof.systems.applications.application import Application, Task, default_values, messages_of
-from logproof.systems.applications.faults import Fault, Point
+from logproof.systems.applications.application import Application, Task
+from logproof.systems.applications.faults import Fault, Point, Script
+from logproof.systems.applications.records import with_input
 from logproof.systems.applications.search import REPEATS, Search, SearchOptions, search_application
 from tests.command_line import heed_ctrl_c
 
 WORKERS = Path(__file__).with_name("workers")
+DETACHED = "setsid env -i sleep" if sys.platform == "linux" else "sleep"
 MISTAKES = {
     "confluent commits_before_flush": ("at-least-once", "lost"),
     "confluent ignores_delivery_errors": ("at-least-once", "lost"),
@@ -31,6 +33,9 @@ MISTAKES = {
     "confluent waits_only_for_the_leader": ("at-least-once", "lost"),
     "confluent inserts_again": ("exactly-once", "repeated"),
     "confluent commits_outside_the_transaction": ("exactly-once", "repeated"),
+    "confluent flushes_with_a_limit": ("at-least-once", "lost"),
+    "confluent commits_at_shutdown": ("at-least-once", "lost"),
+    "confluent skips_after_ten_tries": ("at-least-once", "lost"),
     "aiokafka awaits_only_the_buffer": ("at-least-once", "lost"),
     "aiokafka logs_and_goes_on": ("at-least-once", "lost"),
     "aiokafka sends_before_it_commits": ("at-most-once", "repeated"),
@@ -54,11 +59,11 @@ def rows_in(directory):
     return []
 
 
-def search(name, *more, scenarios=None):
+def search(name, *more, script=None):
     has_database = name.endswith("inserts_again")
-    task = Task("in", () if has_database else ("out",), MISTAKES[name][:1], messages_of(default_values(), None, None))
+    task = with_input(Task(("in",), () if has_database else ("out",), MISTAKES[name][:1]), None)
     application = Application(command_of(name, *more), rows_in if has_database else None)
-    return search_application(application, task, SearchOptions(scenarios=scenarios))
+    return search_application(application, task, SearchOptions(script=script))
 
 
 @pytest.mark.deep
@@ -66,10 +71,18 @@ def search(name, *more, scenarios=None):
 def test_a_mistake_is_caught_and_its_scenario_repeats_10_of_10_times(name):
     found = search(name)
     print(*lines_of(found), sep="\n")
-    assert (found.verdict, found.violation.breach.kind, found.repeats) == ("violated", MISTAKES[name][1], REPEATS)
+    assert (found.verdict, found.violation.kind, found.findings[0].repeats) == (
+        "violated",
+        MISTAKES[name][1],
+        REPEATS,
+    )
     for _ in range(2):  # each runs it once, and then four times more
-        again = search(name, scenarios=[found.violation.scenario])
-        assert (again.verdict, again.violation.breach.kind, again.repeats) == ("violated", MISTAKES[name][1], 4)
+        again = search(name, script=found.failure.script)
+        assert (again.verdict, again.violation.kind, again.findings[0].repeats) == (
+            "violated",
+            MISTAKES[name][1],
+            4,
+        )
 
 
 @pytest.mark.deep
@@ -95,7 +108,7 @@ def test_no_corrected_twin_is_accused(name):
 )
 def test_correct_applications_show_only_the_known_bugs_of_their_libraries(name, verdict):
     promise = "exactly-once" if "transacts" in name else "at-least-once"
-    task = Task("in", ("out",), (promise,), messages_of(default_values(), None, None))
+    task = with_input(Task(("in",), ("out",), (promise,)), None)
     application = Application((sys.executable, str(WORKERS / "correct.py"), *name.split()))
     found = search_application(application, task, SearchOptions())
     assert found.verdict == verdict, "\n".join(lines_of(found))
@@ -120,13 +133,13 @@ def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, m
     assert main(["app", "--scenario", str(saved), "--", *worker, "fixed"]) == 0
     assert (
         capsys.readouterr().out
-        == "holds: at-least-once in 1 scenario, with 1 message\n  Examined: 1 scenario of refuse.\n"
+        == "holds: at-least-once in 1 scenario, with 1 message\n  Examined: 1 scenario of refuse; 1 fault at Produce.\n"
     )
 
 
 @pytest.mark.deep
 def test_a_fault_that_never_happens_is_no_pass():
-    found = search("confluent commits_before_flush", scenarios=[(Fault("kill before", Point("Produce", 99)),)])
+    found = search("confluent commits_before_flush", script=Script(((Fault("kill before", Point("Produce", 99)),),)))
     assert (found.verdict, found.unreached) == ("unknown", 1)
     assert "unknown" in as_page(found)
 
@@ -148,7 +161,7 @@ def test_outputs_that_are_like_no_input_get_no_verdict():
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_no_process_is_left_behind(tmp_path, number):
     os.mkfifo(pipe := tmp_path / "pipe")
-    arguments = ["app", "--input", "in", "--output", "out", "--", "sh", "-c", f"sleep 600 > {pipe} & sleep 600"]
+    arguments = ["app", "--input", "in", "--output", "out", "--", "sh", "-c", f"{DETACHED} 600 > {pipe} & sleep 600"]
     program = [sys.executable, "-m", "logproof.cli.program", *arguments]
     options = {"cwd": tmp_path, "preexec_fn": heed_ctrl_c}
     with subprocess.Popen(program, **options) as logproof, pipe.open() as child:  # noqa: S603

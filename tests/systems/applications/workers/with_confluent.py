@@ -1,9 +1,11 @@
 """Applications on confluent-kafka, each with a common mistake. `python FILE NAME fixed` runs the corrected twin."""
 
 import os
+import signal
 import sqlite3
 import sys
 from pathlib import Path
+from threading import Event
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
@@ -114,6 +116,47 @@ def commits_outside_the_transaction(is_fixed):
         producer.commit_transaction(10)
         if not is_fixed:
             commit(consumer, message=message)
+
+
+def flushes_with_a_limit(is_fixed):
+    consumer, producer = subscribe(), Producer(IDEMPOTENT)
+    for message in messages(consumer):
+        producer.produce("out", message.value(), on_delivery=raise_error)
+        while producer.flush(5) and is_fixed:
+            pass
+        commit(consumer, message=message)
+
+
+def commits_at_shutdown(is_fixed):
+    consumer, producer, in_hand = subscribe(), Producer(IDEMPOTENT), []
+
+    def shut_down(*_):
+        if in_hand and not is_fixed:
+            commit(consumer, message=in_hand[0])
+        os._exit(0)
+
+    signal.signal(signal.SIGTERM, shut_down)
+    for message in messages(consumer):
+        in_hand.append(message)
+        Event().wait(0.1)  # the work
+        producer.produce("out", message.value(), on_delivery=raise_error)
+        producer.flush()
+        commit(consumer, message=in_hand.pop())
+
+
+def skips_after_ten_tries(is_fixed):
+    consumer, producer = subscribe(), Producer(COMMON)
+
+    def is_written(topic, value):
+        errors = []
+        producer.produce(topic, value, on_delivery=lambda error, _: errors.append(error))
+        producer.flush()
+        return errors == [None]
+
+    for message in messages(consumer):
+        if not any(is_written("out", message.value()) for _ in range(10)) and is_fixed:
+            assert is_written("dead-letters", b"failed: " + message.value())
+        commit(consumer, message=message)
 
 
 if __name__ == "__main__":

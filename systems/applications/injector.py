@@ -1,0 +1,216 @@
+"""Stands between an application and the brokers, and places the faults of each round."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections import Counter
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
+
+from logproof.systems.applications.faults import LASTING, REFUSALS, Fault, Point, Scenario
+from logproof.systems.applications.instances import Instance
+from logproof.systems.applications.topics import Topics
+from logproof.systems.applications.traffic import Traffic, batches_in
+from logproof.systems.wire.apis.call import Call, Disconnect
+from logproof.systems.wire.apis.membership import GROUP
+from logproof.systems.wire.apis.table import error_code
+from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.listeners import Serve
+
+CUT_SECONDS: Final = 0.3
+POLL_SECONDS: Final = 0.005
+REJOIN_SECONDS, REJOINED_SECONDS = 5.0, 0.3
+"""A late answer waits so long for its consumer to join again, and so long after that."""
+SHUTDOWN_SECONDS: Final = 3.0
+"""So long a request is delayed while its process shuts down."""
+EXITS_MAX: Final = 2
+"""A fault that lasts ends when the application has stopped at it so often."""
+SLOWNESS_MAX: Final = 3.0
+AFTERWARDS: Final = ("kill after", "kill unnoticed", "lose answer", "late answer", "terminate after")
+"""The faults that come when the broker has answered."""
+
+
+def slowness() -> float:
+    """How many times as long as usual work takes on this machine now."""
+    return min(max(os.getloadavg()[0] / (os.cpu_count() or 1), 1.0), SLOWNESS_MAX)
+
+
+class Lasting(NamedTuple):
+    """A fault that goes on. If one record is refused, `poison` has its topic and its name."""
+
+    fault: Fault
+    instance: Instance
+    ends_at: float
+    poison: tuple[str, str] | None
+
+
+class FaultInjector:
+    """The interceptor of all instances in one trial."""
+
+    def __init__(self, traffic: Traffic, topics: Topics, instances: Sequence[Instance]) -> None:
+        self.traffic, self.topics, self.control, self.instances = traffic, topics, topics.control, instances
+        self.has_run_before = True
+        """Whether the groups that the application first asks for get a commit at the start of the input."""
+        self.scenario: Scenario = ()
+        self.happened: list[Fault] = []
+        self.refused = Counter[str]()
+        """How often each output was refused in this round."""
+        self.victim_output = instances[0].output
+        """That of the process that has got the first fault of the latest round with faults."""
+        self.fault_at = self.hold_seconds = 0.0
+        self.holds = 0
+        self.lasting: Lasting | None = None
+        self._done = set[Point]()
+
+    def begin(self, scenario: Scenario, hold_seconds: float) -> None:
+        """Begin a round."""
+        self.scenario, self.hold_seconds, self.happened = scenario, hold_seconds, []
+        self.refused, self._done = Counter(), set()
+
+    @property
+    def is_at_work(self) -> bool:
+        """Whether a fault is still going on."""
+        return bool(self.holds or self.lasting or self.control.cluster.cut)
+
+    def tend(self, *, is_skipping: bool) -> None:
+        """End a fault that lasts when its time is up, or the application has stopped at it or committed past it."""
+        if (it := self.lasting) and (
+            is_skipping or self.traffic.clock() > it.ends_at or it.instance.exits >= EXITS_MAX
+        ):
+            self.lasting, self.fault_at = None, self.traffic.clock()
+            self.traffic.note(
+                "kill -9" if it.fault.action == "stall" else "the brokers accept all writes again", "fault"
+            )
+            if it.fault.action == "stall":
+                it.instance.kill()
+
+    def happen(self, fault: Fault, instance: Instance) -> None:
+        """Note a fault."""
+        self.victim_output = self.victim_output if self.happened else instance.output
+        self.happened.append(fault)
+        self.fault_at = self.traffic.active_at = self.traffic.clock()
+        self.traffic.note(f"fault: {fault}", "fault")
+
+    async def intercept(self, instance: Instance, call: Call, serve: Serve) -> Fields | None:
+        """Serve a request, with its faults."""
+        traits, response = self.traffic.observe(instance, call), None
+        if call.api == "FindCoordinator" and call.body.get("key_type", GROUP) == GROUP:
+            await self._commit_the_start(call.body.get("coordinator_keys", [call.body.get("key")]))
+        is_counted = call.api in REFUSALS and not self._changes_nothing(call)
+        if not is_counted or call.api == "Fetch":
+            response = await serve()
+            self.traffic.note_errors(call, response or {})
+            if not is_counted or not self._has_input(response):
+                return response
+        point = self.traffic.count(call)
+        faults = [fault for fault in self.scenario if fault.at == point and fault.is_possible(traits)]
+        try:
+            for fault in (it for it in faults if it.action not in (*AFTERWARDS, "aborted input")):
+                await self._before(fault, instance, call)
+            await self._apply_lasting(call)
+            if faults or call.api != "Fetch":
+                response = await serve()
+                self.traffic.note_errors(call, response or {})
+            for fault in (it for it in faults if it.action in AFTERWARDS):
+                await self._after(fault, instance)
+        finally:
+            self._done.add(point)
+        return response
+
+    async def _commit_the_start(self, group_ids: Sequence[str]) -> None:
+        for group_id in group_ids if self.has_run_before and not self.topics.messages else ():
+            if self.control.group(group_id) is None:
+                await self.control.commit_the_start(group_id, self.topics.task.inputs)
+
+    def _changes_nothing(self, call: Call) -> bool:
+        """Whether a request commits what is committed, as clients do regularly. After a fault, it may be a retry."""
+        if call.api != "OffsetCommit" or self.happened:
+            return False
+        named = [it for it in call.partitions(call.body["topics"], "partitions") if it.partition is not None]
+        known = {
+            name: self.control.committed(call.body["group_id"], name) for name in {it.topic["name"] for it in named}
+        }
+        return all(known[it.topic["name"]].get(it.number, 0) == it.fields["committed_offset"] for it in named)
+
+    def _has_input(self, response: Fields | None) -> bool:
+        """Whether a fetch has returned records of an input. Those of other topics are work, too."""
+        topics = {it["name"] for it in (response or {})["responses"] if any(p["records"] for p in it["partitions"])}
+        if topics and self.traffic.has_stages:
+            self.traffic.active_at = self.traffic.clock()
+        return not topics.isdisjoint(self.topics.task.inputs)
+
+    async def _apply_lasting(self, call: Call) -> None:
+        if self.lasting is None or call.api != "Produce":
+            return
+        fault, poison = self.lasting.fault, self.lasting.poison
+        if fault.action == "stall":
+            await self._hold(lambda: self.lasting is None, fault.seconds + 1)
+        for one in batches_in(call) if fault.error else ():
+            names = self.traffic.names_in(one)
+            if poison is None or (one.topic["name"] == poison[0] and poison[1] in names):
+                call.refused_partitions[one.topic["name"], one.number] = error_code(fault.error)
+                self.refused.update(names)
+
+    async def _before(self, fault: Fault, instance: Instance, call: Call) -> None:  # noqa: C901 - one case for each
+        """Do what a fault does before the broker gets its request."""
+        cluster, traffic = self.control.cluster, self.traffic
+        if fault.action == "kill before" and fault.until:
+            await self._hold(lambda: fault.until in self._done, self.hold_seconds)
+        self.happen(fault, instance)
+        names = [(one.topic["name"], name) for one in batches_in(call) for name in traffic.names_in(one)]
+        if fault.action == "kill before":
+            instance.kill()
+            raise Disconnect
+        if fault.action in ("refuse", "fail after"):
+            call.refusal, call.is_carried_out = error_code(fault.error), fault.action == "fail after"
+            self.refused.update(name for _, name in names)
+        elif fault.action in LASTING:
+            names.sort(key=lambda it: it[0] not in self.topics.task.outputs)
+            poison = names[0] if names and fault.action == "refuse always" else None
+            instance.exits, self.lasting = 0, Lasting(fault, instance, traffic.clock() + fault.seconds, poison)
+        elif fault.action == "terminate before":
+            instance.terminate(traffic.clock(), slowness())
+            await self._hold(lambda: False, SHUTDOWN_SECONDS)
+        elif fault.action == "move leader":
+            for partition in [p for p, it in cluster.model.metadata.partitions.items() if it.leader == call.broker]:
+                cluster.move_leader(partition)
+        elif fault.action == "cut off leader":
+            cluster.cut_off(call.broker)
+            cluster.loop.call_later(CUT_SECONDS, cluster.reconnect, call.broker)
+        elif fault.action == "rebalance":
+            began = [self.control.rebalance(group_id) for group_id in sorted(traffic.groups)]
+            instance.must_rejoin |= any(began) and "classic group" in traffic.traits
+        elif fault.action == "expel":
+            instance.expel()
+        elif fault.action == "add instance":
+            self.instances[-1].is_wanted = self.instances[-1].must_rejoin = True
+        else:  # the request that it waits for never comes if the application waits for this one
+            await self._hold(lambda: fault.until in self._done, self.hold_seconds)
+            traffic.note(f"{fault.at} arrives", "fault")
+
+    async def _after(self, fault: Fault, instance: Instance) -> None:
+        """Do what a fault does when the broker has answered."""
+        self.happen(fault, instance)
+        if fault.action == "terminate after":
+            self.control.cluster.loop.call_later(fault.seconds, instance.terminate, self.fault_at, slowness())
+        elif fault.action == "late answer":
+            instance.expel()
+            await self._hold(lambda: not instance.must_rejoin, REJOIN_SECONDS)
+            await self._hold(lambda: False, REJOINED_SECONDS)
+            self.traffic.note(f"the answer to {fault.at} arrives", "fault")
+        else:
+            if fault.action != "lose answer":
+                instance.kill(is_noticed=fault.action == "kill after")
+            raise Disconnect
+
+    async def _hold(self, is_over: Callable[[], bool], seconds: float) -> None:
+        """Wait for something, but not for longer than some time. The longer it takes, the less often it looks."""
+        began = self.traffic.clock()
+        self.holds += 1
+        try:
+            while not is_over() and (waited := self.traffic.clock() - began) < seconds:
+                await asyncio.sleep(POLL_SECONDS * (1 + waited))
+        finally:
+            self.holds -= 1
+            self.fault_at = self.traffic.active_at = self.traffic.clock()

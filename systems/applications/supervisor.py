@@ -1,0 +1,96 @@
+"""Runs a command, keeps the end of its output, and lets nothing that it starts outlive it: `FILE OUTPUT COMMAND...`.
+
+A byte on standard input sends SIGTERM to the command's process group. The end of standard input kills all, so nothing
+is left however logproof ends. On Linux, that includes children that have left the group, since orphans come back to
+this process. It imports nothing of logproof, so that it starts at once.
+"""
+
+# ruff: noqa: PTH123, PTH208 - pathlib would double the time that it takes to start
+
+from __future__ import annotations
+
+import ctypes
+import os
+import select
+import signal
+import sys
+from contextlib import suppress
+
+PR_SET_CHILD_SUBREAPER = 36
+KEPT_BYTES = 256 << 10
+"""When the output has twice as many bytes, it is cut to the last ones."""
+POLL_SECONDS = 0.05
+
+
+def keep(output: int, data: bytes) -> None:
+    """Append to a file, as far as the disk has room."""
+    with suppress(OSError):
+        os.write(output, data)
+        if (size := os.fstat(output).st_size) > 2 * KEPT_BYTES:
+            end = os.pread(output, KEPT_BYTES, size - KEPT_BYTES)
+            os.ftruncate(output, 0)
+            os.write(output, end)
+
+
+def children() -> list[int]:
+    """The processes whose parent this is, if the system tells."""
+    found = []
+    for name in filter(str.isdigit, os.listdir("/proc") if sys.platform == "linux" else ()):
+        with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
+            found += [int(name)] if int(file.read().rpartition(b")")[2].split()[1]) == os.getpid() else []
+    return found
+
+
+def send(group: int, number: int) -> None:
+    """Send a signal to a process group, if it still exists."""
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(group, number)
+
+
+def watch(child: int, pipe: int, output: int) -> int:
+    """Wait until it is time to kill what is left. After SIGTERM, a wrapper may end before its program."""
+    code, is_terminating = None, False
+    while code is None or is_terminating:
+        ready = select.select([0, pipe], [], [], POLL_SECONDS)[0]
+        if 0 in ready:
+            if not os.read(0, 1):
+                break
+            is_terminating = True
+            send(child, signal.SIGTERM)
+        if pipe in ready:
+            keep(output, os.read(pipe, 1 << 16))
+        try:
+            pid, status = os.waitpid(-1, os.WNOHANG)
+        except ChildProcessError:
+            break
+        code = os.waitstatus_to_exitcode(status) if pid == child else code
+    return 128 + signal.SIGKILL if code is None else code if code >= 0 else 128 - code
+
+
+def supervise(path: str, command: list[str]) -> int:
+    """Return the exit code of the command, as a shell would."""
+    if sys.platform == "linux":
+        ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    output, (pipe, end) = os.open(path, os.O_RDWR | os.O_APPEND), os.pipe()
+    child = os.posix_spawn(
+        "/bin/sh",
+        ["sh", "-c", 'exec "$@" </dev/null', "logproof", *command],
+        os.environ,
+        file_actions=[(os.POSIX_SPAWN_DUP2, end, 1), (os.POSIX_SPAWN_DUP2, end, 2)],
+        setpgroup=0,
+        setsigdef=(signal.SIGPIPE, signal.SIGXFSZ, signal.SIGINT, signal.SIGTERM),
+    )
+    code = watch(child, pipe, output)
+    send(child, signal.SIGKILL)
+    with suppress(ChildProcessError, PermissionError):
+        while True:
+            for pid in children():
+                os.kill(pid, signal.SIGKILL)
+            os.wait()
+    if select.select([pipe], [], [], 0)[0]:
+        keep(output, os.read(pipe, 1 << 20))
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(supervise(sys.argv[1], sys.argv[2:]))

@@ -1,0 +1,113 @@
+"""The topics of one trial: fills the inputs, reads the outputs, and knows how far the application has committed."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from logproof.checkers.verdict import UserError
+from logproof.model.client.partitioner import partition_of
+from logproof.model.log.records.record import Record
+from logproof.systems.applications.application import Message, Task
+from logproof.systems.applications.instances import Place
+from logproof.systems.applications.ledger import Output
+from logproof.systems.wire.apis.topics import is_internal
+from logproof.systems.wire.control import Control, StoredRecord
+
+BATCH_RECORDS: Final = 2
+"""A fetch gets so many records of a partition, so that there are moments between them."""
+ATTEMPTS, RETRY_SECONDS = 100, 0.1
+
+
+class Topics:
+    """Those of a task, on a cluster of their own."""
+
+    def __init__(self, task: Task, control: Control) -> None:
+        self.task, self.control = task, control
+        self.messages: Sequence[Message] = ()
+        """Those of this round."""
+        self.offsets: dict[Message, tuple[Place, int]] = {}
+        self.ends, self.committed = Counter[Place](), Counter[Place]()
+        """The offset after the last message, and the highest one that a group has committed."""
+        self._read = defaultdict[Place, list[StoredRecord]](list)
+
+    async def create(self) -> None:
+        """Start the cluster, and create the topics. Raises UserError."""
+        await self.control.start()
+        for topic, partitions in self.task.partitions.items():
+            await self.control.create_topic(topic, partitions)
+
+    def places_of(self, messages: Sequence[Message]) -> dict[Place, list[Message]]:
+        """The messages of each partition. Those without a key go to the partitions in turn."""
+        found = defaultdict[Place, list[Message]](list)
+        for number, it in enumerate(messages):
+            partitions = self.task.partitions[it.topic]
+            found[it.topic, number % partitions if it.key is None else partition_of(it.key, partitions)].append(it)
+        return found
+
+    async def feed(self, messages: Sequence[Message], transactions: Sequence[bool] = ()) -> None:
+        """Append messages to the inputs. With `transactions`, each batch is written in some that commit or abort."""
+        self.messages = messages
+        for place, own in self.places_of(messages).items():
+            for first in range(0, len(own), BATCH_RECORDS):
+                batch, now = own[first : first + BATCH_RECORDS], self.control.cluster.now
+                records = [Record(n, now, it.key, it.value, it.headers) for n, it in enumerate(batch)]
+                for commits in transactions or (None,):
+                    offset = await self._write(place, records, commits=commits)
+                self.offsets |= {message: (place, offset + n) for n, message in enumerate(batch)}
+                self.ends[place] = offset + len(batch)
+
+    async def _write(self, place: Place, records: Sequence[Record], *, commits: bool | None) -> int:
+        for _ in range(ATTEMPTS):  # the brokers may still recover from the last fault
+            with suppress(UserError):
+                return await self.control.write_records(*place, records, commits=commits)
+            await asyncio.sleep(RETRY_SECONDS)
+        return await self.control.write_records(*place, records, commits=commits)
+
+    def read(self, topics: Iterable[str]) -> list[Output]:
+        """All that a consumer with read_committed can read of some topics."""
+        found = list[Output]()
+        for topic in topics:
+            for index in range(len(self.control.cluster.model.metadata.topics.get(topic, ()))):
+                known = self._read[topic, index]
+                with suppress(UserError):  # it has no leader now
+                    known += self.control.read(topic, index, known[-1].offset + 1 if known else 0)
+                found += (Output(topic, index, it.key, it.value) for it in known)
+        return found
+
+    def read_commits(self, groups: Iterable[str]) -> bool:
+        """Look at the committed offsets of some groups. Returns whether one has risen."""
+        before = self.committed.copy()
+        for group_id in groups:
+            for topic in self.task.inputs:
+                offsets = self.control.committed(group_id, topic)
+                self.committed |= Counter({(topic, index): offset for index, offset in offsets.items()})
+        return self.committed != before
+
+    def is_behind(self, message: Message | None, offsets: Mapping[Place, int]) -> bool:
+        """Whether some offsets are beyond a message, or beyond all."""
+        ends = self.ends if message is None else {self.offsets[message][0]: self.offsets[message][1] + 1}
+        return all(offsets.get(place, 0) >= end for place, end in ends.items())
+
+    def export(self, directory: Path) -> None:
+        """Write the committed records of each topic to a file, as `kcat -J` does."""
+
+        def text(data: bytes | None) -> str | None:
+            return None if data is None else data.decode(errors="surrogateescape")
+
+        for topic in (it for it in self.control.cluster.model.metadata.topics if not is_internal(it)):
+            self.read([topic])
+            lines = (
+                {"topic": topic, "partition": it.partition, "offset": it.offset, "ts": it.timestamp}
+                | {"headers": [part for name, value in it.headers for part in (name, text(value))]}
+                | {"key": text(it.key), "payload": text(it.value)}
+                for (name, _), records in sorted(self._read.items())
+                if name == topic
+                for it in records
+            )
+            (directory / f"topic-{topic}.jsonl").write_text("".join(f"{json.dumps(it)}\n" for it in lines))

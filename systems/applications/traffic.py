@@ -1,0 +1,180 @@
+"""Watches the requests of an application in one trial: what they tell of it, and the story of each round."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Final, Literal, NamedTuple
+
+from logproof.model.log.records.batch import CorruptBatch, read_header, records
+from logproof.systems.applications.application import Task
+from logproof.systems.applications.faults import COMMITS, JOINS, WRITES, Point, Trait
+from logproof.systems.applications.instances import Instance
+from logproof.systems.applications.ledger import Output, name_of
+from logproof.systems.wire.apis.call import Call, RequestedPartition
+from logproof.systems.wire.apis.records import READ_COMMITTED
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+SHOWN_MAX, NAME_MAX = 4, 40
+EVENTS_MAX, RETRIES_SHOWN = 2_000, 12
+ACKS: Final[dict[int, Trait]] = {0: "acks=0", 1: "acks=1"}
+USUAL_ERRORS: Final = frozenset({
+    "NONE", "MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS", "CONCURRENT_TRANSACTIONS", "UNSTABLE_OFFSET_COMMIT",
+    "TOPIC_ALREADY_EXISTS", "COORDINATOR_LOAD_IN_PROGRESS",
+})  # fmt: skip
+"""Steps of the protocol, which tell of no trouble."""
+Lane = Literal["process", "fetch", "write", "commit", "fault"]
+
+
+class Event(NamedTuple):
+    """Something that has happened so many seconds after a trial began. A write has the names of its outputs."""
+
+    seconds: float
+    lane: Lane
+    text: str
+    names: tuple[str, ...] = ()
+
+
+class Traffic:
+    """The requests of all instances in one trial."""
+
+    def __init__(self, task: Task) -> None:
+        self.task, self._loop = task, asyncio.get_running_loop()
+        self.zero = self._loop.time()
+        """It moves on while logproof itself is held up, which no application is to blame for."""
+        self.active_at = 0.0
+        """When the application has last done anything but wait."""
+        self.events: list[Event] = []
+        self.requests: list[tuple[float, Point]] = []
+        """Those of this round."""
+        self.traits, self.groups = set[Trait](), set[str]()
+        self.written, self.fetched = set[str](), set[str]()
+        """Names of topics."""
+        self.refusals = dict[str, None]()
+        """What the brokers have refused by themselves."""
+        self.has_connected = self.has_offsets = False
+        """`has_offsets` tells whether it has joined a group or asked for its offsets."""
+        self._counts, self._retries = Counter[str](), Counter[tuple[str, str]]()
+
+    def clock(self) -> float:
+        """The seconds since the trial began."""
+        return self._loop.time() - self.zero
+
+    def begin(self) -> None:
+        """Begin a round."""
+        self.requests, self.active_at, self._counts, self._retries = [], self.clock(), Counter(), Counter()
+
+    def note(self, text: str, lane: Lane = "process", names: tuple[str, ...] = ()) -> None:
+        """Add to the story of the trial."""
+        if len(self.events) < EVENTS_MAX or lane == "fault":
+            self.events.append(Event(self.clock(), lane, text, names))
+
+    @property
+    def has_stages(self) -> bool:
+        """Whether the application reads what it has written, so that a commit of its input is not the end."""
+        return bool(self.written & self.fetched)
+
+    def observe(self, instance: Instance, call: Call) -> set[Trait]:
+        """Note where an instance reads, and which groups it has. Returns the traits that count for this request."""
+        now, body = self.clock(), call.body
+        self.has_connected, instance.connected_at = True, min(instance.connected_at, now)
+        self.has_offsets |= call.api in (*JOINS, "OffsetFetch")
+        if call.api in (*JOINS, *COMMITS) and "group_id" in body:
+            self.groups.add(body["group_id"])
+        if call.api in (*JOINS, "Fetch", "Heartbeat"):
+            instance.polled_at = now
+        if call.api in JOINS and not body.get("member_epoch"):
+            instance.must_rejoin, instance.is_ready, self.active_at = (
+                False,
+                instance.is_ready or instance.number > 0,
+                now,
+            )
+            self.traits |= {"group", "classic group"} if call.api == "JoinGroup" else {"group"}
+        for one in call.partitions(body["topics"], "partitions", "partition") if call.api == "Fetch" else ():
+            self.fetched.add(topic := one.topic["name"])
+            if topic in self.task.inputs:
+                instance.is_ready, instance.positions[topic, one.number] = True, one.fields["fetch_offset"]
+                instance.resumed.setdefault((topic, one.number), one.fields["fetch_offset"])
+                self.traits |= set() if body["isolation_level"] == READ_COMMITTED else {"read_uncommitted"}
+        self.written |= {one.topic["name"] for one in batches_in(call)}
+        own = set(traits_of(call))
+        self.traits |= own if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs else set()
+        return own | (self.traits & {"group", "classic group"})
+
+    def kind_of(self, call: Call) -> str:
+        """What a request is counted as."""
+        if call.api == "Produce" and not any(one.topic["name"] in self.task.outputs for one in batches_in(call)):
+            return "Produce elsewhere"
+        return call.api
+
+    def count(self, call: Call) -> Point:
+        """Note a request that may get a fault."""
+        api, names = self.kind_of(call), tuple(name for one in batches_in(call) for name in self.names_in(one))
+        self._counts[api] += 1
+        point, subject = Point(api, self._counts[api]), subject_of(call, names)
+        self.requests.append((self.clock(), point))
+        if api != "Produce elsewhere" or self.has_stages:
+            self.active_at = self.clock()
+        self._retries[api, subject] += 1
+        if self._retries[api, subject] <= RETRIES_SHOWN:
+            self.note(
+                f"{point}: {subject}", "write" if api in WRITES else "commit" if api in COMMITS else "fetch", names
+            )
+        return point
+
+    def names_in(self, one: RequestedPartition) -> list[str]:
+        """The names of the outputs in a batch."""
+        with suppress(CorruptBatch):
+            found = records(bytes(one.fields["records"] or b""))
+            return [name_of(self.task, Output(one.topic["name"], one.number, it.key, it.value)) for it in found]
+        return []
+
+    def note_errors(self, call: Call, fields: Fields, topic: str = "") -> None:
+        """Note the errors anywhere in a response."""
+        topic = fields.get("name") or fields.get("resource_name") or topic
+        for key, value in fields.items():
+            if key.endswith("error_code") and (error := ErrorCode(int(value)).name.upper()) not in USUAL_ERRORS:
+                reason = f" ({fields['error_message']})" if fields.get("error_message") else ""
+                self.refusals[f"{call.api}{topic and f' of {topic}'} with {error}{reason}"] = None
+            for part in value if isinstance(value, list) else ():
+                if isinstance(part, dict):
+                    self.note_errors(call, part, topic)
+
+
+def batches_in(call: Call) -> list[RequestedPartition]:
+    """The partitions of a request, if it is a write."""
+    return call.partitions(call.body["topic_data"], "partition_data", "index") if call.api == "Produce" else []
+
+
+def traits_of(call: Call) -> Iterator[Trait]:
+    """What a write or a commit tells of its client."""
+    body = call.body
+    if call.api == "Produce":
+        yield ACKS.get(body["acks"], "acks=all")
+        yield "write outside a transaction" if body["transactional_id"] is None else "transactions"
+        with suppress(CorruptBatch):
+            if any(read_header(bytes(one.fields["records"] or b"")).producer_id < 0 for one in batches_in(call)):
+                yield "no idempotence"
+    elif call.api == "EndTxn":
+        yield "transactions"
+        if call.transaction_version == 2:
+            yield "transactions of version 2"
+    elif call.api in COMMITS:
+        if call.api == "OffsetCommit":
+            yield "commit outside a transaction"
+        if body.get("generation_id" if call.api == "TxnOffsetCommit" else "generation_id_or_member_epoch", -1) < 0:
+            yield "no generation"
+
+
+def subject_of(call: Call, names: tuple[str, ...]) -> str:
+    """What a request is about, in a few words."""
+    if call.api == "EndTxn":
+        return "commit" if call.body["committed"] else "abort"
+    if call.api == "Produce":
+        more = f" and {len(names) - SHOWN_MAX} more" if names[SHOWN_MAX:] else ""
+        return ", ".join(name[:NAME_MAX] for name in names[:SHOWN_MAX]) + more
+    index, key = ("partition", "fetch_offset") if call.api == "Fetch" else ("partition_index", "committed_offset")
+    named = call.partitions(call.body["topics"], "partitions", index)
+    return ", ".join(sorted(f"{one.topic['name']}-{one.number} at {one.fields[key]}" for one in named))
