@@ -86,7 +86,7 @@ async def wait_for_outputs(trial: Trial) -> None:
         committed_at = max((at for at, it in trial.traffic.requests if it.api in COMMITS), default=trial.fed_at)
         quiet = 2 * IDLE_SECONDS + 1.2 * (committed_at - trial.fed_at) * trial.traffic.has_stages
         has_ended = trial.is_committed and bool(ledger.outputs) and trial.is_quiet(min(quiet, 2 * trial.habits.commit))
-        return has_ended or trial.has_waited(trial.fed_at, 0, LEARNING_PATIENCES)
+        return has_ended or trial.has_waited(trial.fed_at, 0, LEARNING_PATIENCES * trial.application.patience)
 
     await trial.wait(is_done)
 

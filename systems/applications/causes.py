@@ -41,6 +41,9 @@ def causes_of_loss(outcome: Outcome) -> Iterator[Cause]:
         yield Cause("it writes with acks=0, so it never learns that a write has failed", "use acks=all")
     if "acks=1" in traits and "cut off leader" in actions:
         yield Cause("it writes with acks=1, so a write counts that only the leader has", "use acks=all")
+    if outcome.is_dropped:
+        fix = "note that a message is done only when its outputs are acknowledged"
+        yield Cause("it reads the message again after a restart, and drops it", fix)
     if any(name in outcome.refused for name in outcome.violation.names):
         fix = "check the result of every send; at one that fails for good, stop, or write it to a topic of dead letters"
         yield Cause("it goes past a write that the brokers have refused", fix)

@@ -58,7 +58,7 @@ class FaultInjector:
         """How often each output was refused in this round."""
         self.victim_output = instances[0].output
         """That of the process that has got the first fault of the latest round with faults."""
-        self.fault_at = self.hold_seconds = 0.0
+        self.first_fault_at = self.fault_at = self.hold_seconds = 0.0
         self.holds = 0
         self.lasting: Lasting | None = None
         self._done = set[Point]()
@@ -87,7 +87,8 @@ class FaultInjector:
 
     def happen(self, fault: Fault, instance: Instance) -> None:
         """Note a fault."""
-        self.victim_output = self.victim_output if self.happened else instance.output
+        if not self.happened:
+            self.victim_output, self.first_fault_at = instance.output, self.traffic.clock()
         self.happened.append(fault)
         self.fault_at = self.traffic.active_at = self.traffic.clock()
         self.traffic.note(f"fault: {fault}", "fault")

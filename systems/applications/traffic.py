@@ -11,7 +11,7 @@ from typing import Final, Literal, NamedTuple
 from logproof.model.log.records.batch import CorruptBatch, read_header, records
 from logproof.systems.applications.application import Task
 from logproof.systems.applications.faults import COMMITS, JOINS, WRITES, Point, Trait
-from logproof.systems.applications.instances import Instance
+from logproof.systems.applications.instances import Instance, Place
 from logproof.systems.applications.ledger import Output, name_of
 from logproof.systems.wire.apis.call import Call, RequestedPartition
 from logproof.systems.wire.apis.records import READ_COMMITTED
@@ -49,11 +49,13 @@ class Traffic:
         self.events: list[Event] = []
         self.requests: list[tuple[float, Point]] = []
         """Those of this round."""
+        self.resumptions: list[tuple[float, Place, int]] = []
+        """When each process has first fetched a partition of the input, and from which offset."""
         self.traits, self.groups = set[Trait](), set[str]()
         self.written, self.fetched = set[str](), set[str]()
         """Names of topics."""
         self.refusals = dict[str, None]()
-        """What the brokers have refused by themselves."""
+        """What the brokers have refused, and why."""
         self.has_connected = self.has_offsets = False
         """`has_offsets` tells whether it has joined a group or asked for its offsets."""
         self._counts, self._retries = Counter[str](), Counter[tuple[str, str]]()
@@ -96,7 +98,9 @@ class Traffic:
             self.fetched.add(topic := one.topic["name"])
             if topic in self.task.inputs:
                 instance.is_ready, instance.positions[topic, one.number] = True, one.fields["fetch_offset"]
-                instance.resumed.setdefault((topic, one.number), one.fields["fetch_offset"])
+                if (topic, one.number) not in instance.resumed:
+                    instance.resumed[topic, one.number] = one.fields["fetch_offset"]
+                    self.resumptions.append((now, (topic, one.number), one.fields["fetch_offset"]))
                 self.traits |= set() if body["isolation_level"] == READ_COMMITTED else {"read_uncommitted"}
         self.written |= {one.topic["name"] for one in batches_in(call)}
         own = set(traits_of(call))

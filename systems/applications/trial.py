@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequen
 from contextlib import ExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
+from math import inf
 from pathlib import Path
 from tempfile import TemporaryDirectory, mkdtemp
 from typing import Final
@@ -29,6 +30,8 @@ from logproof.systems.wire.control import Control
 TICK_SECONDS, LAG_SECONDS = 0.05, 0.5
 QUIET_SECONDS, IDLE_SECONDS = 0.3, 1.0
 """So long an application that has committed all must be quiet before the next round, and before it counts as idle."""
+PARTITIONS_SECONDS: Final = 3.0
+"""So long after its first fetch, an application has asked for all partitions that it wants."""
 STOPPED_SECONDS: Final = 5.0
 """A consumer has stopped if it has neither fetched nor sent a heartbeat for so long."""
 STARTS_EXCUSED: Final = 3
@@ -73,6 +76,8 @@ class Outcome:
     refused: Mapping[str, int] = field(default_factory=dict)
     is_committed: bool = False
     """Whether the group has committed past a missing message."""
+    is_dropped: bool = False
+    """Whether a later process has fetched a missing message again, and has not tried to write it."""
     directory: Path | None = None
     """Where its logs and topics are kept."""
 
@@ -133,7 +138,9 @@ class Trial:
         await self.topics.create()
         for instance in self.instances:
             instance.listeners.intercept = partial(self.injector.intercept, instance)
-            instance.listeners.complain = lambda text: self.traffic.refusals.setdefault(text.partition(": ")[2])
+            instance.listeners.complain = lambda text: self.traffic.refusals.setdefault(
+                f"a request: {text.partition(': ')[2]}"
+            )
             await instance.listeners.open(port=self.application.port)
         self.traffic.zero += self.clock()
 
@@ -166,7 +173,17 @@ class Trial:
             *(happened, violation, len(self.ledger.due), [point for _, point in self.traffic.requests]),
             *(self.traffic.events[first_event:], printed, frozenset(self.traffic.traits), self.injector.refused),
             is_committed=self._is_skipping,
+            is_dropped=any(self._is_dropped(it) for it in self.ledger.missing),
             directory=self.directory if self.is_kept else None,
+        )
+
+    def _is_dropped(self, due: Due) -> bool:
+        if due.message is None or sum(due.name in it.names for it in self.traffic.events[self._first_event :]) > 1:
+            return False
+        place, offset = self.topics.offsets[due.message]
+        return any(
+            at > self.injector.first_fault_at and where == place and n <= offset
+            for at, where, n in self.traffic.resumptions
         )
 
     # -- the course of a round
@@ -176,7 +193,11 @@ class Trial:
         first, wanted = self.instances[0], self.topics.places_of(self.task.messages).keys()
         await self.wait(lambda: first.is_ready or first.exits > 0)
         since = self.clock()
-        await self.wait(lambda: first.exits > 0 or first.positions.keys() >= wanted or self.has_waited(since, 0, 0.2))
+
+        def has_all() -> bool:
+            return first.positions.keys() >= wanted or self.has_waited(since, 0, PARTITIONS_SECONDS)
+
+        await self.wait(lambda: first.exits > 0 or has_all())
         return first.is_ready or first.exits > 0
 
     async def play(self, scenario: Scenario) -> Violation | None:
@@ -243,10 +264,10 @@ class Trial:
         self.traffic.note("nothing more happens: kill -9, and a last restart")
         first.kill()
         self._advance()
-        patiences = 1.0 if self.traffic.has_stages else 0.1
+        slack = self.application.patience if self.traffic.has_stages else IDLE_SECONDS
 
         def is_done() -> bool:
-            return self.is_idle and self.has_waited(self.traffic.active_at, self.habits.idle, patiences)
+            return self.is_idle and self.has_waited(self.traffic.active_at, self.habits.idle, slack)
 
         await self.wait(lambda: not self.ledger.missing or is_done())
         await self._read_effects()
@@ -311,9 +332,9 @@ class Trial:
     def _advance(self) -> None:
         self.advanced_at, self._starts = self.clock(), sum(it.starts for it in self.instances)
 
-    def has_waited(self, since: float, seconds: float, patiences: float) -> bool:
-        """Whether some seconds have passed, and some multiple of the patience, which grows with the machine's load."""
-        return self.clock() - since > seconds + patiences * self.application.patience * slowness()
+    def has_waited(self, since: float, seconds: float, slack: float) -> bool:
+        """Whether some seconds have passed, and some more that grow with the machine's load."""
+        return self.clock() - since > seconds + slack * slowness()
 
     # -- what the application is doing
 
@@ -337,12 +358,10 @@ class Trial:
     @property
     def is_out_of_patience(self) -> bool:
         """Whether the application has made no progress for longer than its pace explains."""
-        pace = 1.2 * self.habits.commit if self.rounds and not self.is_committed and self.traffic.has_offsets else 0
-        since = max(self.advanced_at, self.injector.fault_at)
-        is_first = self.habits.written is None
-        return not self.injector.is_at_work and self.has_waited(
-            since, max(pace, 0 if is_first else self.habits.idle), 1
-        )
+        habits, since = self.habits, max(self.advanced_at, self.injector.fault_at)
+        commit = 1.2 * habits.commit if self.rounds and not self.is_committed and self.traffic.has_offsets else 0
+        pace = commit if habits.written is None else max(commit, habits.idle)  # until then, `idle` is only a guess
+        return not self.injector.is_at_work and self.has_waited(since, pace, self.application.patience)
 
     @property
     def _is_at_end(self) -> bool:
@@ -354,9 +373,10 @@ class Trial:
     @property
     def _is_starting(self) -> bool:
         """Whether a process is in a start-up that may still end. It has longer once it has connected."""
+        patience = self.application.patience
         is_excused = sum(it.starts for it in self.instances) - self._starts <= STARTS_EXCUSED
         return is_excused and any(
-            not self.has_waited(it.started_at, 2 * self.habits.startup, 3 if it.connected_at < self.clock() else 1)
+            not self.has_waited(it.started_at, 2 * self.habits.startup, patience * (3 if it.connected_at < inf else 1))
             for it in self.instances
             if it.process is not None and not it.is_ready
         )
@@ -391,6 +411,5 @@ class Trial:
     def _has_stopped(self) -> bool:
         """Whether the process has closed its consumer after a fault, which a health check would see."""
         first, has_faults = self.instances[0], bool(self.injector.happened or self._last_faults)
-        since = max(first.polled_at, self.injector.fault_at)
-        is_silent = self.clock() - since > STOPPED_SECONDS * slowness() + self.habits.idle
+        is_silent = self.has_waited(max(first.polled_at, self.injector.fault_at), self.habits.idle, STOPPED_SECONDS)
         return has_faults and first.is_ready and is_silent and not self.injector.is_at_work

@@ -33,7 +33,16 @@ finally:
     if sys.modules["hypothesis"] is None:
         del sys.modules["hypothesis"]
 
-__all__ = ["ErrorCode", "Fields", "Header", "Malformed", "decode_request", "encode_response", "read_header"]
+__all__ = [
+    "ErrorCode",
+    "Fields",
+    "Header",
+    "Malformed",
+    "decode_request",
+    "encode_response",
+    "offset_commit_of_version_2",
+    "read_header",
+]
 
 Fields = dict[str, Any]
 HEADER: Final = struct.Struct(">hhi")
@@ -60,6 +69,31 @@ def read_header(frame: bytes) -> Header:
     if len(frame) < HEADER.size:
         raise Malformed(f"a frame of {len(frame)} bytes is too short for the header of a request")
     return Header(*HEADER.unpack_from(frame))
+
+
+def offset_commit_of_version_2(frame: bytes) -> bytes:
+    """An OffsetCommit of version 1 as one of version 2, which has the same response. Raises Malformed.
+
+    Apache Kafka 4 has dropped version 1, and so has kio. Old versions of sarama send it without asking. It has a
+    timestamp for each partition, and no retention time.
+    """
+    rest = BytesIO(frame[HEADER.size :])
+
+    def take(size: int) -> bytes:
+        if len(data := rest.read(size)) < size:
+            raise Malformed("no OffsetCommitRequest of version 1: it ends too soon")
+        return data
+
+    def string() -> bytes:
+        return (size := take(2)) + take(max(int.from_bytes(size, signed=True), 0))
+
+    parts = [HEADER.pack(*read_header(frame)._replace(version=2)), string(), string(), take(4), string(), b"\xff" * 8]
+    parts.append(topics := take(4))
+    for _ in range(int.from_bytes(topics)):
+        parts += string(), (partitions := take(4))
+        for _ in range(int.from_bytes(partitions)):
+            parts += take(20)[:12], string()
+    return b"".join(parts)
 
 
 def decode_request(header: Header, frame: bytes) -> tuple[str, Fields]:

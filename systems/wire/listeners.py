@@ -19,13 +19,23 @@ from logproof.checkers.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.wire.apis.call import Call, Disconnect, Site
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
-from logproof.systems.wire.codec import ErrorCode, Fields, Malformed, decode_request, encode_response, read_header
+from logproof.systems.wire.codec import (
+    ErrorCode,
+    Fields,
+    Malformed,
+    decode_request,
+    encode_response,
+    offset_commit_of_version_2,
+    read_header,
+)
 
 FRAME_BYTES_MAX: Final = 100 << 20
 """Apache Kafka's default of socket.request.max.bytes."""
 ACCEPTING_TURNS: Final = 3
 """So many turns of the event loop pass until a connection that was accepted has its task."""
 PORT_MAX: Final = 65_533
+OLD_OFFSET_COMMIT: Final = (8, 1)
+"""Its API key and its version."""
 TLS_HANDSHAKE: Final = b"\x16\x03"
 
 Serve = Callable[[], Awaitable[Fields | None]]
@@ -113,6 +123,8 @@ class Listeners:
             writer.close()
 
     async def _answer(self, broker: int, frame: bytes) -> bytes:
+        if read_header(frame)[:2] == OLD_OFFSET_COMMIT:
+            frame = offset_commit_of_version_2(frame)
         header = read_header(frame)
         api = APIS.get(header.api_key)
         if api is None:

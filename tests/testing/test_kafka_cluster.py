@@ -1,13 +1,18 @@
 """The fixture `kafka_cluster`: its faults reach real clients, and its history shows what they did."""
 
 import asyncio
+import socket
+import struct
 
 import pytest
 from aiokafka import AIOKafkaProducer
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 
 from logproof import UserError
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.record import Record
 from logproof.testing.kafka_cluster import KafkaCluster
+from tests.systems.wire.scripts import Client, batch, eventually, frame_of
 
 QUICK = {"log_level": 0, "retry.backoff.ms": 1, "reconnect.backoff.ms": 1}
 
@@ -126,3 +131,40 @@ def test_a_fault_that_never_happened_is_told(tmp_path):
     cluster.lose_next_answer("OffsetCommit")
     with pytest.warns(UserWarning, match="no OffsetCommit came"):
         cluster.close(keep=False)
+
+
+def test_a_batch_without_a_max_timestamp_gets_one(cluster):
+    client = Client(cluster.bootstrap_servers, "t")
+    client.produce(encode(Batch(0, [Record(0, 1_000, None, b"a"), Record(1, 2_000, None, b"b")], max_timestamp=-1)))
+    assert values(cluster) == [b"a", b"b"]
+    assert client.offset(1_500) == (0, 1, 2_000)
+
+
+def test_a_commit_of_version_1_is_served(cluster):
+    partition = struct.pack(">iqqh", 0, 5, -1, -1)
+    frame = struct.pack(">hhih", 8, 1, 7, -1) + b"\0\1g\xff\xff\xff\xff\0\0\0\0\0\1\0\1t\0\0\0\1" + partition
+    for address in Client(cluster.bootstrap_servers, "t").addresses():
+        with socket.create_connection(address, 20) as connection:
+            connection.sendall(len(frame).to_bytes(4) + frame)
+            assert connection.recv(99)
+    assert cluster.committed("g", "t") == {0: 5}
+
+
+def test_a_refused_write_with_acks_0_closes_its_connection(cluster):
+    cluster.refuse_next("Produce", "INVALID_RECORD")
+    topics = [{"name": "t", "partition_data": [{"index": 0, "records": batch()}]}]
+    with socket.create_connection(Client(cluster.bootstrap_servers, "t").leader(), 20) as connection:
+        connection.sendall(frame_of("Produce", 8, {"acks": 0, "topic_data": topics}))
+        assert connection.recv(99) == b""
+
+
+def test_a_producer_that_is_told_that_it_is_fenced_has_its_transaction_aborted(cluster):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap_servers, "transactional.id": "x"} | QUICK)
+    producer.init_transactions(20)
+    producer.begin_transaction()
+    producer.produce("t", "aborted")
+    cluster.refuse_next("EndTxn", "PRODUCER_FENCED")
+    with pytest.raises(KafkaException):
+        producer.commit_transaction(20)
+    cluster.write("t", ["later"])
+    assert eventually(lambda: values(cluster)) == [b"later"]

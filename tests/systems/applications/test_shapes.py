@@ -1,0 +1,215 @@
+"""Applications of many shapes are understood as they are, a violation names its cause, and none is dropped."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from logproof.checkers.verdict import UserError
+from logproof.cli.main import main
+from logproof.systems.applications.application import Task
+from logproof.systems.applications.faults import Fault, Point, Script
+from logproof.systems.applications.process import Process
+from logproof.systems.applications.records import with_input
+from logproof.systems.applications.scenario_file import save_scenario
+from logproof.systems.applications.supervisor import KEPT_BYTES
+from tests.command_line import heed_ctrl_c
+from tests.systems.applications.test_on_apache_kafka import wait_until
+from tests.systems.applications.test_search import WORKERS, command_of
+
+SHAPES = (sys.executable, str(WORKERS / "shapes.py"))
+FETCH, WRITE, COMMIT = Point("Fetch", 1), Point("Produce", 1), Point("OffsetCommit", 1)
+REFUSAL, KILL = Fault("refuse", WRITE, "INVALID_RECORD"), Fault("kill before", COMMIT)
+POISON = Fault("refuse always", WRITE, "INVALID_RECORD", seconds=32)
+deep = pytest.mark.deep
+
+
+@pytest.fixture
+def app(tmp_path, monkeypatch, capsys):
+    """Runs `logproof app`, with some faults or else as a search, and returns its JSON."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("logproof.systems.applications.search.REPEATS", 1)
+
+    def run(command, *faults, options=(), lines=None, **task):
+        if faults:
+            task = {"inputs": ("in",), "outputs": ("out",), "promises": ("at-least-once",)} | task
+            save_scenario(tmp_path / "given.json", with_input(Task(**task), lines), Script((faults,)))
+        given = ["--scenario", "given.json"] if faults else ["--input", "in", "--output", "out"]
+        words = [*SHAPES, *command.split()] if isinstance(command, str) else command
+        main(["app", *given, *options, "--json", "--", *words])
+        return json.loads(capsys.readouterr().out)
+
+    return run
+
+
+def cause_in(result):
+    assert result["verdict"] == "violated", result
+    return result["violation"]["kind"], result["violation"]["cause"]
+
+
+@pytest.mark.slow
+def test_a_filter_with_two_outputs_is_compared_with_its_baseline(app):
+    assert app("fans_out", REFUSAL, outputs=("out", "audit"), expect="baseline")["verdict"] == "holds"
+
+
+@pytest.mark.slow
+def test_a_count_that_is_too_high_is_found(app):
+    result = app("counts", KILL, expect="last-per-key")
+    assert result["summary"].endswith("] = 4")
+    assert cause_in(result) == ("wrong", "it writes and commits in two steps, so it processes a message again")
+
+
+@deep
+def test_a_count_that_is_right_holds(app):
+    assert app("counts", Fault("move leader", WRITE), expect="last-per-key")["verdict"] == "holds"
+
+
+@deep
+def test_a_baseline_that_does_not_repeat_gives_no_verdict(app):
+    result = app("stamps", options=["--expect", "baseline"])
+    assert (result["verdict"], result["summary"][:47]) == ("unknown", "two runs without faults have different outputs,")
+
+
+@deep
+def test_outputs_unlike_the_input_name_the_option(app):
+    assert "--expect baseline" in app("fans_out", options=["--patience", "3"])["summary"]
+
+
+@deep
+def test_binary_records_of_two_inputs_are_copied_and_kept(app, tmp_path, monkeypatch):
+    monkeypatch.setenv("INPUTS", "in more")
+    lines = [("", b'{"value_base64": "%s", "headers": {"h": "1"}}' % it) for it in (b"/w==", b"/g==")]
+    result = app("copies", KILL, inputs=("in", "more"), lines=lines, options=["--keep", "kept"])
+    assert result["verdict"] == "holds"
+    (kept,) = tmp_path.glob("kept/trial-001-*/topic-out.jsonl")
+    first = json.loads(kept.read_text().splitlines()[0])
+    assert (first["headers"], first["payload"] in "\udcff\udcfe") == (["h", "1"], True)
+
+
+@deep
+def test_all_partitions_of_an_output_are_read(app):
+    assert app("keeps_partition", KILL, topics={"out": 2})["verdict"] == "holds"
+
+
+@deep
+def test_a_command_prints_the_effects(app):
+    options = ["--effects", "cat {directory}/rows"]
+    assert app("stores", KILL, outputs=(), options=options)["verdict"] == "holds"
+    assert cause_in(app("stores", KILL, outputs=(), promises=("exactly-once",), options=options))[0] == "repeated"
+    assert "before there is any input" in app("stores", KILL, outputs=(), options=["--effects", "echo 1"])["summary"]
+    failed = app("stores", KILL, outputs=(), options=["--effects", "exit 7", "--patience", "3"])
+    assert failed["summary"] == "the command of --effects fails: it exits with 7"
+
+
+@deep
+def test_a_fixed_port_is_served(app):
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    fixed = f"copies consumer.bootstrap.servers=127.0.0.1:{port} producer.bootstrap.servers=127.0.0.1:{port}"
+    assert app(fixed, KILL, options=["--port", str(port)])["verdict"] == "holds"
+
+
+@deep
+@pytest.mark.parametrize(
+    ("command", "faults", "promise", "cause"),
+    [
+        ("copies producer.acks=0", [REFUSAL], "at-least-once", "acks=0"),
+        ("tails", [Fault("kill before", WRITE)], "at-least-once", "after a restart, it begins beyond"),
+        ("marks_first", [Fault("kill before", WRITE)], "at-least-once", "it reads the message again"),
+        ("transacts", [Fault("kill after", Point("EndTxn", 1))], "exactly-once", None),
+        (
+            "copies consumer.isolation.level=read_uncommitted",
+            [Fault("aborted input", FETCH)],
+            "exactly-once",
+            "aborted transactions",
+        ),
+        ("copies", [Fault("aborted input", FETCH)], "exactly-once", None),
+        ("copies", [POISON], "at-least-once", None),
+        ("copies consumer.group.instance.id=a", [Fault("kill unnoticed", WRITE)], "at-least-once", None),
+    ],
+)
+def test_the_cause_is_named(app, command, faults, promise, cause):
+    result = app(command, *faults, promises=(promise,))
+    assert result["verdict"] == "holds" if cause is None else cause in cause_in(result)[1], result
+
+
+@deep
+def test_a_dead_letter_keeps_the_promise(app):
+    result = app(command_of("confluent skips_after_ten_tries", "fixed"), POISON)
+    assert (result["verdict"], "dead letters" in result["notes"][0]) == ("holds", True)
+
+
+@deep
+def test_a_budget_says_what_is_left_and_a_note_tells_of_the_latest_offset(app):
+    result = app("copies", options=["--budget", "25"])
+    assert result["verdict"] == "unknown"
+    assert {"what": "stall (1)", "reason": "the budget of 25 s was used up", "cannot_matter": None} in result[
+        "not_examined"
+    ]
+    assert result["notes"] == ["it begins at the latest offset, so a new group would skip what is there"]
+
+
+@deep
+def test_an_application_that_never_commits_gets_no_verdict(app):
+    result = app("never_commits", options=["--patience", "2", "--budget", "50"])
+    assert result["verdict"] == "unknown"
+    assert "faults at a commit" in [it["what"] for it in result["not_examined"] if not it["cannot_matter"]]
+
+
+@deep
+def test_the_search_can_go_past_a_violation(app):
+    result = app(command_of("confluent commits_before_flush"), options=["--keep-going"])
+    assert result["scenarios"]["left"] == 0
+    assert "its commit is ahead of the write" in [
+        it["cause"] for it in (result["violation"], *result["other_violations"])
+    ]
+    assert result["other_violations"]
+
+
+@deep
+def test_a_loss_is_told_if_it_cannot_be_saved(app, monkeypatch):
+    def fail(*_):
+        raise UserError("the disk is full")
+
+    monkeypatch.setattr("logproof.systems.applications.scenario_file.save_scenario", fail)
+    result = app(command_of("confluent ignores_delivery_errors"), REFUSAL, options=["--save", "x.json"])
+    assert (result["verdict"], "scenario" in result) == ("violated", False)
+
+
+@deep
+def test_a_loss_is_told_and_saved_after_ctrl_c(tmp_path):
+    worker = command_of("confluent ignores_delivery_errors")
+    program = [sys.executable, "-m", "logproof.cli.program", "app", "--input", "in", "--output", "out", "--jobs", "1"]
+    options = {"cwd": tmp_path, "preexec_fn": heed_ctrl_c, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([*program, "--", *worker], **options) as logproof:  # noqa: S603
+        assert wait_until((tmp_path / "logproof-scenario.json").exists, 120)
+        logproof.send_signal(signal.SIGINT)
+        printed = logproof.stdout.read()
+    assert printed.startswith("violated: 1 of 6 messages is lost")
+    assert "it was seen once" in printed
+    assert os.listdir(tmp_path) == ["logproof-scenario.json"]  # noqa: PTH208
+
+
+def test_only_the_end_of_a_long_output_is_kept(tmp_path):
+    process = Process(
+        ["sh", "-c", "head -c 9000000 /dev/zero; echo the end; exit 3"], {}, output := tmp_path / "output"
+    )
+    assert wait_until(lambda: process.exit_code == 3, 20)
+    process.kill()
+    assert output.read_bytes().endswith(b"\0the end\n")
+    assert KEPT_BYTES <= output.stat().st_size <= 2 * KEPT_BYTES
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux hands orphans to the supervisor")
+def test_a_child_that_calls_setsid_is_ended(tmp_path):
+    process = Process(
+        ["sh", "-c", "(setsid sh -c 'echo $$; exec sleep 60' &); sleep 60"], {}, output := tmp_path / "pid"
+    )
+    assert wait_until(output.read_text, 20)
+    process.kill()
+    assert not Path("/proc", output.read_text().strip()).exists()

@@ -1,0 +1,89 @@
+"""A careful worker that takes many shapes: `python FILE SHAPE [producer.NAME=VALUE | consumer.NAME=VALUE]...`.
+
+It reads from the latest offset, as most programs do, and ends at a write that fails.
+"""
+
+import json
+import os
+import sys
+from pathlib import Path
+
+from confluent_kafka import OFFSET_END, Consumer, Producer, TopicPartition
+
+SHAPE, DIRECTORY = sys.argv[1], Path(os.environ["LOGPROOF_DIRECTORY"])
+COUNTS = DIRECTORY / "counts.json"
+
+
+def settings(client):
+    pairs = (word.removeprefix(f"{client}.").split("=") for word in sys.argv[2:] if word.startswith(f"{client}."))
+    return {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]} | dict(pairs)
+
+
+def send(topic, value, key=None, **more):
+    producer.produce(topic, value, key, on_delivery=lambda error, _: error and os._exit(1), **more)
+    producer.flush()
+
+
+def copies(message):
+    send("out", message.value(), message.key(), headers=message.headers())
+
+
+def keeps_partition(message):
+    send("out", message.value(), partition=message.partition())
+
+
+def fans_out(message):
+    if (number := json.loads(message.value())["id"]) % 3:
+        send("out", f"order {number}")
+        send("audit", f"order {number}")
+
+
+def stamps(message):
+    send("out", message.value() + os.urandom(8).hex().encode())
+
+
+def counts(message):
+    """It counts a message again after a restart."""
+    known, key = json.loads(COUNTS.read_text()) if COUNTS.exists() else {}, message.key().decode()
+    known[key] = known.get(key, 0) + 1
+    COUNTS.write_text(json.dumps(known))
+    send("out", str(known[key]), key)
+
+
+def stores(message):
+    with (DIRECTORY / "rows").open("ab") as file:
+        file.write(message.value() + b"\n")
+
+
+def marks_first(message):
+    """It drops what it has seen before, and notes that too early."""
+    mark = DIRECTORY / message.value().hex()
+    if not mark.exists():
+        mark.touch()
+        copies(message)
+
+
+def transacts(message):
+    """Its offsets have no generation."""
+    producer.begin_transaction()
+    copies(message)
+    offsets = [TopicPartition("in", message.partition(), message.offset() + 1)]
+    producer.send_offsets_to_transaction(offsets, outsider.consumer_group_metadata())
+    producer.commit_transaction()
+
+
+consumer = Consumer({"group.id": "workers", "enable.auto.commit": False} | settings("consumer"))
+producer = Producer(settings("producer"))
+if SHAPE == "transacts":
+    producer = Producer(settings("producer") | {"transactional.id": os.environ["LOGPROOF_INSTANCE"]})
+    producer.init_transactions()
+    outsider = Consumer({"group.id": "workers"} | settings("consumer"))
+if SHAPE == "tails":
+    consumer.assign([TopicPartition("in", index, OFFSET_END) for index in (0, 1)])
+else:
+    consumer.subscribe(os.environ.get("INPUTS", "in").split())
+while True:
+    if (polled := consumer.poll(0.1)) is not None and not polled.error():
+        globals().get(SHAPE, copies)(polled)
+        if SHAPE not in ("tails", "transacts", "never_commits"):
+            consumer.commit(polled, asynchronous=False)
