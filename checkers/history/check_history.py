@@ -20,9 +20,8 @@ from numpy.typing import NDArray
 from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.history.accounting.account import Account, account_for
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
-from logproof.checkers.history.anomalies.analysis import Analysis, analyse
+from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.anomalies.catalogue import anomalies_in
-from logproof.checkers.history.anomalies.identity import foreign_keys
 from logproof.checkers.history.anomalies.ordering import gravest_polls
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.consistency.violations import Violation
@@ -196,8 +195,11 @@ class CheckResult:
         return Scope(self.examined, (*self.not_examined, *undecided, *(self.account.unread if self.account else ())))
 
 
-def check_history(history: History, options: CheckOptions) -> CheckResult:
-    """Check a history. Raises UserError if the model or the level does not exist or does not fit the history."""
+def check_history(history: History, options: CheckOptions, others: OtherFiles | None = None) -> CheckResult:
+    """Check a history. Raises UserError if the model or the level does not exist or does not fit the history.
+
+    With `others`, the result has no account and none of its findings, since they are about all files.
+    """
     history = unify_register_operations(history)
     models = applicable_models(history) if options.model is None else (options.model,)
     if options.model is not None:
@@ -212,10 +214,9 @@ def check_history(history: History, options: CheckOptions) -> CheckResult:
         covered_history, settings = covered_history.prefix_before(not_covered.first), replace(settings, drained=False)
     analysis = None
     if LOG in models or OFFSETS in models:
-        analysis = analyse(separate_restarts(identify_by_field(covered_history, settings)), settings)
-        covered_history = without_the_past(
-            analysis.history, foreign_keys(analysis.history, settings), partial=settings.partial
-        )
+        analysis = analyse(separate_restarts(identify_by_field(covered_history, settings)), settings, others)
+        has_all_commits = not (settings.partial or (others and others.commit))
+        covered_history = without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
     require_fitting_options(options, name_of_first(models), analysis)
     isolated = apply_isolation(covered_history, settings.isolation)
     found = replace(
@@ -303,14 +304,12 @@ def require_fitting_options(options: CheckOptions, model: str, analysis: Analysi
 def with_anomalies(found: CheckResult, analysis: Analysis) -> CheckResult:
     """The result with the anomalies and the account of its logs."""
     settings = analysis.settings
-    account = account_for(
-        analysis.fates, ("missed_by_group", "passed_over", *(["duplicate"] if settings.partial else []))
-    )
+    account = None if analysis.others else account_for(analysis.fates, ("missed_by_group", "passed_over"))
     allowed = allowed_anomalies(settings)
     for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
         if name in allowed and not gravest_polls(analysis, skips=skips)[1]:
             del allowed[name]
-    anomalies = {**anomalies_in(analysis), **account.anomalies}
+    anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {})}
     found = replace(found, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
     blind = sum(WITHOUT_RESULT in fields for fields in analysis.history.fields.values())
     return with_polls_without_result(found, blind) if blind else found

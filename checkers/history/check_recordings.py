@@ -2,8 +2,7 @@
 
 Files that share no topic are checked apart. One history has an order of all its events, and gets every check. Between
 files there is no order, since their clocks may differ. So related files get the accounting, and each history among them
-the checks that a part of a history can fail. If the other files only read, a history is no part of something larger: it
-gets every check that their reads can't change.
+the checks that need the order of its events, with what the other files send and commit.
 """
 
 from __future__ import annotations
@@ -14,13 +13,14 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from logproof.checkers.conclusion import Examined, NotExamined
-from logproof.checkers.history.accounting.account import FINDERS, account_for, fates_of
+from logproof.checkers.history.accounting.account import account_for, fates_of
 from logproof.checkers.history.accounting.evidence import describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.anomalies.allowed import allowed_anomalies
+from logproof.checkers.history.anomalies.analysis import OtherFiles
 from logproof.checkers.history.check_history import (
     LOG,
     NO_MODEL,
@@ -35,7 +35,7 @@ from logproof.checkers.history.findings.failure_rule import FailureRule, judge
 from logproof.checkers.history.history import NONE, WITHOUT_RESULT, History, Json, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
-from logproof.checkers.history.message_ids import OFFSET, identify_by_field
+from logproof.checkers.history.message_ids import identify_by_field
 from logproof.checkers.history.recordings import Recordings
 from logproof.checkers.history.related_files import (
     TOOLS,
@@ -47,8 +47,9 @@ from logproof.checkers.history.related_files import (
 )
 from logproof.checkers.history.restarts import restarts
 from logproof.checkers.history.settings import Isolation, Settings, isolation_of, subscribes
+from logproof.checkers.history.subscriptions import choices_of_partitions
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
-from logproof.checkers.history.topics import TOPIC_FUNCTIONS, topic_of
+from logproof.checkers.history.topics import topic_of
 from logproof.checkers.verdict import UserError
 
 EXCUSABLE = frozenset(
@@ -59,12 +60,6 @@ EXCUSABLE = frozenset(
     )
 )
 """The findings that another option can take away."""
-OF_ALL_FILES = frozenset(FINDERS) - {"nonmonotonic_poll", "nonmonotonic_send", "divergent_leaders", "sequence_repeated"}
-"""The findings for which the accounting alone is asked if there are several files."""
-OF_ALL_READS = frozenset(("torn_transaction", "exactly_once_violation"))
-"""The further findings that the reads of another file can take away."""
-OF_OFFSETS = frozenset(("inconsistent_offsets", "duplicate"))
-"""The findings that a history can also prove with the offsets of sends whose outcome is unknown."""
 CONFLICTS_MIN = 10
 """If a file differs from the others at this many offsets and agrees at none, it writes payloads in another way."""
 
@@ -156,25 +151,27 @@ def _check_family(
         )
     _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
-    settings, parts = replace(settings, recreated=tuple(dict.fromkeys((*settings.recreated, *recreated)))), []
+    settings = replace(settings, recreated=tuple(dict.fromkeys((*settings.recreated, *recreated))))
 
     def digest_of(value: Json) -> int:
         text = text_of(canonical(value))
-        return UNKNOWN if settings.id == OFFSET else digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
+        return digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
 
-    writers = [number for number, history in histories.items() if _changes_something(history)]
-    has_other_writers = bool(has_tools or settings.partial or settings.recreated or settings.pipelines)
     for number, history in histories.items():
-        is_whole = writers == [number] and not has_other_writers
         own = replace(settings, isolation=request.isolation or isolation_of(history))
-        parts.append(_check_part(history, replace(request.options, settings=own), is_whole=is_whole))
         ledger = ledger_of(identify_by_field(history, settings), own)
         if own.isolation != settings.isolation:
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
         builder.add_ledger(number, ledger, digest_of)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
     _require_comparable_payloads(fates)
-    return None, _suggest(lambda each: _check_ledger(Fates(fates.ledger, each, fates), parts), settings, request.rule)
+
+    def check(each: Settings) -> CheckResult:
+        own = fates if each is settings else Fates(fates.ledger, each, fates)
+        parts = [_check_part(it, request, _other_files(own, file, histories)) for file, it in histories.items()]
+        return _check_ledger(own, parts)
+
+    return None, _suggest(check, settings, request.rule)
 
 
 def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
@@ -206,15 +203,19 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     return replace(found, suggested_options=tuple(options))
 
 
-def _changes_something(history: History) -> bool:
-    """Whether a history sends, commits, or changes a topic."""
-    has_events = any(history.functions.find(name) != NONE for name in TOPIC_FUNCTIONS)
-    return has_events or bool(np.any((history.kind == Kind.SEND) | (history.kind == Kind.COMMIT)))
+def _other_files(fates: Fates, file: int, histories: Mapping[int, History]) -> OtherFiles:
+    """What the other files add to a history."""
+    ledger = fates.ledger
+    logs = np.flatnonzero(np.bincount(ledger.sends.log[ledger.sends.place >> LINE_BITS != file]))
+    commit = np.any(ledger.commits.place >> LINE_BITS != file) or any(
+        np.any(history.kind == Kind.COMMIT) for number, history in histories.items() if number != file
+    )
+    return OtherFiles(fates, file, frozenset(ledger.logs[log].topic for log in logs), bool(commit))
 
 
-def _check_part(history: History, options: CheckOptions, *, is_whole: bool) -> CheckResult:
-    """Check one of several histories by itself. `is_whole`: the others only read."""
-    settings = options.settings
+def _check_part(history: History, request: Request, others: OtherFiles) -> CheckResult:
+    """Check the order of one of several histories. If it chooses no partitions, it may continue a subscription."""
+    settings = others.fates.settings
     is_recreated = np.array(
         [bool({topic_of(name), str(name)} & {*settings.recreated}) for name in history.keys.names] + [False]
     )
@@ -224,26 +225,13 @@ def _check_part(history: History, options: CheckOptions, *, is_whole: bool) -> C
         kind=np.where(moved, np.int8(Kind.POLL), history.kind),
         key=np.where(moved, np.int32(NONE), history.key),
     )
-    there = {name for key in history.keys.names for name in (topic_of(key), str(key))}
     own = replace(
         settings,
-        partial=True,
-        subscribed=subscribes(history),
-        compacted=tuple(name for name in settings.compacted if name in there),
-        retention=tuple(text for text in settings.retention if text.partition("=")[0] in there),
-        recreated=(),
-        pipelines=(),
-        promise=Settings().promise,
+        subscribed=subscribes(history) or (settings.subscribed and not len(choices_of_partitions(history))),
+        isolation=request.isolation or isolation_of(history),
     )
     has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
-    options = replace(options, model=LOG if has_others else None, settings=own)
-    if not is_whole:
-        return check_history(rest, options)
-    found = check_history(rest, replace(options, settings=replace(own, partial=False)))
-    if OF_ALL_READS.isdisjoint(found.anomalies):
-        return found
-    proved = {name: it for name, it in check_history(rest, options).anomalies.items() if name in OF_ALL_READS}
-    return replace(found, anomalies={n: it for n, it in found.anomalies.items() if n not in OF_ALL_READS} | proved)
+    return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=own), others)
 
 
 def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
@@ -277,7 +265,7 @@ def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
         ),
         not_examined=_not_examined(ledger, parts),
     )
-    anomalies, reasons = join_anomalies([found, *(_beyond_the_account(part, found) for part in parts)])
+    anomalies, reasons = join_anomalies([found, *parts])
     found = replace(
         found, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
     )
@@ -304,12 +292,6 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
         rule = "no verdict rests on them"
         unread.append(NotExamined("the order of events in different files", "their clocks may differ", rule))
     return tuple(unread)
-
-
-def _beyond_the_account(part: CheckResult, found: CheckResult) -> CheckResult:
-    """The result of one history without the findings that the accounting of all files decides."""
-    decided = OF_ALL_FILES if part.settings.partial else OF_ALL_FILES - OF_OFFSETS.difference(found.anomalies)
-    return replace(part, anomalies={name: it for name, it in part.anomalies.items() if name not in decided})
 
 
 def _require_comparable_payloads(fates: Fates) -> None:

@@ -11,13 +11,13 @@ from logproof.checkers.history.grouping import Bools, number_pairs
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
 
 
-def without_the_past(history: History, is_foreign_key: Bools, *, partial: bool) -> History:
+def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits: bool) -> History:
     """The history in which results that unrecorded operations may explain are mere observations.
 
-    These are the records of foreign keys at offsets that no acknowledgement has. In a partial history, they are also
-    the fetches of offsets that the group had not committed in it.
+    These are the records of foreign keys at offsets that no acknowledgement has. Unless the history has all commits,
+    they are also the fetches of offsets that the group had not committed in it.
     """
-    if not is_foreign_key.any():
+    if has_all_commits and not is_foreign_key.any():
         return history
     kind, is_ok = history.kind.copy(), history.type[history.event] == EventType.OK
     records = np.flatnonzero((kind == Kind.RECORD) & np.append(is_foreign_key, False)[history.key])
@@ -27,7 +27,7 @@ def without_the_past(history: History, is_foreign_key: Bools, *, partial: bool) 
     kind[records[~np.isin(slot[: len(records)], slot[len(records) :])]] = Kind.OBSERVE
     first_commit: dict[tuple[str | None, int], int] = {}
     committed: set[tuple[str | None, int, int]] = set()
-    for row in np.flatnonzero(((kind == Kind.COMMIT) | (kind == Kind.FETCH)) & partial).tolist():
+    for row in np.flatnonzero(((kind == Kind.COMMIT) | (kind == Kind.FETCH)) & (not has_all_commits)).tolist():
         event = int(history.event[row])
         register = (string_field(history, event, "group"), int(history.key[row]))
         if kind[row] == Kind.COMMIT:

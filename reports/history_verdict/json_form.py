@@ -87,14 +87,7 @@ def losses_in(found: CheckResult) -> Losses | None:
     account = found.account
     if found.model != LOG or account is None:
         return None
-    if found.families:
-        parts = [each for each in map(losses_in, found.families) if each is not None]
-        counts = (sum(getattr(each, name) for each in parts) for name in ("acknowledged", "gone", "never_polled"))
-        acknowledged, gone, never_polled = counts
-        return Losses(acknowledged, gone, never_polled, (), None, sum(it.removed for it in parts)) if parts else None
-    if found.analysis is not None:
-        return found.analysis.compute_once(losses_of)
-    return Losses(account.acknowledged, account.gone, account.never_read, (), None) if account.acknowledged else None
+    return losses_of(account, found.analysis.history if found.analysis else None)
 
 
 def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any] | None:

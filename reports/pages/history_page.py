@@ -84,7 +84,7 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
         run, about, groups, story, cores = None, source, [], ([], None), ()
     else:
         clock, source = clock_of(history), history.source
-        lost = lost_acknowledgements(found.analysis) if has_losses and found.analysis else np.empty(0, np.int64)
+        lost = lost_acknowledgements(found.analysis.fates) if has_losses and found.analysis else np.empty(0, np.int64)
         run, about, story = charts_of(history, lost), _about(history, found, clock), _story(history, losses, clock)
         groups, cores = [] if losses is None else list(describe_groups(losses, clock)), tuple(_cores(history, found))
     return render_page(

@@ -12,20 +12,21 @@ from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.history.accounting import batches, evidence, limits, repeats
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import Ledger, Offsets, Source, Status
+from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
 from logproof.checkers.history.accounting.pipelines import EXACTLY_ONCE, PROMISES, Pipeline, Throughput
-from logproof.checkers.history.accounting.placement import invent_offsets, place_acknowledgements, separate_lifetimes
+from logproof.checkers.history.accounting.placement import (
+    invent_offsets,
+    place_acknowledgements,
+    prove_sends,
+    separate_lifetimes,
+)
 from logproof.checkers.history.accounting.table import Balance, balances_of
 from logproof.checkers.history.grouping import Evidence, Findings, chain_findings, count_in, descending_order
 from logproof.checkers.history.settings import Settings
 from logproof.checkers.verdict import UserError
 
 FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
-    "inconsistent_offsets": evidence.inconsistent_offsets,
-    "duplicate": evidence.duplicate,
-    "phantom_read": evidence.phantom_read,
-    "aborted_read": evidence.aborted_read,
-    "lost_write": evidence.lost_write,
-    "unseen": evidence.unseen,
+    **OF_MESSAGES,
     "nonmonotonic_poll": evidence.nonmonotonic_poll,
     "nonmonotonic_send": evidence.nonmonotonic_send,
     "divergent_leaders": lambda fates: batches.divergent_leaders(fates.ledger),
@@ -45,7 +46,9 @@ class Account:
     acknowledged: int
     gone: int
     never_read: int
-    """The acknowledged messages that nobody was given, and that are not known to be gone."""
+    """The acknowledged messages that nobody has read, and that are not known to be gone."""
+    removable: int
+    """Those of them that the broker may have removed on purpose."""
     unknown_sends: int
     """The sends whose outcome is unknown."""
     sources: tuple[Source, ...]
@@ -96,12 +99,13 @@ class Account:
 
 def fates_of(ledger: Ledger, settings: Settings) -> Fates:
     """What became of each message. Raises UserError if a setting names a topic that is not there."""
-    return Fates(separate_lifetimes(place_acknowledgements(invent_offsets(ledger)), settings.recreated), settings)
+    placed = place_acknowledgements(invent_offsets(prove_sends(ledger, partial=settings.partial)))
+    return Fates(separate_lifetimes(placed, settings.recreated), settings)
 
 
 def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Account:
     """The account, with the findings of some names and those of pipelines. Raises UserError for a wrong setting."""
-    ledger, messages, promise = fates.ledger, fates.messages, fates.settings.promise
+    ledger, messages, removal, promise = fates.ledger, fates.messages, fates.removal, fates.settings.promise
     if promise not in PROMISES:
         raise UserError(f"unknown promise {promise!r}; choose from {', '.join(PROMISES)}")
     if promise == EXACTLY_ONCE and not fates.settings.pipelines:
@@ -111,19 +115,20 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
     found["missing_output"] = chain_findings([(each.missing, each.show_missing) for each in pipelines])
     if promise == EXACTLY_ONCE:
         found["duplicate_output"] = chain_findings([(each.repeated, each.show_repeated) for each in pipelines])
-    acknowledged, gone, lost = (
-        int(np.count_nonzero(mask)) for mask in (ledger.sends.status == Status.CERTAIN, fates.is_gone, fates.is_lost)
-    )
+    sent = np.bincount(ledger.sends.status, minlength=len(Status)).tolist()
+    is_unread = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone
     doubts = [NotExamined("a pipeline", text) for each in pipelines if (text := each.doubt())]
     doubts += batches.undecided_differences(ledger) if len(ledger.batches) else ()
     return Account(
         parts=(fates,),
         pipelines=tuple(each.throughput() for each in pipelines),
         anomalies={name: each for name, each in found.items() if len(each)},
-        acknowledged=acknowledged,
-        gone=gone,
-        never_read=acknowledged - lost - int(np.count_nonzero(messages.is_acknowledged & messages.is_seen)),
-        unknown_sends=int(np.count_nonzero(ledger.sends.status == Status.UNCERTAIN)),
+        acknowledged=sent[Status.CERTAIN],
+        gone=int(np.count_nonzero(fates.is_gone)),
+        never_read=int(np.count_nonzero(is_unread)) + len(fates.unplaced),
+        removable=int(np.count_nonzero(is_unread & removal.is_removable))
+        + int(np.count_nonzero(removal.logs[ledger.sends.log[fates.unplaced]])),
+        unknown_sends=sent[Status.UNCERTAIN] + sent[Status.PROVED],
         sources=tuple(source for source in ledger.sources if source.format),
         unread=(*ledger.unread, *limits.doubts(fates), *doubts),
         notes=ledger.notes,
@@ -139,6 +144,7 @@ def join_accounts(parts: Sequence[Account]) -> Account:
         acknowledged=sum(each.acknowledged for each in parts),
         gone=sum(each.gone for each in parts),
         never_read=sum(each.never_read for each in parts),
+        removable=sum(each.removable for each in parts),
         unknown_sends=sum(each.unknown_sends for each in parts),
         sources=tuple(source for each in parts for source in each.sources),
         unread=tuple(item for each in parts for item in each.unread),

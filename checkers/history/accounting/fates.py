@@ -13,6 +13,8 @@ In a partial recording:
 - If a group has several files, a member whose start or end is missing from its file may have been given what lies
   before or behind all its deliveries. That is a doubt.
 - The only recorded member of a group may go on anywhere after an assignment, since others may have had the partition.
+
+A message is seen if any reader was given it, and read if the operation of that reader succeeded.
 """
 
 from __future__ import annotations
@@ -23,12 +25,13 @@ from functools import cached_property
 
 import numpy as np
 
-from logproof.checkers.history.accounting.ledger import LINE_BITS, Ledger, Marks, Offsets, Status
+from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Marks, Offsets, Status
 from logproof.checkers.history.accounting.messages import Messages, number_messages
+from logproof.checkers.history.accounting.payloads import Payloads, find_payloads
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
 from logproof.checkers.history.accounting.removal import find_removal
 from logproof.checkers.history.accounting.runs import Runs, find_runs, run_before
-from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_in_groups
+from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, is_group_start, last_in_groups
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.settings import Settings
 
@@ -62,12 +65,29 @@ class Fates:
         self.group_of = np.array([client.group for client in ledger.clients], np.int64)
         is_reader = np.zeros(len(ledger.groups), bool)
         is_reader[self.group_of[np.append(self.runs.client, ledger.assignments.client)]] = True
+        is_reader[[group for group, _ in self._namesakes]] = True
         commits = Marks.join([ledger.commits, ledger.fetches])
         kept = is_reader[self.group_of[commits.client]]
         self.commits, self.is_fetched = commits.where(kept), (np.arange(len(commits)) >= len(ledger.commits))[kept]
         """The commits of the groups that have a recorded reader."""
         self.committed = self.messages.find(self.commits.log, self.commits.offset)
         """For each commit, the first message that it does not include."""
+
+    @cached_property
+    def _namesakes(self) -> list[tuple[int, int]]:
+        """Pairs of a group and a reader without one, whose process only commits for that group in another file."""
+        ledger, clients = self.ledger, self.ledger.clients
+        if len(ledger.sources) == 1:
+            return []
+        readers = set(np.unique(self.runs.client).tolist())
+        loose = [number for number in sorted(readers) if not ledger.groups[clients[number].group].is_group]
+        committers = (clients[number] for number in np.unique(ledger.commits.client).tolist() if number not in readers)
+        return [
+            (each.group, number)
+            for each in committers
+            for number in loose
+            if clients[number].name == each.name and clients[number].file != each.file
+        ]
 
     def of_groups(self, client: Ints, low: Ints, high: Ints, times: int = 1) -> Ranges:
         """Ranges of messages, each for the group of a client."""
@@ -129,17 +149,29 @@ class Fates:
 
     @cached_property
     def _of_possible_members(self) -> Ranges:
-        """What readers without a group were given in time for a group that doesn't name its members, and vice versa."""
+        """What readers without a group were given in time for a group that doesn't name its members, and vice versa.
+
+        A group that does name them may still have its polls in another file than its commits: all if it has none, and
+        those of a process that only commits.
+        """
         groups, runs, commits, found = self.ledger.groups, self.runs, self.commits, NO_RANGES
-        group = self.group_of[runs.client]
+        group, committing = self.group_of[runs.client], self.group_of[commits.client]
         is_loose = ~np.array([each.is_group for each in groups], bool)[group]
         is_vague = ~np.array([each.names_members for each in groups], bool)[group]
-        for number in np.unique(group[is_vague | (is_loose & runs.shares)]).tolist() if is_loose.any() else ():
-            own, latest = self.group_of[commits.client] == number, np.zeros(len(self.ledger.logs), np.int64)
-            np.maximum.at(latest, commits.log[own], commits.place[own])
-            np.maximum.at(latest, runs.log[group == number], runs.end[group == number])
-            is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
-            rows = is_loose & ~is_late if groups[number].is_group else is_vague
+        chosen = np.append(group[is_vague | (is_loose & runs.shares)], committing)
+        for number in np.unique(chosen).tolist() if is_loose.any() else ():
+            own, latest = committing == number, np.zeros(len(self.ledger.logs), np.int64)
+            if not groups[number].is_group:
+                rows = is_vague
+            elif not groups[number].names_members:
+                np.maximum.at(latest, commits.log[own], commits.place[own])
+                np.maximum.at(latest, runs.log[group == number], runs.end[group == number])
+                is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
+                rows = is_loose & ~is_late
+            elif number in group:
+                rows = np.isin(runs.client, [reader for each, reader in self._namesakes if each == number])
+            else:
+                rows = is_loose & ~np.isin(runs.begin >> LINE_BITS, commits.place[own] >> LINE_BITS)
             found |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
         return found
 
@@ -292,7 +324,7 @@ class Fates:
 
     @cached_property
     def is_contested(self) -> Bools:
-        """Whether different messages were acknowledged or seen at the offset of a message."""
+        """Whether different messages were written or seen at the offset of a message."""
         found = self.messages.is_rival & self.messages.is_known
         if found.any():
             first = self.first_at_offset
@@ -306,37 +338,83 @@ class Fates:
         return passed.fold(len(self.messages)) & ~self.removal.is_compacted
 
     @cached_property
-    def is_gone(self) -> Bools:
-        """Whether a message is lost, or was acknowledged and seen, and later in that file another has its offset."""
-        messages, places = self.messages, self.ledger.deliveries.place
-        if not messages.is_rival.any():
-            return self.is_lost
-        rivals = np.flatnonzero(messages.is_rival & messages.is_acknowledged & messages.is_seen)
-        own, other = (places[messages.sighting[each]] for each in (rivals, self.first_at_offset[rivals]))
-        found = self.is_lost.copy()
-        found[rivals[own >> LINE_BITS == other >> LINE_BITS]] = True
-        return found
+    def payloads(self) -> Payloads | None:
+        """The payloads that have a copy without an acknowledgement, if there are any."""
+        return find_payloads(self.ledger, self.messages, self.settings)
+
+    @cached_property
+    def is_read_here(self) -> Bools:
+        """Whether a message was read at its offset."""
+        if not len(self.ledger.failed_polls):
+            return self.messages.is_seen
+        return np.bincount(self.messages.of_delivery[self.ledger.is_successful], minlength=len(self.messages)) > 0
+
+    @cached_property
+    def is_read(self) -> Bools:
+        """Whether a message was read, at its offset or as a copy."""
+        return self.is_read_here if self.payloads is None else self.payloads.with_equals(self.is_read_here)
 
     @cached_property
     def is_lost(self) -> Bools:
-        """Whether a message was acknowledged and never seen, and a reader went past it or another has its offset."""
-        messages, is_passed = self.messages, self.is_passed
-        if not self.settings.partial:  # then some reader began at the start of each log
-            seen = np.flatnonzero(messages.is_seen)
-            last = last_in_groups(messages.log[seen], len(self.ledger.logs), seen, 0)
-            last[~self.ledger.logs_with(Offsets.EXACT)] = 0
-            is_passed = is_passed | (union(messages.begin[:-1], last).fold(len(messages)) & ~self.removal.is_removable)
-        return messages.is_acknowledged & ~messages.is_seen & (is_passed | (self.is_contested & messages.is_rival))
+        """Whether a message was written and never read, although it had to be.
+
+        It had to be if a reader went past it, or read another message at its offset. If the recording is whole, some
+        reader began at the start of each log. Then it is enough that a later message was read, unless this one may
+        have been removed. Of several copies, the last one counts for this message and the first for the later one.
+        """
+        messages, runs = self.messages, self.runs
+        is_unread = messages.is_written & ~self.is_read
+        if not is_unread.any():
+            return is_unread
+        found = self.is_passed
+        if self.is_contested.any():
+            found = found | np.isin(self.first_at_offset, self.first_at_offset[self.is_contested & self.is_read_here])
+        if not self.settings.partial:
+            end = np.searchsorted(self.first_at_offset, self.first_at_offset[self.last_read], "right")
+            end[(self.last_read == NONE) | self.ledger.logs_with(Offsets.RESTARTED)] = 0
+            stops = runs.goes_forward & (runs.low == runs.high) & self.ledger.logs_with(Offsets.EXACT)[runs.log]
+            np.maximum.at(end, runs.log[stops], runs.low[stops])
+            is_reached = union(messages.begin[:-1], end).fold(len(messages)) & (messages.offset >= 0)
+            found = is_reached & (found | ~self.removal.is_removable)
+            if self.payloads is not None:
+                copies, _, last = self.payloads.equals
+                found[copies] = found[last]
+        return is_unread & found
+
+    @cached_property
+    def is_gone(self) -> Bools:
+        """Whether a message was acknowledged, and is lost or has given way to another one wherever it was.
+
+        Between two files, it is not known which of two messages was seen last. If both were acknowledged, it is still
+        certain that one is gone.
+        """
+        messages, first = self.messages, self.first_at_offset if self.messages.is_rival.any() else None
+        if first is None:
+            return messages.is_acknowledged & self.is_lost
+        file = np.append(self.ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
+        is_earlier = ~messages.is_seen | (file == file[first]) | messages.is_acknowledged[first]
+        stays = ~(messages.is_rival & is_earlier)
+        stays = stays if self.payloads is None else self.payloads.with_equals(stays)
+        found: Bools = messages.is_acknowledged & (self.is_lost | ~stays)
+        return found
+
+    @cached_property
+    def unplaced(self) -> Ints:
+        """The rows of the acknowledgements without an offset whose payloads nobody has seen."""
+        sends = self.ledger.sends
+        return np.flatnonzero(
+            (self.messages.of_send == NONE) & (sends.status == Status.CERTAIN) & (sends.payload != UNKNOWN)
+        )
 
     @cached_property
     def is_committed(self) -> Bools:
-        """Whether a message was acknowledged, or was seen and does not belong to an aborted transaction.
+        """Whether a message was written, or was seen and does not belong to an aborted transaction.
 
         A reader that is given aborted messages is not given the markers. So a message is taken for committed if no
         offset is missing behind it.
         """
         messages, rows = self.messages, self.ledger.deliveries
-        found = messages.is_acknowledged.copy()
+        found = messages.is_written.copy()
         found[messages.of_delivery[rows.status == Status.CERTAIN]] = True
         if (messages.is_seen & ~found).any():
             seen = np.flatnonzero(messages.is_known)
@@ -344,3 +422,55 @@ class Fates:
             begins = is_group_start(log) | (np.diff(messages.offset[seen], prepend=0) > 1)
             found[seen[seen >= last_in_groups(log[begins], len(self.ledger.logs), seen[begins], NONE)[log]]] = True
         return found & ~messages.is_void
+
+    # --------------------------------------------------------------------------------------------------------- evidence
+
+    @cached_property
+    def first_copy(self) -> Ints:
+        """For each message, the first of its copies."""
+        found = np.arange(len(self.messages))
+        if self.payloads is not None:
+            copies, first, _ = self.payloads.equals
+            found[copies] = first
+        return found
+
+    @cached_property
+    def reader(self) -> Ints:
+        """For each message, the first row in which it or a copy was read, or NONE."""
+        if self.is_read is self.messages.is_seen:
+            return self.messages.sighting
+        rows = np.flatnonzero(self.ledger.is_successful)
+        read = self.first_copy[self.messages.of_delivery[rows]]
+        return first_in_groups(read, len(self.messages), rows, NONE)[self.first_copy]
+
+    @cached_property
+    def writer(self) -> Ints:
+        """For each message, the row of the send that has its offset, or else of one with its payload, or NONE."""
+        messages, payloads, found = self.messages, self.payloads, np.full(len(self.messages), NONE)
+        if payloads is not None:
+            sent = last_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)
+            is_sure = payloads.has_all_sends & (np.bincount(payloads.of_send, minlength=len(payloads)) == 1)
+            found[payloads.copies] = np.where(is_sure, sent, NONE)[payloads.of_copy]
+        rows = np.flatnonzero(messages.of_send != NONE)
+        found[messages.of_send[rows]] = rows
+        return np.where(messages.is_acknowledged, messages.acknowledgement, found)
+
+    @cached_property
+    def last_read(self) -> Ints:
+        """For each log, the last message that was read, or NONE. Of several at one offset, it is the one read first."""
+        messages = self.messages
+        read = np.flatnonzero(self.is_read & (messages.offset >= 0))
+        if self.payloads is not None:
+            read = read[self.first_copy[read] == read]
+        if messages.is_rival.any():
+            read = read[np.lexsort((-self.reader[read], self.first_at_offset[read]))]
+        return last_in_groups(messages.log[read], len(self.ledger.logs), read, NONE)
+
+    @cached_property
+    def index(self) -> Ints:
+        """For each message, how many lower offsets of its log have a message that was written or seen."""
+        messages, first = self.messages, self.first_at_offset
+        is_used = np.bincount(first[messages.is_known & (messages.offset >= 0)], minlength=len(messages)) > 0
+        before = np.cumsum(is_used) - is_used
+        found: Ints = before[first] - before[messages.begin[messages.log]]
+        return found

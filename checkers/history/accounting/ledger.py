@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, fields
 from enum import Enum, IntEnum, auto
+from functools import cached_property
 from typing import Any, NamedTuple, Self
 
 import msgspec
@@ -23,6 +24,8 @@ from logproof.checkers.verdict import UserError
 UNNAMED_GROUP = "(unnamed group)"
 UNKNOWN = NIL
 """Stands for a payload or a key that was not recorded. Such a payload is equal to every other at the same offset."""
+NULL = NIL + 1
+"""The payload null in the ledger of one history."""
 BATCH_COLUMNS = 11
 LINE_BITS = 40
 """A place is the number of its file, shifted by this many bits, plus its line, or its event in a history."""
@@ -54,13 +57,14 @@ class Status(IntEnum):
     UNCERTAIN = 1  # the send has an unknown outcome; the delivered message may belong to an aborted transaction
     FAILED = 2  # the send failed, or its transaction was aborted
     POSITION = 3  # nothing was delivered: the reader stood just before this offset
+    PROVED = 4  # the send has an unknown outcome, but a message of its operation was read
 
 
 class Offsets(Enum):
     """What the offsets of a log are worth."""
 
     EXACT = auto()
-    INVENTED = auto()  # the recording lacks some, so they only tell messages apart
+    INVENTED = auto()  # the recording lacks some, and negative ones stand in for them
     RESTARTED = auto()  # the topic was created again, and the log has only messages that are known to belong together
 
 
@@ -218,6 +222,25 @@ class Ledger:
     """The places of deliveries to operations that failed, or whose outcome is unknown."""
     batches: Ints = field(default_factory=lambda: np.zeros((0, BATCH_COLUMNS), np.int64))
     """The headers that dumps have; see `checkers.history.accounting.batches`."""
+    has_polls: bool = True
+    """Whether a reader has succeeded in asking for messages, even if it was given none."""
+
+    @property
+    def is_one_history(self) -> bool:
+        """Whether a single history is all that was given."""
+        return len(self.sources) == 1 and self.sources[0].index is not None
+
+    @cached_property
+    def topic_of_log(self) -> Ints:
+        """For each log, a number for its topic."""
+        numbers: dict[str, int] = {}
+        return np.array([numbers.setdefault(log.topic, len(numbers)) for log in self.logs], np.int64)
+
+    @cached_property
+    def is_successful(self) -> Bools:
+        """For each delivery, whether it gave a message to an operation that succeeded."""
+        found: Bools = self.deliveries.status != Status.POSITION
+        return found & ~np.isin(self.deliveries.place, self.failed_polls.place) if len(self.failed_polls) else found
 
     def logs_named(self, name: str, option: str) -> Bools:
         """The logs that a name of a topic or a partition means. Raises UserError if there are none."""

@@ -102,6 +102,7 @@ class LedgerBuilder:
         self.strips_line_ends = False
         """See `FileOptions`."""
         self._compacted: set[str] = set()
+        self._has_polls = False
         self._logs: dict[str, int] = {}
         self._groups: dict[Group, int] = {}
         self._assumed: dict[str, int] = {}
@@ -116,10 +117,12 @@ class LedgerBuilder:
         return self._logs[str(log.name)]
 
     def group(self, group: Group) -> int:
-        """The number of a group."""
+        """The number of a group. It names its members if it does in any file."""
         if group not in self._groups:
             self._groups[group] = len(self.groups)
             self.groups.append(group)
+        elif group.names_members:
+            self.groups[self._groups[group]] = group
         return self._groups[group]
 
     def assumed_group(self, new: Group, topics: set[str]) -> int:
@@ -163,6 +166,7 @@ class LedgerBuilder:
             self.marks[kind].append(Marks(client[marks.client], logs[marks.log], offset, marks.place + base))
         self.values[file] = lambda _, payload: values.get(payload)
         self._compacted |= own.compacted
+        self._has_polls |= own.has_polls
         self.notes += own.notes
 
     def build(self, removable: Callable[[Log], bool]) -> Ledger:
@@ -196,6 +200,7 @@ class LedgerBuilder:
             ends=ends,
             failed_polls=failed,
             batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),
+            has_polls=self._has_polls or bool(len(deliveries) > len(failed)),
         )
 
     def _tell_gap(self, log: int, removable: Callable[[Log], bool]) -> NotExamined:

@@ -55,7 +55,7 @@ def _unread_files(fates: Fates) -> Iterator[NotExamined]:
     ledger, messages, sends = fates.ledger, fates.messages, fates.ledger.sends
     if not len(ledger.deliveries):
         return
-    topic = np.unique([log.topic for log in ledger.logs], return_inverse=True)[1]
+    topic = ledger.topic_of_log
     is_compared = np.zeros(len(ledger.logs), bool)
     is_compared[messages.log[messages.is_acknowledged & (messages.is_seen | fates.is_gone)]] = True
     is_read = np.isin(topic, topic[is_compared])

@@ -1,8 +1,9 @@
 """Numbers the messages of a ledger in the order of their logs.
 
-A message is identified by its offset. Two different payloads at one offset are two messages, and so are two
-acknowledgements of it. Each log is followed by one number that stands for no message, so that no range of messages
-reaches from one log into the next.
+A message is identified by its offset; `checkers.history.accounting.payloads` says which ones are copies of each other.
+Two different payloads at one offset are two messages, and so are two acknowledgements of it.
+Each log is followed by one number that stands for no message, so that no range of messages reaches from one log into
+the next.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ class Messages:
     of_delivery: Ints  # by row: its message; NONE for a position
     acknowledgement: Ints  # the row of the send that was acknowledged, or NONE
     sighting: Ints  # the first row of a delivery, or NONE
+    is_written: Bools  # whether its send was acknowledged or proved
     is_void: Bools  # whether it is known to be aborted, or to be the marker of a transaction
 
     def __len__(self) -> int:
@@ -52,8 +54,8 @@ class Messages:
 
     @cached_property
     def is_known(self) -> Bools:
-        """Whether the message was acknowledged or seen."""
-        return self.is_acknowledged | self.is_seen
+        """Whether the message was written or seen."""
+        return self.is_written | self.is_seen
 
     def end_of(self, log: NDArray[Any]) -> Ints:
         """The number after the last message of each of some logs."""
@@ -105,6 +107,8 @@ def number_messages(ledger: Ledger) -> Messages:
     of_send[has_offset], of_delivery[is_given] = number[:sent], number[sent:]
     is_failed[of_send[has_offset & (sends.status == Status.FAILED)]] = True
     acknowledgement = last_in_groups(number[acknowledged], size, np.flatnonzero(has_offset)[acknowledged], NONE)
+    is_written = acknowledgement != NONE
+    is_written[of_send[has_offset & (sends.status == Status.PROVED)]] = True
     known = payload != UNKNOWN
     return Messages(
         begin=begin,
@@ -116,7 +120,8 @@ def number_messages(ledger: Ledger) -> Messages:
         of_delivery=of_delivery,
         acknowledgement=acknowledgement,
         sighting=first_in_groups(number[sent:], size, np.flatnonzero(is_given), NONE),
-        is_void=is_failed & (acknowledgement == NONE),
+        is_written=is_written,
+        is_void=is_failed & ~is_written,
     )
 
 
@@ -126,7 +131,7 @@ def _number_slots(log: Ints, offset: Ints, logs: int) -> tuple[Ints, Ints, Ints]
     np.minimum.at(low, log, offset)
     np.maximum.at(high, log, offset)
     low = np.minimum(low, np.maximum(high, 0))
-    if (high - low).sum(dtype=float) >= CELLS_MAX:
+    if (high.astype(float) - low).sum() >= CELLS_MAX:
         pairs = number_pairs(log, offset)
         return pairs.number, pairs.major, pairs.minor
     sizes = high - low + 1

@@ -63,7 +63,8 @@ class Pipeline:
         self._payloads, self._number = np.unique(messages.payload[self._inputs], return_inverse=True)
         is_open = self._out_logs[sends.log] & ~np.append(messages.is_known, False)[messages.of_send]
         acknowledged, uncertain = (
-            self._count(sends.payload[is_open & (sends.status == s)]) for s in (Status.CERTAIN, Status.UNCERTAIN)
+            self._count(sends.payload[is_open & np.isin(sends.status, statuses)])
+            for statuses in ((Status.CERTAIN,), (Status.UNCERTAIN, Status.PROVED))
         )
         certain = self._count(messages.payload[self._outputs[fates.is_committed[self._outputs]]]) + acknowledged
         present = self._count(messages.payload[self._outputs]) + acknowledged

@@ -1,4 +1,4 @@
-"""Prepares a ledger whose offsets alone don't identify its messages: some are missing, or a topic was created again."""
+"""Prepares a ledger whose rows alone don't place its messages: outcomes or offsets lack, or a topic was recreated."""
 
 from __future__ import annotations
 
@@ -12,36 +12,63 @@ from logproof.checkers.history.grouping import Bools, Ints, is_group_start, numb
 from logproof.checkers.history.history import NIL
 
 
-def invent_offsets(ledger: Ledger) -> Ledger:
-    """Identify messages by their payloads in those logs in which a delivery has no offset.
+def prove_sends(ledger: Ledger, *, partial: bool) -> Ledger:
+    """Mark the sends with an unknown outcome that took effect, because a message of their operation was read.
 
-    The n-th send of a payload is the message that a reader gets when it is given this payload for the n-th time.
+    A send is recognised by its offset and payload, or in a whole recording by a payload that no other send has.
     """
+    sends, given = ledger.sends, ledger.deliveries
+    is_open = sends.status == Status.UNCERTAIN
+    if not (is_open if len(ledger.failed_polls) else sends.offset[is_open] != NIL).any():  # then nothing would follow
+        return ledger
+    wanted = sends.payload[is_open]
+    rows = np.flatnonzero(np.isin(sends.payload, wanted))
+    read = given.where(ledger.is_successful & (given.status == Status.CERTAIN) & np.isin(given.payload, wanted))
+    both = Records.join([sends.where(rows), read])
+    content = number_tuples(both.log, both.payload)
+    is_unique = (np.bincount(content[: len(rows)], minlength=len(both)) == 1)[content] & (both.payload != UNKNOWN)
+    offset = np.where(is_unique & (not partial), 0, both.offset)
+    message = number_tuples(content, offset)
+    is_read = np.isin(message[: len(rows)], message[len(rows) :]) & (offset[: len(rows)] != NIL)
+    is_proved = is_open & np.isin(sends.place, sends.place[rows[is_read]])
+    return replace(ledger, sends=replace(sends, status=np.where(is_proved, np.int8(Status.PROVED), sends.status)))
+
+
+def _is_written(sends: Records) -> Bools:
+    found: Bools = (sends.status == Status.CERTAIN) | (sends.status == Status.PROVED)
+    return found
+
+
+def invent_offsets(ledger: Ledger) -> Ledger:
+    """Give offsets to the deliveries that have none, by their payloads.
+
+    A reader that is given a payload for the n-th time gets the n-th of the offsets at which it is known to be. If it
+    was sent more often than that, negative offsets stand in for the others.
+    """
+    if not (ledger.deliveries.offset == NIL).any():
+        return ledger
     lacking = np.zeros(len(ledger.logs), bool)
     lacking[ledger.deliveries.log[ledger.deliveries.offset == NIL]] = True
-    if not lacking.any():
-        return ledger
-    sends = ledger.sends
     deliveries = ledger.deliveries.where(
         ~lacking[ledger.deliveries.log] | (ledger.deliveries.status != Status.POSITION)
     )
-    sent, given = np.flatnonzero(lacking[sends.log]), np.flatnonzero(lacking[deliveries.log])
-    sent = sent[np.argsort(sends.status[sent], kind="stable")]
-    content = number_tuples(
-        np.append(sends.log[sent], deliveries.log[given]), np.append(sends.payload[sent], deliveries.payload[given])
-    )
-    of_sent, of_given = content[: len(sent)], content[len(sent) :]
-    times = np.maximum(np.bincount(of_sent[sends.status[sent] != Status.FAILED], minlength=len(content)), 1)
-    turn = rank_in_groups(number_tuples(deliveries.client[given], of_given)) % times[of_given]
-    invented = number_tuples(content, np.append(rank_in_groups(of_sent), turn))
-    sent_at, given_at = sends.offset.copy(), deliveries.offset.copy()
-    sent_at[sent], given_at[given] = invented[: len(sent)], invented[len(sent) :]
+    sent = ledger.sends.where(lacking[ledger.sends.log] & (ledger.sends.status != Status.FAILED))
+    given = np.flatnonzero(lacking[deliveries.log])
+    both = Records.join([replace(sent, offset=np.where(_is_written(sent), sent.offset, NIL)), deliveries.where(given)])
+    content = number_tuples(both.log, both.payload)
+    placed = np.flatnonzero(both.offset != NIL)
+    placed = placed[np.unique(number_tuples(content[placed], both.offset[placed]), return_index=True)[1]]
+    own = content[len(sent) :]
+    known, times = (np.bincount(each, minlength=len(both))[own] for each in (content[placed], content[: len(sent)]))
+    turn = rank_in_groups(number_tuples(deliveries.client[given], own)) % np.maximum(np.maximum(known, times), 1)
+    real = np.append(both.offset[placed], NIL)[np.where(turn < known, np.searchsorted(content[placed], own) + turn, -1)]
+    found, offset = np.where(turn < known, real, -1 - number_tuples(own, turn)), deliveries.offset.copy()
+    offset[given] = np.where(offset[given] == NIL, found, offset[given])
     names = ", ".join(str(ledger.logs[log].name) for log in np.flatnonzero(lacking)[:5])
     return replace(
         _without_commits(ledger, lacking),
         logs=[replace(log, offsets=Offsets.INVENTED) if lacking[n] else log for n, log in enumerate(ledger.logs)],
-        sends=replace(sends, offset=sent_at),
-        deliveries=replace(deliveries, offset=given_at),
+        deliveries=replace(deliveries, offset=offset),
         notes=(*ledger.notes, f"Records of {names} have no offsets, so it is not known whether a group missed any."),
     )
 
@@ -52,11 +79,12 @@ def _without_commits(ledger: Ledger, logs: Bools) -> Ledger:
 
 
 def place_acknowledgements(ledger: Ledger) -> Ledger:
-    """Give acknowledgements without an offset the offsets at which their payloads were seen, in the same order."""
+    """Give written messages without an offset the offsets at which their payloads were seen, in the same order."""
     sends, deliveries = ledger.sends, ledger.deliveries
-    loose = np.flatnonzero((sends.offset == NIL) & (sends.status == Status.CERTAIN) & (sends.payload != UNKNOWN))
+    loose = np.flatnonzero((sends.offset == NIL) & _is_written(sends) & (sends.payload != UNKNOWN))
     if len(loose) == 0:
         return ledger
+    loose = loose[np.argsort(sends.status[loose], kind="stable")]
     placed = sends.where((sends.offset != NIL) & np.isin(sends.payload, sends.payload[loose]))
     both = Records.join([placed, deliveries.where(np.isin(deliveries.payload, sends.payload[loose]))])
     _, first = np.unique(number_tuples(both.log, both.offset, both.payload), return_index=True)

@@ -32,10 +32,11 @@ from logproof.checkers.verdict import UserError
 
 @dataclass(frozen=True, eq=False)
 class Removal:
-    """What may have been removed. The masks are by message."""
+    """What may have been removed. Masks are by message, unless they say otherwise."""
 
     marks: Marks
     start: Ints  # for each mark, the first message that it leaves
+    logs: Bools  # by log: whether any of its messages may be removed
     is_compacted: Bools  # whether compaction may have removed it
     is_deleted: Bools  # whether it is known to be below a log start offset in the end
     is_removable: Bools  # whether it may be gone in the end, for any of these reasons
@@ -65,9 +66,11 @@ def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Remo
     if compacted.any() and not settings.partial:  # otherwise a newer value may be missing from the recording
         is_compacted &= ~_is_newest(ledger, messages)
     if len(marks) == 0:
-        return Removal(marks, start, is_compacted, np.zeros(len(messages), bool), is_compacted)
+        return Removal(marks, start, compacted, is_compacted, np.zeros(len(messages), bool), is_compacted)
     is_deleted = union(first[is_told], start[is_told]).fold(len(messages))
-    return Removal(marks, start, is_compacted, is_deleted, is_compacted | union(first, start).fold(len(messages)))
+    is_removable = is_compacted | union(first, start).fold(len(messages))
+    logs = compacted | (np.bincount(marks.log[marks.offset > 0], minlength=len(compacted)) > 0)
+    return Removal(marks, start, logs, is_compacted, is_deleted, is_removable)
 
 
 def _parse_retention(ledger: Ledger, text: str) -> Marks:

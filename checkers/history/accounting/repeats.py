@@ -10,7 +10,7 @@ import numpy as np
 
 from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
 from logproof.checkers.history.accounting.fates import Fates
-from logproof.checkers.history.accounting.ledger import LINE_BITS, LINES, UNKNOWN, Offsets, digest
+from logproof.checkers.history.accounting.ledger import LINE_BITS, LINES, NULL, Offsets, digest
 from logproof.checkers.history.grouping import Evidence, Findings, Ints, descending_order, last_before, number_tuples
 from logproof.checkers.history.history import NONE
 
@@ -43,14 +43,14 @@ def offset_rewind(fates: Fates) -> Findings:
 def repeated_payload(fates: Fates) -> Findings:
     """The payloads, or ids, that are at several offsets of a topic, the most frequent first. Null is no payload."""
     ledger, messages = fates.ledger, fates.messages
-    is_there = messages.is_known & ~messages.is_void & ~fates.is_lost
-    is_there &= (messages.payload != UNKNOWN) & (messages.payload != digest(None))
+    is_there = messages.is_known & ~messages.is_void & ~fates.is_gone
+    is_there &= (messages.payload > NULL) & (messages.payload != digest(None))
     ordered = messages.payload[is_there]
     ordered.sort()
     repeated = ordered[1:][ordered[1:] == ordered[:-1]]
     copies = np.flatnonzero(is_there & np.isin(messages.payload, repeated)) if len(repeated) else repeated
     copies = copies[ledger.logs_with(Offsets.EXACT)[messages.log[copies]]]
-    topic = np.unique([log.topic for log in ledger.logs], return_inverse=True)[1]
+    topic = ledger.topic_of_log
     number = number_tuples(topic[messages.log[copies]], messages.payload[copies])
     counts = np.bincount(number)
 

@@ -48,20 +48,20 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
     passed, open_ranges = fates.missed | fates.skipped_by_groups, everything - given
     rest = open_ranges - passed
     reached = fates.below(given.high) | fates.below_commits
-    is_left = messages.is_acknowledged & ~fates.is_lost
+    is_left = messages.is_acknowledged & ~fates.is_gone
     acknowledged = Counter[str]()
     counts = np.bincount(ledger.sends.log[ledger.sends.status == Status.CERTAIN], minlength=len(ledger.logs))
     for log in np.flatnonzero(counts).tolist():
         acknowledged[ledger.logs[log].topic] += int(counts[log])
     delivered, again = _count(fates, given, None), _count(fates, _given_again(fates), None)
     confirmed = _count(fates, given, messages.is_acknowledged)
-    missed = _count(fates, passed, fates.is_due | fates.is_lost) + _count(fates, rest & begun, fates.is_lost)
+    missed = _count(fates, passed, fates.is_due | fates.is_gone) + _count(fates, rest & begun, fates.is_gone)
     removed = _count(fates, passed, is_left & removal.is_compacted) + _count(
         fates, rest & reached, is_left & removal.is_removable
     )
     removed += _count(fates, rest - reached, is_left & removal.is_deleted)
     early = _count(fates, rest & fates.below(fates.starts), is_left & ~removal.is_removable)
-    early += _count(fates, rest - begun, fates.is_lost)
+    early += _count(fates, rest - begun, fates.is_gone)
     rows = []
     for group, topic in readers:
         at, total = (group, topic), acknowledged[topic]

@@ -1,4 +1,4 @@
-"""What all anomalies are computed from: who sent and who polled each message, and the order of messages in each log.
+"""What the anomalies of one history's order are computed from: writers, readers, and the order of each log.
 
 A message is a key and a value; `checkers.history.anomalies.identity` tells apart those that have the same. A slot is an
 offset of a key at which a message was seen. Both are numbered from 0 in ascending order, by key first, so that
@@ -26,7 +26,8 @@ from numpy.typing import NDArray
 from logproof.checkers.history.accounting.account import fates_of
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
-from logproof.checkers.history.anomalies.identity import Mentions, foreign_keys, identify
+from logproof.checkers.history.accounting.ledger import LINE_BITS
+from logproof.checkers.history.anomalies.identity import foreign_keys, identify
 from logproof.checkers.history.grouping import (
     Bools,
     DistinctPairs,
@@ -34,12 +35,12 @@ from logproof.checkers.history.grouping import (
     first_in_groups,
     last_in_groups,
     number_pairs,
+    number_tuples,
     sort_order,
 )
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Json, Kind
 from logproof.checkers.history.outcomes import outcomes, rows_at_outcomes
 from logproof.checkers.history.settings import Settings
-from logproof.checkers.history.topics import TOPIC_FUNCTIONS
 
 Computed = TypeVar("Computed")
 
@@ -87,6 +88,18 @@ class VersionOrders:
 
 
 @dataclass(frozen=True, eq=False)
+class OtherFiles:
+    """What the files beside a history add to it. `fates` are those of all files, among which it is number `file`."""
+
+    fates: Fates
+    file: int
+    topics: frozenset[str]
+    """The topics to which they send."""
+    commit: bool
+    """Whether they may commit offsets."""
+
+
+@dataclass(frozen=True, eq=False)
 class Analysis:
     """A history and what is computed from it.
 
@@ -102,8 +115,8 @@ class Analysis:
     writer_of: Ints  # the outcome that sent it, or NONE
     reader_of: Ints  # the first ok outcome that polled it, or NONE
     committed: Bools  # by event: whether its sends are proved to be visible
-    is_foreign: Bools  # by message: whether it is no fault that it has no writer
-    may_be_polled: Bools  # by message: whether a record with its value, of which the send is not known, may be it
+    is_foreign_key: Bools  # whether producers outside the history may write to it
+    others: OtherFiles | None
     _computed: dict[Callable[[Analysis], Any], Any] = field(default_factory=dict)
 
     def compute_once(self, function: Callable[[Analysis], Computed]) -> Computed:
@@ -139,32 +152,47 @@ class Analysis:
     @cached_property
     def fates(self) -> Fates:
         """What became of each message according to the accounting. Raises UserError for a setting that is wrong."""
-        return fates_of(ledger_of(self.history, self.settings), self.settings)
+        return self.others.fates if self.others else fates_of(ledger_of(self.history, self.settings), self.settings)
+
+    @cached_property
+    def log_of_key(self) -> Ints:
+        """The log of the accounting for each key."""
+        if self.others is None:
+            return np.arange(len(self.history.keys.names))
+        logs = {str(log.name): number for number, log in enumerate(self.fates.ledger.logs) if log.part_of is None}
+        return np.array([logs[str(name)] for name in self.history.keys.names], np.int64)
 
     @cached_property
     def is_removed(self) -> Bools:
         """Whether the broker may have removed the message of each slot on purpose, before anybody went past it."""
-        has_events = any(self.history.functions.find(name) != NONE for name in TOPIC_FUNCTIONS)
-        if not (has_events or self.settings.compacted or self.settings.retention):
-            return np.zeros(len(self.orders.key), bool)
-        return self.by_slot(self.fates.removal.is_removable & ~self.fates.is_passed)
+        fates, orders = self.fates, self.orders
+        if not fates.removal.logs.any():
+            return np.zeros(len(orders.key), bool)
+        chosen = fates.first_at_offset[fates.removal.is_removable & ~fates.is_passed]
+        return np.isin(fates.messages.find(self.log_of_key[orders.key], orders.offset), chosen)
 
-    def by_slot(self, chosen: Bools) -> Bools:
-        """For each slot, whether a mask of the accounting has one of the messages at its offset."""
-        messages, orders = self.fates.messages, self.orders
-        at_offset = np.bincount(self.fates.first_at_offset[chosen], minlength=len(chosen)) > 0
-        found: Bools = at_offset[messages.find(orders.key, orders.offset)]
-        return found
+    @cached_property
+    def lost(self) -> Ints:
+        """The messages that the accounting finds lost, in the order of their logs."""
+        fates, sends = self.fates, self.sends
+        if not fates.is_lost.any():
+            return np.empty(0, np.int64)
+        lost = fates.ledger.sends.where(fates.writer[fates.is_lost])
+        place = sends.event.astype(np.int64) + ((self.others.file if self.others else 0) << LINE_BITS)
+        rows = np.flatnonzero(np.isin(place, lost.place))
+        seen_at = np.append(self.orders.offset, NIL)[self.first_place[sends.message[rows]]]
+        number = number_tuples(
+            np.append(place[rows], lost.place),
+            np.append(self.log_of_key[sends.key[rows]], lost.log),
+            np.append(np.where(sends.offset[rows] == NIL, seen_at, sends.offset[rows]), lost.offset),
+        )
+        found = sends.message[rows[np.isin(number[: len(rows)], number[len(rows) :])]]
+        return found[np.argsort(self.first_place[found], kind="stable")]
 
     @cached_property
     def first_place(self) -> Ints:
         """The first slot at which each message was seen, or NONE."""
         return first_in_groups(self.orders.pair_message, len(self.messages), self.orders.pair_slot, NONE)
-
-    @cached_property
-    def last_place(self) -> Ints:
-        """The last slot at which each message was seen, or NONE."""
-        return last_in_groups(self.orders.pair_message, len(self.messages), self.orders.pair_slot, NONE)
 
     def index(self, event: int) -> int:
         """The index of an event in the history."""
@@ -202,7 +230,7 @@ def version_orders(slots: DistinctPairs, message: Ints, messages: int, keys: int
     )
 
 
-def analyse(history: History, settings: Settings) -> Analysis:
+def analyse(history: History, settings: Settings, others: OtherFiles | None = None) -> Analysis:
     """Compute what all anomalies need."""
     outcome = outcomes(history)
     send_rows, send_event = rows_at_outcomes(history, [Kind.SEND])
@@ -212,9 +240,8 @@ def analyse(history: History, settings: Settings) -> Analysis:
     read_rows = read_rows[outcome[history.event[read_rows]] != EventType.INVOKE]
     rows = np.concatenate((send_rows, read_rows))
     count, contents = len(send_rows), number_pairs(history.key[rows], history.value[rows])
-    mentions = Mentions(contents.number, history.offset[rows], outcome[send_event])
-    identity = identify(contents, mentions, foreign_keys(history, settings), settings)
-    messages = identity.messages
+    is_foreign_key = foreign_keys(history, settings, others.topics if others else ())
+    messages = identify(contents, history.offset[rows], outcome[send_event] == EventType.OK, is_foreign_key)
     sends = MessageRefs(send_event, history.key[send_rows], history.offset[send_rows], messages.number[:count])
     reads = MessageRefs(
         history.event[read_rows], history.key[read_rows], history.offset[read_rows], messages.number[count:]
@@ -233,8 +260,8 @@ def analyse(history: History, settings: Settings) -> Analysis:
         writer_of=writers(sends, outcome, len(messages)),
         reader_of=reader_of,
         committed=(outcome == EventType.OK) | ((outcome == EventType.INFO) & is_polled),
-        is_foreign=identity.is_foreign,
-        may_be_polled=identity.may_be_polled,
+        is_foreign_key=is_foreign_key,
+        others=others,
     )
 
 

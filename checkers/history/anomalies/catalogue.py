@@ -9,14 +9,15 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from logproof.checkers.history.anomalies import brokers, offsets, visibility
+from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
+from logproof.checkers.history.anomalies import brokers
 from logproof.checkers.history.anomalies import ordering as order
 from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.committed_offsets import committed_offset_regression
 from logproof.checkers.history.anomalies.cycles import find_cycles
 from logproof.checkers.history.anomalies.exactly_once import exactly_once_violation
 from logproof.checkers.history.anomalies.ownership import two_owners, zombie_write
-from logproof.checkers.history.anomalies.transactions import torn_transaction
+from logproof.checkers.history.anomalies.transactions import precommitted_read, torn_transaction
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import History
 from logproof.checkers.history.settings import Settings
@@ -33,6 +34,11 @@ class Anomaly:
     guarantees: tuple[str, ...]
 
 
+def of_messages(name: str, analysis: Analysis) -> Sequence[Evidence]:
+    """A finding of the accounting. Among several files, it belongs to all of them and not to one history."""
+    return [] if analysis.others else OF_MESSAGES[name](analysis.fates)
+
+
 def cycle(name: str, explanation: str, *guarantees: str) -> Anomaly:
     """The anomaly for a class of cycles."""
     return Anomaly("isolation", partial(find_cycles, name), explanation, guarantees)
@@ -41,37 +47,43 @@ def cycle(name: str, explanation: str, *guarantees: str) -> Anomaly:
 ANOMALIES: Mapping[str, Anomaly] = {
     "inconsistent_offsets": Anomaly(
         "loss",
-        offsets.inconsistent_offsets,
+        partial(of_messages, "inconsistent_offsets"),
         "Different messages were seen at one offset of a log, so a record below the high watermark changed.",
         ("LOG-1", "REP-2"),
     ),
     "duplicate": Anomaly(
-        "loss", offsets.duplicate, "A message that was sent once is at several offsets of its log.", ("TXN-1", "LOG-1")
+        "loss",
+        partial(of_messages, "duplicate"),
+        "A message that was sent once is at several offsets of its log.",
+        ("TXN-1", "LOG-1"),
     ),
     "phantom_read": Anomaly(
-        "loss", visibility.phantom_read, "A consumer polled a message that nobody ever sent.", ("LOG-1", "LOG-8")
+        "loss",
+        partial(of_messages, "phantom_read"),
+        "A consumer polled a message that nobody ever sent.",
+        ("LOG-1", "LOG-8"),
     ),
     "aborted_read": Anomaly(
         "isolation",
-        visibility.aborted_read,
+        partial(of_messages, "aborted_read"),
         "A consumer polled a message whose send or transaction had failed (G1a).",
         ("TXN-3",),
     ),
     "precommitted_read": Anomaly(
         "isolation",
-        visibility.precommitted_read,
+        precommitted_read,
         "A transaction polled a message that it had sent itself and not yet committed.",
         ("TXN-3",),
     ),
     "lost_write": Anomaly(
         "loss",
-        visibility.lost_write,
+        partial(of_messages, "lost_write"),
         "An acknowledged message was never polled, although a later one of its log was: it is gone.",
         ("REP-1", "LOG-1"),
     ),
     "unseen": Anomaly(
         "loss",
-        visibility.unseen,
+        partial(of_messages, "unseen"),
         "Nobody polled certain acknowledged messages before the history ended.",
         ("REP-1", "REP-8"),
     ),

@@ -17,7 +17,6 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.event_fields import events_with_field, string_field
-from logproof.checkers.history.anomalies.visibility import lost_messages
 from logproof.checkers.history.grouping import Evidence, Ints, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Codes, EventType, Kind
 from logproof.checkers.history.outcomes import rows_at_outcomes
@@ -75,9 +74,8 @@ def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Ev
     orders, writer = analysis.orders, analysis.writer_of
     count = np.bincount(orders.pair_message, minlength=len(analysis.messages))
     twice = np.flatnonzero(count > 1)
-    lost, _ = analysis.compute_once(lost_messages)
     found: list[Evidence] = []
-    for kind, messages in (("output_duplicated", twice), ("output_lost", lost)):
+    for kind, messages in (("output_duplicated", twice), ("output_lost", analysis.lost)):
         for message in messages[(writer[messages] != NONE) & (of_event[writer[messages]] != NONE)].tolist():
             event = int(writer[message])
             found.append(
@@ -93,8 +91,10 @@ def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Ev
 
 
 def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
-    """The offsets that were fetched although only a failed transaction had committed them."""
+    """The offsets that were fetched although only a failed transaction had committed them, in any file."""
     history = analysis.history
+    if analysis.others and analysis.others.commit:
+        return []
     rows, owner = rows_at_outcomes(history, [Kind.COMMIT])
     committers: dict[tuple[str | None, int, int], list[int]] = {}
     in_force = set()

@@ -1,5 +1,6 @@
-"""Torn transactions: some messages of a committed transaction are seen, others are provably skipped or lost.
+"""Anomalies of transactions: one polls what it has sent itself, or it is torn.
 
+It is torn if it is committed, some of its messages are seen, and others are provably skipped or lost.
 A transaction is a txn operation that sends several messages. A send operation with several messages is not one, since
 each of them may fail by itself. A transaction is committed if it is ok, or if one of its messages was polled.
 
@@ -14,6 +15,7 @@ Left out: consumers that have not got that far yet, and keys that they don't rea
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -25,9 +27,8 @@ from logproof.checkers.history.anomalies.ordering import (
     internal_polls,
     is_explained_by_subscription,
 )
-from logproof.checkers.history.anomalies.visibility import lost_messages
 from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, number_pairs
-from logproof.checkers.history.history import NONE, Json
+from logproof.checkers.history.history import NIL, NONE, Json
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,6 +38,23 @@ class TornMessages:
     process: Ints
     message: Ints
     reader: Ints  # an outcome that polled another message of the same transaction
+
+
+def precommitted_read(analysis: Analysis) -> Findings:
+    """Messages that were polled in the same transaction that sent them, before it was committed, as in Jepsen."""
+    reads = analysis.reads
+
+    def show(row: int) -> Evidence:
+        event = analysis.index(int(reads.event[row]))
+        return {
+            "key": analysis.key(reads.key[row]),
+            "value": analysis.value(int(reads.message[row])),
+            "offset": None if reads.offset[row] == NIL else int(reads.offset[row]),
+            "writer": event,
+            "reader": event,
+        }
+
+    return Findings(np.flatnonzero(analysis.writer_of[reads.message] == reads.event), show)
 
 
 def skipped_ranges(analysis: Analysis) -> tuple[Ints, Ints]:
@@ -111,8 +129,7 @@ def within(points: Ints, low: Ints, high: Ints) -> Bools:
 
 def lost_parts(analysis: Analysis) -> TornMessages:
     """The lost messages of transactions of which another message was polled."""
-    lost, _ = analysis.compute_once(lost_messages)
-    sends = analysis.sends
+    lost, sends = analysis.lost, analysis.sends
     reader = np.full(len(analysis.history), NONE, np.int64)
     seen = np.flatnonzero(analysis.reader_of[sends.message] != NONE)[::-1]
     reader[sends.event[seen]] = analysis.reader_of[sends.message[seen]]
@@ -121,8 +138,10 @@ def lost_parts(analysis: Analysis) -> TornMessages:
     return TornMessages(np.full(int(kept.sum()), NONE, np.int64), lost[kept], proof[kept])
 
 
-def torn_transaction(analysis: Analysis) -> Findings:
+def torn_transaction(analysis: Analysis) -> Sequence[Evidence]:
     """Committed transactions that were seen only in part, once for each consumer that proves it."""
+    if analysis.history.functions.find("txn") == NONE:
+        return []
     parts = [lost_parts(analysis), skipped_messages(analysis)]
     process, message, reader = (
         np.concatenate([getattr(part, name) for part in parts]) for name in ("process", "message", "reader")

@@ -1,8 +1,7 @@
 """The acknowledged messages that are gone from a log: how many, from where, during which fault, and what became of one.
 
-A message is gone if it was acknowledged and nobody polled it, although a later message of its log was polled. It is
-also gone if somebody did poll it, but since then, consumers find another one at its offset. It was never polled if
-nothing later was polled either; then it may be gone, or the consumers stopped too early.
+`checkers.history.accounting.fates` decides which messages are gone. One that nobody polled and that is not gone was
+never polled: it may be gone too, or the consumers stopped too early.
 """
 
 from __future__ import annotations
@@ -12,11 +11,12 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.anomalies.visibility import lost_messages, unseen_messages
+from logproof.checkers.history.accounting.account import Account
+from logproof.checkers.history.accounting.evidence import value_of
+from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.findings.faults import Fault, faults_of
-from logproof.checkers.history.grouping import Ints, first_in_groups
-from logproof.checkers.history.history import NONE, EventType, Json, Kind
+from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.history import NONE, History, Json
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,63 +61,45 @@ class Losses:
     groups: tuple[LossGroup, ...]
     """The messages that are gone, most of them first."""
     example: LostMessage | None
-    """Not None if any is gone."""
+    """Not None if polls show that any is gone."""
     removed: int = 0
     """The messages that nobody polled, and that the broker may have removed on purpose."""
 
 
-def losses_of(analysis: Analysis) -> Losses | None:
-    """What became of the acknowledged messages. None if none was acknowledged, or if nobody polled."""
-    history = analysis.history
-    sent = analysis.sends.message[analysis.outcome[analysis.sends.event] == EventType.OK]
-    polled = np.any(history.type[history.event[history.kind == Kind.POLL]] == EventType.OK)
-    if len(sent) == 0 or not polled:
+def losses_of(account: Account, history: History | None = None) -> Losses | None:
+    """What became of the acknowledged messages. None if none was acknowledged, or if nobody polled in the history.
+
+    The groups and the example need the history, of which the account must be.
+    """
+    if not account.acknowledged or not (history is None or account.fates.ledger.has_polls):
         return None
-    gone, never_polled = _gone_messages(analysis)
-    acknowledged_at = _acknowledgements(analysis, gone)
-    unpolled = sent[(analysis.reader_of[sent] == NONE) & ~analysis.may_be_polled[sent]]
+    is_told = history is not None and account.gone > 0
     return Losses(
-        acknowledged=len(np.unique(sent)),
-        gone=len(gone),
-        never_polled=never_polled,
-        groups=_group_losses(analysis, gone, acknowledged_at),
-        example=_example(analysis, gone, acknowledged_at) if len(gone) else None,
-        removed=len(np.setdiff1d(unpolled, unseen_messages(analysis))),
+        acknowledged=account.acknowledged,
+        gone=account.gone,
+        never_polled=account.never_read - account.removable,
+        groups=_group_losses(account.fates, history) if history is not None and is_told else (),
+        example=_example(account.fates) if is_told else None,
+        removed=account.removable,
     )
 
 
-def lost_acknowledgements(analysis: Analysis) -> Ints:
-    """The events that acknowledged the messages that are gone, one for each message."""
-    return _acknowledgements(analysis, _gone_messages(analysis)[0])
+def lost_acknowledgements(fates: Fates) -> Ints:
+    """The events of one history that acknowledged the messages that are gone, one for each message."""
+    return fates.ledger.sends.place[fates.messages.acknowledgement[fates.is_gone]]
 
 
-def _gone_messages(analysis: Analysis) -> tuple[Ints, int]:
-    """The messages that are gone, in the order of the logs, and how many others were never polled."""
-    missing = unseen_messages(analysis)
-    lost, _ = analysis.compute_once(lost_messages)
-    lost = lost[np.isin(lost, missing)]
-    is_replaced = (analysis.reader_of != NONE) & (analysis.first_place != NONE) & (analysis.orders.place == NONE)
-    is_replaced &= _acknowledgements(analysis, np.arange(len(analysis.messages))) != NONE
-    gone = np.concatenate((lost, np.flatnonzero(is_replaced)))
-    return gone[np.argsort(analysis.last_place[gone], kind="stable")], len(missing) - len(lost)
-
-
-def _acknowledgements(analysis: Analysis, messages: Ints) -> Ints:
-    """For each message, the first event that acknowledged it."""
-    ok = analysis.outcome[analysis.sends.event] == EventType.OK
-    first = first_in_groups(analysis.sends.message[ok], len(analysis.messages), analysis.sends.event[ok], NONE)
-    return first[messages]
-
-
-def _group_losses(analysis: Analysis, gone: Ints, acknowledged_at: Ints) -> tuple[LossGroup, ...]:
+def _group_losses(fates: Fates, history: History) -> tuple[LossGroup, ...]:
     """Group messages by their partition and by the fault during which they were acknowledged."""
-    faults = faults_of(analysis.history)
+    faults, logs = faults_of(history), fates.ledger.logs
     groups: dict[tuple[int, int], list[int]] = {}
-    for key, event in zip(analysis.messages.major[gone].tolist(), acknowledged_at.tolist(), strict=True):
-        groups.setdefault((key, _fault_at(faults, event)), []).append(event)
+    for log, event in zip(
+        fates.messages.log[fates.is_gone].tolist(), lost_acknowledgements(fates).tolist(), strict=True
+    ):
+        groups.setdefault((log, _fault_at(faults, event)), []).append(event)
     return tuple(
-        LossGroup(analysis.key(key), None if fault == NONE else faults[fault], len(events), min(events), max(events))
-        for (key, fault), events in sorted(groups.items(), key=lambda item: (-len(item[1]), item[0]))
+        LossGroup(logs[log].name, None if fault == NONE else faults[fault], len(events), min(events), max(events))
+        for (log, fault), events in sorted(groups.items(), key=lambda item: (-len(item[1]), item[0]))
     )
 
 
@@ -126,24 +108,30 @@ def _fault_at(faults: Sequence[Fault], event: int) -> int:
     return max((number for number, fault in enumerate(faults) if fault.contains(event)), default=NONE)
 
 
-def _example(analysis: Analysis, gone: Ints, acknowledged_at: Ints) -> LostMessage:
+def _example(fates: Fates) -> LostMessage | None:
     """The message that was acknowledged first, if possible one whose offset was given to another message."""
-    orders, (_, proof) = analysis.orders, analysis.compute_once(lost_messages)
-    slot = analysis.first_place[gone]
-    successor = orders.message[slot]
-    replaced = (successor != gone) & (analysis.reader_of[successor] != NONE)
-    chosen = int(np.lexsort((acknowledged_at, ~replaced))[0])
-    message, key = int(gone[chosen]), int(analysis.messages.major[gone[chosen]])
-    other = int(successor[chosen]) if replaced[chosen] else NONE
-    writer = int(analysis.writer_of[other]) if other != NONE else NONE
+    ledger, messages, gone = fates.ledger, fates.messages, np.flatnonzero(fates.is_gone)
+    successor, later = fates.first_at_offset[gone], fates.last_read[messages.log[gone]]
+    is_replaced = (successor != gone) & fates.is_read_here[successor]
+    is_shown = is_replaced | (fates.is_lost[gone] & (later >= successor))
+    acknowledged_at = lost_acknowledgements(fates)
+    chosen = int(np.lexsort((acknowledged_at, ~is_replaced, ~is_shown))[0])
+    if not is_shown[chosen]:
+        return None
+    message, other = int(gone[chosen]), int(successor[chosen]) if is_replaced[chosen] else None
+
+    def polled(message: int) -> int | None:
+        return int(ledger.deliveries.place[fates.reader[message]]) if fates.is_read[message] else None
+
+    writer = NONE if other is None else fates.writer[other]
     return LostMessage(
-        key=analysis.key(key),
-        value=analysis.value(message),
-        offset=int(orders.offset[slot[chosen]]),
+        key=ledger.logs[messages.log[message]].name,
+        value=value_of(fates, message),
+        offset=int(messages.offset[message]),
         acknowledged=int(acknowledged_at[chosen]),
-        polled=None if analysis.reader_of[message] == NONE else int(analysis.reader_of[message]),
-        successor=None if other == NONE else analysis.value(other),
-        successor_sent=None if writer == NONE else writer,
-        successor_polled=None if other == NONE else int(analysis.reader_of[other]),
-        later_polled=int(analysis.reader_of[proof[key]]),
+        polled=polled(message),
+        successor=None if other is None else value_of(fates, other),
+        successor_sent=None if writer == NONE else int(ledger.sends.place[writer]),
+        successor_polled=None if other is None else polled(other),
+        later_polled=int(ledger.deliveries.place[fates.reader[later[chosen]]]),
     )

@@ -138,7 +138,7 @@ class PlainRules:
             event["type"] == "ok" and event["f"] in OPERATIONS and any(part[0] == "poll" for part in event["value"])
             for event in self.history
         )
-        for (key, value), writer in sorted(self.writer.items()):
+        for (key, value), writer in self.writer.items():
             if polled and self.history[writer]["type"] == "ok" and (key, value) not in self.ok_reader:
                 unseen.setdefault(key, []).append(value)
         for key, values in unseen.items():
@@ -158,7 +158,7 @@ class PlainRules:
         if not polled:
             return
         bound = max(polled.values())
-        proof = max(value for value, index in polled.items() if index == bound)
+        reader = min(self.ok_reader[key, value] for value, index in polled.items() if index == bound)
         for value, index in last.items():
             writer = self.writer.get((key, value))
             if index > bound or (key, value) in self.ok_reader or writer is None:
@@ -173,7 +173,7 @@ class PlainRules:
                         "index": first[value],
                         "max_read_index": bound,
                         "writer": writer,
-                        "reader": self.ok_reader[key, proof],
+                        "reader": reader,
                     },
                 )
 

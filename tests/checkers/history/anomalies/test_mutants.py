@@ -141,8 +141,18 @@ def send_backwards(events: list[Event]) -> None:
     for event, operation in sends(events, "ok"):
         before = by_process.setdefault((event["process"], operation[1]), (event, operation))
         alone = [[op[1] for op in e["value"] if op[0] == "send"].count(operation[1]) for e in (before[0], event)]
-        if before[0] is not event and alone == [1, 1]:
-            before[1][2][1], operation[2][1] = operation[2][1], before[1][2][1]
+        if before[0] is not event and alone == [1, 1] and operation[1] != "out":  # outputs are sent again after aborts
+            key, swapped = operation[1], {before[1][2][1]: operation[2][1], operation[2][1]: before[1][2][1]}
+            before[1][2][0], operation[2][0] = operation[2][0], before[1][2][0]
+            polls = (
+                op[1]
+                for e in events
+                if e["f"] in ("poll", "txn")
+                for op in e["value"] or ()
+                if op[0] == "poll" and op[1:]
+            )
+            for record in (record for polled in polls for record in polled.get(key, ())):
+                record[1] = swapped.get(record[1], record[1])
             return
 
 

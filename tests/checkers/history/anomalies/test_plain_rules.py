@@ -137,6 +137,8 @@ def compare(seed: int, count: int) -> set[str]:
     events = Chaos(seed).history(count)
     found, plain = anomalies_by_columns(events, Settings(ww_deps=True)), PlainRules(events)
     expected = plain.found()
+    for each in found.get("inconsistent_offsets", []):
+        each["values"].sort()
     for name in RULES:
         assert in_order(expected.get(name, [])) == in_order(found.get(name, [])), (seed, name)
     for name in CLASSES:

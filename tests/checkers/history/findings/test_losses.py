@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from logproof.checkers.history.anomalies.analysis import analyse
+from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.findings.faults import Fault, announced_faults, faults_of
-from logproof.checkers.history.findings.losses import Losses, LossGroup, losses_of
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.findings.losses import Losses, LossGroup
 from logproof.reports.history_clock import clock_of
+from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.loss_story import describe_groups, follow, headline
 from tests.checkers.history.anomalies.calls import Event, call
 from tests.checkers.history.histories import events, history_from
@@ -29,7 +29,7 @@ REPLACED = [
 
 def losses(*history: Event) -> Losses | None:
     """The losses in a history."""
-    return losses_of(analyse(history_from(*events(*history)), Settings()))
+    return losses_in(check_history(history_from(*events(*history)), CheckOptions()))
 
 
 def test_messages_that_are_gone_are_counted_by_partition_and_fault() -> None:
@@ -43,7 +43,7 @@ def test_messages_that_are_gone_are_counted_by_partition_and_fault() -> None:
 
 def test_a_lost_message_is_followed_to_the_one_that_stands_at_its_offset() -> None:
     history = history_from(*events(*REPLACED))
-    found = losses_of(analyse(history, Settings()))
+    found = losses_in(check_history(history, CheckOptions()))
     assert found is not None
     assert found.example is not None
     assert [(step.event, step.sentence) for step in follow(history, found.example)] == [
@@ -64,7 +64,7 @@ def test_a_message_that_was_polled_and_then_replaced_is_gone() -> None:
     history = history_from(
         *events(*call(0, "send", ("x", "a", 0)), *polls[:2], *call(0, "send", ("x", "b", 0)), *polls[2:])
     )
-    found = losses_of(analyse(history, Settings()))
+    found = losses_in(check_history(history, CheckOptions()))
     assert found is not None
     assert found.example is not None
     assert (found.acknowledged, found.gone, found.never_polled) == (2, 1, 0)

@@ -177,4 +177,4 @@ def test_the_account_says_that_keys_are_not_compared(tmp_path):
 
 def test_payloads_behind_a_failed_send_are_shown(tmp_path):
     text = sent("first") + lines({"name": "producer_send_error", "value": "x"}) + sent("second")
-    assert check(tmp_path, [text])["anomalies"]["inconsistent_offsets"][0]["values"] == ["second", "first"]
+    assert check(tmp_path, [text])["anomalies"]["inconsistent_offsets"][0]["values"] == ["first", "second"]

@@ -1,0 +1,195 @@
+"""The anomalies of messages, for one file and for several: changed, repeated, unsent, aborted, lost and unseen ones.
+
+Source: Jepsen's workload for Kafka (jepsen.tests.kafka): inconsistent-offsets, duplicate, G1a, lost-write, unseen. On
+a whole history in which each payload is sent once, the findings are Jepsen's. Jepsen stops with an error if a value was
+polled that nobody sent; here this is phantom_read.
+
+The evidence of one history has Jepsen's indexes into the known offsets of a log. That of other recordings has places.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+import numpy as np
+
+from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe, first_move, seen_at, value_of
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import Offsets, Status
+from logproof.checkers.history.accounting.payloads import pipeline_outputs
+from logproof.checkers.history.grouping import Evidence, Findings, descending_order, first_in_groups, rank_in_groups
+from logproof.checkers.history.history import NONE
+
+
+def inconsistent_offsets(fates: Fates) -> Sequence[Evidence]:
+    """The offsets at which different messages were written or seen. Those with the most messages come first."""
+    messages = fates.messages
+    if not fates.is_contested.any():
+        return []
+    known = np.flatnonzero(fates.is_contested & messages.is_known)
+    known = known[np.lexsort((messages.sighting[known], fates.writer[known] % (1 << 62), fates.first_at_offset[known]))]
+    _, begin, count = np.unique(fates.first_at_offset[known], return_index=True, return_counts=True)
+
+    def show(slot: int) -> Evidence:
+        own = known[begin[slot] : begin[slot] + min(count[slot], VALUES_MAX)].tolist()
+        there = [describe(fates, message) for message in own]
+        first: Evidence = {"key": there[0]["key"], "offset": there[0]["offset"]}
+        values = [each["value"] for each in there]
+        if fates.ledger.is_one_history:
+            return first | {"index": int(fates.index[own[0]]), "values": values}
+        places = [each["writer"] or seen_at(fates, message) for each, message in zip(there, own, strict=True)]
+        return first | {"values": values, "places": places}
+
+    return Findings(descending_order(count), show)
+
+
+def duplicate(fates: Fates) -> Sequence[Evidence]:
+    """The payloads that are at more offsets than their sends explain. An id may be there once without a send.
+
+    In a partial recording, only its promise says how often a pipeline may have sent an output.
+    """
+    ledger, messages, settings, payloads = fates.ledger, fates.messages, fates.settings, fates.payloads
+    if payloads is None or np.bincount(payloads.of_copy).max() < 2:
+        return []
+    is_aborted = messages.is_void & messages.is_seen & (not settings.partial)
+    counted = fates.is_committed | is_aborted
+    if settings.partial:
+        counted &= ~pipeline_outputs(ledger, settings)[messages.log]
+    there, sent = payloads.count_copies(counted), payloads.count_sends(~payloads.is_failed)
+    explained = sent + payloads.count_copies(is_aborted)
+    if not settings.partial or settings.isolation == "read_uncommitted":
+        explained += payloads.count_sends(payloads.is_failed & (messages.of_send[payloads.sends] == NONE))
+    found = np.flatnonzero(
+        (there > np.maximum(explained, 1)) & ((sent > 0) | payloads.has_all_sends | (settings.id is not None))
+    )
+    copies, number = payloads.copies[counted[payloads.copies]], payloads.of_copy[counted[payloads.copies]]
+    first = first_in_groups(number, len(payloads), copies, NONE)[found]
+
+    def show(payload: int) -> Evidence:
+        own = copies[number == payload][:VALUES_MAX]
+        told = describe(fates, int(own[0]))
+        counts: Evidence = {"count": int(there[payload])}
+        if settings.partial or not ledger.is_one_history:
+            counts["sent"] = int(sent[payload])
+        return {"key": told["key"], "value": told["value"], **counts, "offsets": messages.offset[own].tolist()}
+
+    writer = first_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)[found]
+    return Findings(found[np.lexsort((first, writer, messages.log[first], -there[found]))], show)
+
+
+def phantom_read(fates: Fates) -> Sequence[Evidence]:
+    """The payloads that nobody sent, where all sends are known. Those that were delivered most often come first."""
+    messages, payloads = fates.messages, fates.payloads
+    if payloads is None:
+        return []
+    is_unsent = payloads.has_all_sends & (np.bincount(payloads.of_send, minlength=len(payloads)) == 0)
+    kept = is_unsent[payloads.of_copy] & ~messages.is_void[payloads.copies]
+    if not kept.any():
+        return []
+    number = np.full(len(messages) + 1, NONE)
+    number[payloads.copies[kept]] = payloads.of_copy[kept]
+    rows = np.flatnonzero(number[messages.of_delivery] != NONE)
+    _, first, count = np.unique(number[messages.of_delivery[rows]], return_index=True, return_counts=True)
+
+    def show(payload: int) -> Evidence:
+        return _of_delivery(fates, int(rows[first[payload]]), count=int(count[payload]))
+
+    return Findings(np.lexsort((first, -count)), show)
+
+
+def aborted_read(fates: Fates) -> Sequence[Evidence]:
+    """The deliveries of messages whose sends failed, to successful polls of committed messages (G1a).
+
+    Such a message is at the offset of a failed send, or is one more than the other sends of its payload explain.
+    """
+    ledger, messages, payloads = fates.ledger, fates.messages, fates.payloads
+    is_aborted, writer = messages.is_void & messages.is_seen, None
+    if payloads is not None and payloads.is_failed.any():
+        spare = payloads.count_sends(~payloads.is_failed)
+        is_loose = (messages.of_send[payloads.sends] == NONE) | (spare == 0)[payloads.of_send]
+        rows = np.flatnonzero(payloads.is_failed & is_loose)
+        failed = first_in_groups(payloads.of_send[rows], len(payloads), payloads.sends[rows], NONE)
+        spare -= payloads.count_copies(messages.is_written)
+        kept = ~(messages.is_written | messages.is_void)[payloads.copies]
+        copies, number = payloads.copies[kept], payloads.of_copy[kept]
+        kept = (rank_in_groups(number) >= spare[number]) & (payloads.has_all_sends & (failed != NONE))[number]
+        is_aborted[copies[kept]] = True
+        writer = dict(zip(copies[kept].tolist(), failed[number[kept]].tolist(), strict=True))
+    if not is_aborted.any():
+        return []
+
+    def show(row: int) -> Evidence:
+        message = int(messages.of_delivery[row])
+        send = (writer or {}).get(message, fates.writer[message])
+        return _of_delivery(fates, row, writer=ledger.locate(ledger.sends.place[send]))
+
+    is_given = (ledger.deliveries.status == Status.CERTAIN) & ledger.is_successful
+    return Findings(np.flatnonzero(is_given & is_aborted[messages.of_delivery]), show)
+
+
+def _of_delivery(fates: Fates, row: int, **more: int | str) -> Evidence:
+    ledger, told = fates.ledger, describe(fates, int(fates.messages.of_delivery[row]))
+    first = {name: told[name] for name in ("key", "value", "offset", *(() if ledger.is_one_history else ["writer"]))}
+    return first | more | {"reader": ledger.locate(ledger.deliveries.place[row])}
+
+
+def lost_write(fates: Fates) -> Sequence[Evidence]:
+    """The messages that are lost, in the order of their logs; see `Fates.is_lost`."""
+    ledger, messages = fates.ledger, fates.messages
+
+    def show(message: int) -> Evidence:
+        told, proof = describe(fates, message), fates.last_read[messages.log[message]]
+        reader = None if proof == NONE else ledger.locate(ledger.deliveries.place[fates.reader[proof]])
+        if ledger.is_one_history:
+            first = fates.first_copy[message]
+            return {
+                "key": told["key"],
+                "value": told["value"],
+                "offset": int(messages.offset[first]),
+                "index": int(fates.index[first]),
+                "max_read_index": None if proof == NONE else int(fates.index[proof]),
+                "writer": told["writer"],
+                "reader": first_move(fates, message) if reader is None else reader,
+            }
+        other = int(fates.first_at_offset[message])
+        if other != message and messages.is_seen[other]:
+            return told | {"replaced_by": value_of(fates, other), "reader": seen_at(fates, other)}
+        return told | {"reader": first_move(fates, message) or reader}
+
+    return Findings(np.flatnonzero(fates.is_lost), show)
+
+
+def unseen(fates: Fates) -> Sequence[Evidence]:
+    """The logs with acknowledged messages that nobody read, and that can't have been removed. The most come first.
+
+    If nobody polled, there is nothing to report. In a partial recording, where they may still be read, those that are
+    gone are left out.
+    """
+    ledger, messages, removal = fates.ledger, fates.messages, fates.removal
+    is_unseen = messages.is_acknowledged & ~fates.is_read
+    if not ledger.has_polls or not (is_unseen.any() or len(fates.unplaced)):
+        return []
+    is_unseen &= (
+        ~removal.is_removable & ~fates.is_gone if fates.settings.partial else ~removal.is_removable | fates.is_lost
+    )
+    is_unseen &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
+    unplaced = fates.unplaced[~removal.logs[ledger.sends.log[fates.unplaced]]]
+    rows = np.append(messages.acknowledgement[is_unseen], unplaced)
+    counts = np.bincount(ledger.sends.log[rows])
+
+    def show(log: int) -> Evidence:
+        first = ledger.sends.where(np.sort(rows[ledger.sends.log[rows] == log])[:VALUES_MAX])
+        values = [ledger.value_at(*pair) for pair in zip(first.place.tolist(), first.payload.tolist(), strict=True)]
+        return {
+            "key": ledger.logs[log].name,
+            "count": int(counts[log]),
+            "values": values,
+            "writers": [*map(ledger.locate, first.place)],
+        }
+
+    return Findings(descending_order(counts)[: np.count_nonzero(counts)], show)
+
+
+OF_MESSAGES: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
+    find.__name__: find for find in (inconsistent_offsets, duplicate, phantom_read, aborted_read, lost_write, unseen)
+}

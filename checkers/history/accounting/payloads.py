@@ -1,0 +1,104 @@
+"""Compares the copies of a payload with its sends, where offsets alone don't explain every message.
+
+A payload belongs to its partition. It belongs to the whole topic if one of its sends names no partition, or if it is an
+id in a partial recording. Its sends are all known if the recording is not partial, and has sends to its topic or in the
+file of its reader; the output of a pipeline needs the former. If they are all known and there is just one, all copies
+are one message, as in Jepsen's workload for Kafka. Otherwise each copy is a message of its own.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Offsets, Status
+from logproof.checkers.history.accounting.messages import Messages
+from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, last_in_groups, number_tuples
+from logproof.checkers.history.history import NONE
+from logproof.checkers.history.settings import Settings, parse_pipeline
+
+
+@dataclass(frozen=True, eq=False)
+class Payloads:
+    """The payloads that have a copy without an acknowledgement, numbered from 0."""
+
+    copies: Ints  # the messages that have these payloads, in ascending order
+    of_copy: Ints
+    sends: Ints  # the rows of their sends
+    of_send: Ints
+    is_failed: Bools  # by send
+    has_all_sends: Bools  # by payload
+
+    def __len__(self) -> int:
+        return len(self.has_all_sends)
+
+    def count_copies(self, chosen: Bools) -> Ints:
+        """For each payload, the number of its copies in a mask by message."""
+        return np.bincount(self.of_copy[chosen[self.copies]], minlength=len(self))
+
+    def count_sends(self, chosen: Bools) -> Ints:
+        """For each payload, the number of its sends in a mask by send."""
+        return np.bincount(self.of_send[chosen], minlength=len(self))
+
+    @cached_property
+    def equals(self) -> tuple[Ints, Ints, Ints]:
+        """The copies that are one message with others, and for each the first and the last of them."""
+        is_one = self.has_all_sends & (np.bincount(self.of_send, minlength=len(self)) <= 1)
+        kept = (is_one & (np.bincount(self.of_copy, minlength=len(self)) > 1))[self.of_copy]
+        copies, number = self.copies[kept], self.of_copy[kept]
+        first, last = (pick(number, len(self), copies, NONE)[number] for pick in (first_in_groups, last_in_groups))
+        return copies, first, last
+
+    def with_equals(self, chosen: Bools) -> Bools:
+        """A mask by message, with the other copies of each message that it has."""
+        (copies, first, _), found = self.equals, chosen.copy()
+        found[copies] = np.isin(first, first[chosen[copies]])
+        return found
+
+
+def pipeline_outputs(ledger: Ledger, settings: Settings) -> Bools:
+    """The logs that pipelines write."""
+    outputs = [parse_pipeline(text)[1] for text in settings.pipelines]
+    return np.array([any(map(log.is_named, outputs)) for log in ledger.logs], bool)
+
+
+def find_payloads(ledger: Ledger, messages: Messages, settings: Settings) -> Payloads | None:
+    """The payloads of which something can be concluded. None if there are none."""
+    is_there = messages.is_known & (messages.payload != UNKNOWN)
+    if not (is_there & ~messages.is_acknowledged).any():
+        return None
+    sends, topic = ledger.sends, ledger.topic_of_log
+    is_there &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
+    is_stray, has_all_sends = is_there & ~messages.is_acknowledged, _has_all_sends(ledger, messages, settings)
+    wanted = messages.payload[is_stray]
+    if settings.id is None:
+        wanted = wanted[has_all_sends[is_stray] | np.isin(wanted, sends.payload)]
+    if not len(wanted):
+        return None
+    copies = np.flatnonzero(is_there & np.isin(messages.payload, wanted))
+    sent = np.flatnonzero(np.isin(sends.payload, wanted))
+    log = np.append(messages.log[copies], sends.log[sent])
+    in_topic = number_tuples(topic[log], np.append(messages.payload[copies], sends.payload[sent]))
+    partitioned = {each.topic for each in ledger.logs if str(each.name) != each.topic}
+    is_topic = np.array([str(each.name) == each.topic and each.topic in partitioned for each in ledger.logs], bool)
+    is_anywhere = np.isin(in_topic, in_topic[is_topic[log]]) | (settings.partial and settings.id is not None)
+    number = number_tuples(in_topic, np.where(is_anywhere, NONE, log))
+    of_copy = number[: len(copies)]
+    is_complete = np.bincount(of_copy[has_all_sends[copies]], minlength=number.max() + 1) > 0
+    return Payloads(copies, of_copy, sent, number[len(copies) :], sends.status[sent] == Status.FAILED, is_complete)
+
+
+def _has_all_sends(ledger: Ledger, messages: Messages, settings: Settings) -> Bools:
+    """Whether all sends are known that can have written each message. The aborted records of a dump are no producer."""
+    if settings.partial or not len(ledger.sends):
+        return np.zeros(len(messages), bool)
+    sends, topic, file = ledger.sends, ledger.topic_of_log, ledger.sends.place >> LINE_BITS
+    is_history = np.array([source.index is not None for source in ledger.sources], bool)
+    is_sent = (sends.payload != UNKNOWN) & ((sends.status != Status.FAILED) | is_history[file])
+    has_sends = np.bincount(file[is_sent], minlength=len(ledger.sources) + 1) > 0
+    reader = np.append(ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
+    is_written = np.isin(topic, topic[np.flatnonzero(np.bincount(sends.log[is_sent]))])
+    found: Bools = is_written[messages.log] | (has_sends[reader] & ~pipeline_outputs(ledger, settings)[messages.log])
+    return found

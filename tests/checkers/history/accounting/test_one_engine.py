@@ -1,0 +1,183 @@
+"""The anomalies of messages have one definition, whatever files the same operations are in."""
+
+import json
+from collections import Counter
+
+import numpy as np
+import pytest
+
+import logproof
+from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
+from tests.checkers.history.accounting.test_rules import ALL, SENT, assign, call, commit, poll, reader, send, subscribe
+from tests.checkers.history.anomalies.plain_rules import PlainRules
+from tests.checkers.history.anomalies.test_plain_rules import Chaos
+from tests.checkers.history.histories import events
+
+UNRELATED = events(*send("z", key="other-0"), *reader(1, 0, key="other-0", values="z"))
+
+
+def write(folder, *files):
+    paths = [folder / f"{number}.jsonl" for number in range(len(files))]
+    for path, lines in zip(paths, files, strict=True):
+        path.write_text(
+            "".join(json.dumps({n: it for n, it in line.items() if n != "invoked"}) + "\n" for line in lines)
+        )
+    return [path for path, lines in zip(paths, files, strict=True) if lines]
+
+
+def summary(anomalies):
+    """What the findings are about, without their places."""
+    return {
+        name: Counter(json.dumps([each.get(part) for part in ("key", "offset", "value", "count")]) for each in found)
+        for name, found in anomalies.items()
+        if name in OF_MESSAGES and name != "lost_write"
+    } | {"lost_write": Counter((each["key"], each["value"]) for each in anomalies.get("lost_write", ()))}
+
+
+@pytest.mark.parametrize("seeds", [range(31, 34), pytest.param(range(400), marks=pytest.mark.deep)], ids=str)
+def test_a_history_that_is_split_by_process_keeps_jepsens_answers(tmp_path, seeds):
+    seen = set()
+    for seed in seeds:
+        text = json.dumps(Chaos(seed).history(12 + seed % 40))
+        history = json.loads(text.replace('"x"', '"t-0"').replace('"y"', '"t-1"').replace('"z"', '"t-2"'))
+        files = write(tmp_path, *([e for e in history if e["process"] == p] for p in (0, 1, 2, "another")), UNRELATED)
+        found, expected = logproof.check_history(files), summary(PlainRules(history).found())
+        assert summary(found.anomalies) == expected, seed
+        other = logproof.check_history(files[-2::-1])
+        assert (summary(other.anomalies), other.account.gone) == (expected, found.account.gone), seed
+        seen |= {name for name, counts in expected.items() if counts}
+    assert seen == set(OF_MESSAGES) - {"phantom_read"}
+
+
+class Small:
+    """Sends to one log, whose payloads repeat or are null, and two readers. All may be wrong."""
+
+    def __init__(self, seed):
+        chance, log, self.sends = np.random.default_rng(seed), {}, []
+        pool = ["a", "b", None, "c", "d", "e", "f", "g", "h", "i", "j", "k"][: chance.integers(2, 13)]
+        for offset in range(chance.integers(2, 8)):
+            value, outcome = pool[chance.integers(len(pool))], str(chance.choice(["ok"] * 4 + ["info", "fail"]))
+            at = int(chance.integers(offset + 1)) if chance.random() < 0.08 else offset
+            if offset == 0 or chance.random() > 0.08:
+                self.sends.append((outcome, at if outcome == "ok" else None, value))
+            if chance.random() < {"ok": 0.9, "info": 0.5, "fail": 0.2}[outcome]:
+                log[offset] = value
+        self.readers = [
+            [each for each in log.items() if low <= each[0] < low + 6] for low in chance.integers(3, size=2)
+        ]
+        self.acks = [(offset, value) for outcome, offset, value in self.sends if outcome == "ok"]
+        self.read = {each for records in self.readers for each in records}
+
+    def histories(self):
+        sent = [
+            e for n, (how, at, value) in enumerate(self.sends) for e in send(value, first=at, process=n, outcome=how)
+        ]
+        polls = (
+            assign(n) + call(n, "poll", [["poll"]], [["poll", {"t-0": it}]]) for n, it in enumerate(self.readers, 20)
+        )
+        return json.loads(json.dumps([events(*sent), *(events(*each) for each in polls)]))
+
+    def tools(self):
+        where = {"topic": "t", "partition": 0, "key": None}
+        sent = [
+            {"name": "producer_send_error", "topic": "t", "key": None, "value": value}
+            if offset is None
+            else {"name": "producer_send_success", **where, "offset": offset, "value": value}
+            for _, offset, value in self.sends
+        ]
+        return [sent, *([{**where, "broker": 0, "offset": at, "payload": v} for at, v in it] for it in self.readers)]
+
+    def expected(self, *, partial):
+        """The number of findings of each name, by the definitions in docs/recordings.md."""
+        times = Counter(value for _, _, value in self.sends)
+        failed = Counter(value for outcome, _, value in self.sends if outcome == "fail")
+        messages = [*self.acks, *(self.read - {*self.acks})]
+        copies, found = Counter(value for _, value in messages), Counter()
+        found["inconsistent_offsets"] = sum(count > 1 for count in Counter(at for at, _ in messages).values())
+        room = times - failed if partial else times
+        strays = {value for _, value in self.read - {*self.acks}}
+        found["duplicate"] = sum(copies[it] > max(room[it], 1) and bool(room[it] or not partial) for it in strays)
+        for value in () if partial else strays:
+            found["phantom_read"] += not times[value]
+            unknown = sum(each[::2] == ("info", value) for each in self.sends)
+            surplus = sorted(each for each in self.read - {*self.acks} if each[1] == value)[unknown:]
+            found["aborted_read"] += sum(each in it for each in surplus for it in self.readers) * bool(failed[value])
+        is_one = {value: times[value] <= 1 and not partial for value in copies}
+        first = [min(at for at, it in messages if it == value) if is_one[value] else own for own, value in self.read]
+        unread = Counter(self.acks) - Counter(self.read)
+        for offset, value in unread.elements():
+            if not (is_one[value] and value in {it for _, it in self.read}):
+                is_passed = any(records[0][0] <= offset <= records[-1][0] for records in self.readers if records)
+                found["lost_write"] += is_passed if partial else offset <= max(first, default=-1)
+                found["unseen"] = 1
+        return {name: count for name, count in found.items() if count and not (partial and name == "unseen")}
+
+
+@pytest.mark.parametrize("seeds", [range(28, 48), pytest.param(range(600), marks=pytest.mark.deep)], ids=str)
+def test_repeated_payloads_get_the_same_findings_in_every_form(tmp_path, seeds):
+    seen = set()
+    for seed in seeds:
+        small, partial = Small(seed), seed % 3 == 0
+        forms = [[[event for each in small.histories() for event in each]], small.histories()]
+        if small.read and all(outcome != "fail" for outcome, _, _ in small.sends):  # the tools don't tell a failure
+            forms.append(small.tools())
+        for form in forms:
+            found = logproof.check_history(write(tmp_path, *form), partial=partial).anomalies
+            counts = {n: len(it) for n, it in found.items() if n in OF_MESSAGES and not (partial and n == "unseen")}
+            assert counts == small.expected(partial=partial), (seed, len(form))
+            seen |= set(counts)
+    assert seen == set(OF_MESSAGES)
+
+
+def forbidden(folder, *files, **options):
+    found = logproof.check_history(write(folder, *(events(*each) for each in files)), **options)
+    return sorted(found.forbidden) or [found.verdict]
+
+
+def test_records_without_offsets_hide_nothing_that_the_others_show(tmp_path):
+    given = call(1, "poll", [["poll"]], [["poll", {"t-0": [[None, "a"], [2, "c"], [3, "x"]]}]])
+    for files in ([[*SENT, *given]], [SENT, given]):
+        assert {"inconsistent_offsets", "lost_write", "phantom_read"} <= set(forbidden(tmp_path, *files))
+
+
+def test_an_acknowledgement_without_an_offset_may_be_compacted_away(tmp_path):
+    parts = [*send("a", "b", first=None), *reader(1, 1)]
+    assert (forbidden(tmp_path, parts), forbidden(tmp_path, parts, compacted="t")) == (["unseen"], ["holds"])
+
+
+OTHER_WRITER = [*send("z", key="t-1", process=7), *reader(7, 0, key="t-1", values="z")]
+
+
+@pytest.mark.parametrize(
+    ("parts", "found"),
+    [
+        ([*SENT, *reader(1, 0, 1, 2, 3, 4), *assign(1), *poll(1, 3)], ["nonmonotonic_poll"]),
+        ([*SENT, *ALL, *poll(1, 0), *poll(1, 2)], ["passed_over", "poll_skip"]),
+    ],
+    ids=["goes back", "skips"],
+)
+def test_a_history_beside_another_that_writes_is_not_partial(tmp_path, parts, found):
+    assert forbidden(tmp_path, parts) == forbidden(tmp_path, parts, OTHER_WRITER) == found
+    assert forbidden(tmp_path, parts, OTHER_WRITER, partial=True) == ["holds"]
+
+
+def test_a_history_may_read_and_fetch_what_another_has_written(tmp_path):
+    first = [*send(*"ab"), *reader(1, 0, 1, 2, 3), *commit(1, 2), *call(1, "fetch", ["t-0"], {"t-0": 4}, group="g")]
+    assert forbidden(tmp_path, first, [*send(*"cd", first=2), *commit(2, 4)]) == ["holds"]
+
+
+def test_records_that_another_file_deletes_are_not_skipped(tmp_path):
+    parts, deletion = [*SENT, *reader(1, 0), *poll(1, 3, 4)], call(8, "delete_records", {"t-0": 3})
+    assert forbidden(tmp_path, parts, deletion) == ["holds"]
+
+
+@pytest.mark.parametrize("start", [[], assign(1), subscribe(1), subscribe(1, group="g")], ids=range(4))
+@pytest.mark.parametrize(("read", "found"), [(4, ["holds"]), (2, ["missed_by_group"])])
+def test_the_commits_of_a_process_may_be_in_another_file_than_its_polls(tmp_path, start, read, found):
+    files = (SENT, [*start, *commit(1, 1), *commit(1, 4)], poll(1, *range(read)))
+    assert forbidden(tmp_path, *files, ends_early=True) == found
+
+
+def test_a_reader_in_another_file_is_no_member_of_a_group_that_names_its_polls(tmp_path):
+    member = [*subscribe(9, group="g"), *poll(9, 0, group="g"), *commit(9, 4)]
+    assert forbidden(tmp_path, commit(5, 1), member, [*SENT, *ALL]) == ["missed_by_group"]
