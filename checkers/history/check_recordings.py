@@ -210,7 +210,7 @@ def _other_files(fates: Fates, file: int, histories: Mapping[int, History]) -> O
     commit = np.any(ledger.commits.place >> LINE_BITS != file) or any(
         np.any(history.kind == Kind.COMMIT) for number, history in histories.items() if number != file
     )
-    return OtherFiles(fates, file, frozenset(ledger.logs[log].topic for log in logs), bool(commit))
+    return OtherFiles(fates, file, frozenset(ledger.logs[log].topic for log in logs.tolist()), bool(commit))
 
 
 def _check_part(history: History, request: Request, others: OtherFiles) -> CheckResult:

@@ -28,7 +28,7 @@ def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDA
 
     If a completion has no rows of these kinds, those of its invocation are used.
     """
-    rows = np.flatnonzero(np.isin(history.kind, np.array(kinds)))
+    rows = np.flatnonzero(np.logical_or.reduce([history.kind == int(kind) for kind in kinds]))
     owner = history.event[rows]
     partner = history.partner[owner]
     invoked = (history.type[owner] == EventType.INVOKE) & (partner != NONE)

@@ -471,6 +471,6 @@ class Fates:
         """For each message, how many lower offsets of its log have a message that was written or seen."""
         messages, first = self.messages, self.first_at_offset
         is_used = np.bincount(first[messages.is_known & (messages.offset >= 0)], minlength=len(messages)) > 0
-        before = np.cumsum(is_used) - is_used
+        before: Ints = np.cumsum(is_used) - is_used
         found: Ints = before[first] - before[messages.begin[messages.log]]
         return found

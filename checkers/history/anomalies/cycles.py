@@ -16,7 +16,7 @@ import json
 from collections import deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 
 import numpy as np
 
@@ -66,6 +66,8 @@ def find_cycles(name: str, analysis: Analysis) -> Findings:
     graph = analysis.compute_once(dependency_graph)
     closed = analysis.compute_once(EdgesOnCycles)
     rows = closed.of(wanted.kinds)
+    if not len(rows):
+        return Findings(rows, lambda _: {})
     focus = np.isin(graph.edges.kind[rows], np.array(wanted.focus))
     for kinds in wanted.smaller:
         focus &= ~np.isin(rows, closed.of(kinds))
@@ -74,9 +76,8 @@ def find_cycles(name: str, analysis: Analysis) -> Findings:
     parts = FocusComponents(graph, rows, rows[focus])
     show = partial(cycle_evidence, analysis, parts, wanted.type)
     count = len(parts)
-    known = {number: show(number) for number in range(min(count, SORTED_MAX))}
-    order = sorted(range(count), key=lambda n: (0, len(cycle_edges(known[n]))) if n in known else (1, 0))
-    return Findings(np.array(order, np.int64), lambda number: known[number] if number in known else show(number))
+    first = cache(lambda: sorted(map(show, range(min(count, SORTED_MAX))), key=lambda it: len(cycle_edges(it))))
+    return Findings(np.arange(count), lambda number: first()[number] if number < SORTED_MAX else show(number))
 
 
 def cycle_edges(evidence: Evidence) -> Sequence[object]:
@@ -113,6 +114,8 @@ class EdgesOnCycles:
         else:
             known = self.of(widest)
             rows = known[wanted[graph.edges.kind[known]]]
+        if len(rows) == 0:
+            return rows
         edges = graph.edges.where(rows)
         component = strong_components(graph.size, edges.source, edges.target)
         closed: Ints = rows[component[edges.source] == component[edges.target]]

@@ -52,9 +52,5 @@ def int_field_column(history: History, events: Iterable[int], name: str) -> Ints
 
 def events_with_field(history: History, name: str, outcome: NDArray[np.int8]) -> Iterator[int]:
     """Yield the outcomes that have a field, in the order of the history."""
-    events = {
-        event if outcome[event] != EventType.INVOKE else int(history.partner[event])
-        for event, fields in history.fields.items()
-        if fields.get(name) is not None
-    }
-    yield from sorted(events)
+    events = np.array([event for event, fields in history.fields.items() if fields.get(name) is not None], np.int64)
+    yield from sorted(set(np.where(outcome[events] == EventType.INVOKE, history.partner[events], events).tolist()))
