@@ -5,6 +5,7 @@ import sys
 import tomllib
 from collections import Counter
 from hashlib import sha256
+from math import inf
 from pathlib import Path
 
 import pytest
@@ -67,13 +68,14 @@ def main(arguments):
     parser.add_argument("words", nargs="*", metavar="WORD", help="only mutants with one of these in their names")
     parser.add_argument("--sample", type=int, default=40, metavar="N", help="how many mutants (default: 40)")
     parser.add_argument("--seed", type=int, default=0, help="which sample (default: 0)")
+    parser.add_argument("--seconds", type=float, default=inf, metavar="S", help="try no mutant for longer than this")
     parser.add_argument("--unreached", action="store_true", help="also list the statements that no test runs")
     options = parser.parse_args(arguments)
     mutants = [it for it in all_mutants() if not options.words or any(word in it.name for word in options.words)]
     if not mutants or options.sample < 0:
         parser.error("--sample is negative" if mutants else f"no mutant has one of these: {', '.join(options.words)}")
     runner, harmless = (
-        MutationRunner(sample_of(mutants, options.sample, options.seed), print_result),
+        MutationRunner(sample_of(mutants, options.sample, options.seed), print_result, options.seconds),
         harmless_mutants(),
     )
     print(f"{len(runner.mutants)} of {len(mutants):,} mutants, seed {options.seed}", flush=True)

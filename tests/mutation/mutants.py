@@ -177,7 +177,7 @@ def plant(mutant):
 
 
 class Probes(ast.NodeTransformer):
-    """Lets each statement of the model note that it has run."""
+    """Lets each statement of the model count how often it runs."""
 
     def __init__(self):
         self.places, self.numbers, self.before = [], {}, {}
@@ -186,7 +186,7 @@ class Probes(ast.NodeTransformer):
             for statement in (it for function in functions_of(tree).values() for it in statements_of(function)):
                 self.numbers[id(statement)] = len(self.places)
                 self.places.append((file, statement.lineno))
-        self.hits = bytearray(len(self.places))
+        self.hits = [0] * len(self.places)
         for file, tree in trees.items():
             module_of(file).HITS = self.hits
             self.before |= install(file, self.visit(tree))
@@ -197,10 +197,10 @@ class Probes(ast.NodeTransformer):
         if number is None:
             return node
         target = ast.Subscript(ast.Name("HITS", ast.Load()), ast.Constant(number), ast.Store())
-        return [ast.copy_location(ast.Assign([target], ast.Constant(1)), node), node]
+        return [ast.copy_location(ast.AugAssign(target, ast.Add(), ast.Constant(1)), node), node]
 
     def take(self):
-        """The files and lines of the statements that have run since the last call."""
-        reached = {place for place, hit in zip(self.places, self.hits, strict=True) if hit}
-        self.hits[:] = bytes(len(self.hits))
+        """The files and lines of the statements that have run since the last call, and how often."""
+        reached = {place: hits for place, hits in zip(self.places, self.hits, strict=True) if hits}
+        self.hits[:] = [0] * len(self.hits)
         return reached

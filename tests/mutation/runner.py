@@ -2,10 +2,12 @@
 
 import gc
 import json
+import math
 import os
 import resource
 import signal
-from collections import defaultdict
+from collections import Counter, defaultdict
+from itertools import accumulate
 from pathlib import Path
 from typing import NamedTuple
 
@@ -50,9 +52,9 @@ def is_crash(error):
 class MutationRunner:
     """A plugin of pytest, which runs the collected tests in its own way."""
 
-    def __init__(self, mutants, report):
-        self.mutants, self.report, self.results = mutants, report, {}
-        self.seconds, self.tests_at, self.failure = {}, defaultdict(list), None
+    def __init__(self, mutants, report, seconds_max=math.inf):
+        self.mutants, self.report, self.seconds_max, self.results = mutants, report, seconds_max, {}
+        self.seconds, self.tests_at, self.failure = {}, defaultdict(dict), None
         self.statements, self.confirmed = [], set()
 
     def pytest_configure(self, config):
@@ -86,11 +88,22 @@ class MutationRunner:
         cache.set(WITHOUT_MODEL, sorted(skipped | {item.nodeid for item in self.seconds if item not in reaching}))
         gc.freeze()
         for mutant in self.mutants:
-            items = sorted(self.tests_at.get((mutant.file, mutant.line), ()), key=self.seconds.get)
+            items = self.tests_for(mutant)
             self.results[mutant] = self.run_in_child(mutant, items) if items else Result(NOT_REACHED)
             self.confirm([item for item in items if item.nodeid == self.results[mutant].test])
             self.report(mutant, self.results[mutant])
         return True
+
+    def tests_for(self, mutant):
+        """Those that reach it. Kinds of tests take turns, and a kind begins with those that run its statement most."""
+        hits, spent, turns = self.tests_at.get((mutant.file, mutant.line), {}), Counter(), {}
+        costs = {item: self.seconds[item] / math.log(1 + count) for item, count in hits.items()}
+        for item in sorted(costs, key=costs.get):
+            kind = item.path, item.originalname, getattr(item, "callspec", None) and item.callspec.params.get("profile")
+            turns[item] = spent[kind] = spent[kind] + costs[item]
+        items = sorted(turns, key=turns.get)
+        before = accumulate(map(self.seconds.get, items), initial=0)
+        return [item for item, seconds in zip(items, before, strict=False) if seconds < self.seconds_max]
 
     def confirm(self, items):
         """A test that has failed must pass in a forked process without a mutant."""
@@ -107,8 +120,8 @@ class MutationRunner:
             if failure := self.failure_of(item):
                 pytest.exit(f"{item.nodeid} fails without a mutant: {failure.message}", returncode=2)
             self.seconds[item] = cpu_seconds() - start
-            for place in probes.take():
-                self.tests_at[place].append(item)
+            for place, hits in probes.take().items():
+                self.tests_at[place][item] = hits
         restore(probes.before)
         self.statements = sorted(set(probes.places))
 
