@@ -17,6 +17,7 @@ from logproof.checkers.simulator.checks.services import Services
 from logproof.checkers.simulator.checks.share_groups import ShareGroups
 from logproof.checkers.simulator.checks.specs import ClientSpecs, GroupSpecs, PartitionSpecs, QuorumSpec
 from logproof.checkers.simulator.checks.transactions import Transactions
+from logproof.checkers.simulator.checks.waits import Waits
 from logproof.checkers.simulator.options import EVENTS
 from logproof.model.deployment import System
 from logproof.model.quorum.node import Settings as QuorumSettings
@@ -24,7 +25,7 @@ from logproof.model.quorum.node import Settings as QuorumSettings
 Checks = tuple[type[Check], ...]
 SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, ClientSpecs, GroupSpecs
 """The checks that let compiled specs follow each step."""
-WITHOUT_SPECS: Final[Checks] = Rules, Deadlines, Clients, Writes, Groups, Transactions, ShareGroups
+WITHOUT_SPECS: Final[Checks] = Rules, Deadlines, Clients, Writes, Groups, Transactions, ShareGroups, Waits
 ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS, Services
 
 

@@ -37,6 +37,12 @@ class LogObserver(ReplicaObserver):
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """The high watermark of a leader has passed a batch, which that of an earlier leader may have passed, too."""
 
+    def count_fetch(self, leader: Replica, request: FetchRequest, now: int) -> None:
+        """A leader has learnt from a fetch how much of its log a follower has."""
+
+    def check_isr(self, leader: Replica, now: int) -> None:
+        """A leader without a pending request has looked for followers that lag."""
+
 
 class ClusterContext:
     """What all partitions and brokers of a cluster share."""
@@ -161,6 +167,8 @@ class Partition:
             return self.lose_fetch(follower)
         self.fetches[follower] = answer = leader.handle_fetch(request, now)
         self.observer.answer_fetch(leader.number, follower)
+        if isinstance(answer, FetchResponse | ParkedFetch):
+            self.context.observer.count_fetch(leader, request, now)
         if not isinstance(answer, ParkedFetch):
             self.send_response(leader.number, follower)
         elif leader.number not in self.checks_parked:
@@ -303,6 +311,7 @@ class Partition:
             for follower in sorted(replica.state.isr):
                 if not replica.is_caught_up(follower, now, lag) and self.shrink_isr(leader, follower):
                     break
+            self.context.observer.check_isr(replica, now)
         return True
 
     def shrink_isr(self, leader: int, follower: int, _now: int = 0) -> bool:

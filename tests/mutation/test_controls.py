@@ -23,6 +23,16 @@ IN_RUNS = {
         "group/coordinator/consumer_group.py", "self.advance(request.member_id, member, request.owned, now)",
         "self.advance(request.member_id, member, 0, now)", "transactions", "coordinator_handle_heartbeat",
     ),
+    "a leader wakes nobody when it commits": (
+        "cluster/partition.py", "batch)\n        if replica.watchers", "batch)\n        if False",
+        "cluster", "nothing_due_waits",
+    ),
+    "a leader drops a follower that keeps up": (
+        "cluster/replica.py", "known.last_caught_up_ms = now", "pass", "replication", "followers_get_their_time",
+    ),
+    "a broker holds no fetch back": (
+        "cluster/record_service.py", "request.max_wait_ms <= 0 or", "True or", "cluster", "requests_get_their_time",
+    ),
     "a producer skips a sequence number": (
         "client/producer.py", "sequences.number(batch)", "sequences.next_sequence += 1; sequences.number(batch)",
         "cluster", "at producer",

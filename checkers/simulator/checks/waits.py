@@ -1,0 +1,149 @@
+"""How long brokers wait. The specs have no time: they let a leader drop a follower, or answer, at any step.
+
+A timeout hides a wake-up that was missed, since all goes on in the end. So whenever a heartbeat of a broker arrives,
+nothing may wait there that is due. Each rule compares readings of one broker's clock.
+
+Source: replica.lag.time.max.ms (KIP-16); DelayedProduce and DelayedFetch of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.violation import Place, Property
+from logproof.model import protocol
+from logproof.model.cluster.messages import FetchRequest, ParkedFetch
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER
+from logproof.model.protocol import Error, Request, RequestId, Response
+
+LAG: Final = Property("REP-8", "followers_get_their_time", "a follower leaves the ISR if and only if it lags for long")
+PROMPT: Final = Property("QUE-2", "nothing_due_waits", "a broker commits and responds as soon as it can")
+PATIENT: Final = Property("QUE-2", "requests_get_their_time", "a broker gives a request up only when its time is over")
+
+
+class LastFetch(NamedTuple):
+    """What a leader has heard of a follower."""
+
+    now: int = -NEVER
+    offset: int = 0
+    leader_end: int = NEVER
+    caught_up_ms: int = -NEVER
+    """The last time at which the leader had nothing that the follower lacks now."""
+
+
+class Waits(Check):
+    """Watches the leaders' timers, and the requests that brokers hold back."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.fetches: dict[tuple[int, int], tuple[int, LastFetch]] = {}
+        """For each partition and follower, the leader epoch of its last fetch, and that."""
+        self.calls: dict[tuple[int, RequestId], tuple[protocol.FetchRequest | protocol.ProduceRequest, int]] = {}
+        """The requests without a response, and when they have arrived."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """Not to a cluster in which each step of a spec needs an event."""
+        return run.has_cluster and not run.system.cluster.one_step_per_event
+
+    def report(self, rule: Property, replica: Replica, found: str) -> None:
+        """Note that a replica breaks a rule."""
+        place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+        self.run.report(rule.violated(found, place))
+
+    # -- followers
+
+    def last_fetch(self, leader: Replica, follower: int) -> LastFetch | None:
+        """The last one in the leader's epoch."""
+        epoch, fetch = self.fetches.get((leader.partition, follower), (None, None))
+        return fetch if epoch == leader.state.leader_epoch else None
+
+    def count_fetch(self, leader: Replica, request: FetchRequest, now: int) -> None:
+        """A follower is caught up when it has all, and was so at its last fetch if it has all that there was then."""
+        last, end = self.last_fetch(leader, request.follower) or LastFetch(), leader.log.end_offset
+        earlier_ms = max(last.caught_up_ms, last.now if request.offset >= last.leader_end else -NEVER)
+        fetch = LastFetch(now, request.offset, end, now if request.offset >= end else earlier_ms)
+        self.fetches[leader.partition, request.follower] = leader.state.leader_epoch, fetch
+
+    def check_isr(self, leader: Replica, now: int) -> None:
+        """A leader asks for one removal at a time. After its clock was set back, it may keep a follower for longer."""
+        lag_ms, pending = leader.settings.replica_lag_time_max_ms, leader.pending
+        for follower in leader.state.isr:
+            if (last := self.last_fetch(leader, follower)) is None:
+                continue
+            if pending is not None and follower not in pending.isr and now - last.caught_up_ms <= lag_ms:
+                self.report(LAG, leader, f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms")
+            is_silent = last.offset < leader.log.end_offset and now - last.now > lag_ms
+            if pending is None and is_silent and leader.followers[follower].last_caught_up_ms <= last.now:
+                self.report(LAG, leader, f"it keeps broker {follower}, which has not fetched for {now - last.now} ms")
+
+    # -- what is held back
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Note a request that may wait."""
+        if type(request) is protocol.FetchRequest or (type(request) is protocol.ProduceRequest and request.acks):
+            self.calls[broker, request_id] = request, now
+
+    def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
+        """A response without news must have waited for its time."""
+        request, since_ms = self.calls.pop((broker, request_id), (None, 0))
+        if isinstance(request, protocol.ProduceRequest) and isinstance(response, protocol.ProduceResponse):
+            is_idle = any(it.error is Error.REQUEST_TIMED_OUT for it in response.partitions)
+            limit_ms = request.timeout_ms
+        elif isinstance(request, protocol.FetchRequest) and isinstance(response, protocol.FetchResponse):
+            is_idle = all(map(is_at_the_end, request.partitions, response.partitions))
+            limit_ms = request.max_wait_ms
+        else:
+            return
+        waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - since_ms
+        if is_idle and waited_ms < limit_ms > 0:
+            found = f"it responds without news after {waited_ms} of {limit_ms} ms"
+            self.run.report(PATIENT.violated(found, Place(member=f"broker {broker}")))
+
+    def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
+        """Look for what waits at the broker, although it is due."""
+        del controller, epoch, now
+        if broker is not None:
+            self.check_leaders(broker)
+            self.check_parked_requests(broker)
+
+    def check_leaders(self, broker: int) -> None:
+        """A leader has committed what its ISR has, and holds back only the fetches of followers that have all."""
+        for replica in (it for it in self.run.cluster.brokers[broker].replicas.values() if it.leads):
+            if replica.log.read(replica.high_watermark, 1, replica.next_high_watermark()):
+                self.report(PROMPT, replica, f"the ISR has offset {replica.high_watermark}, which is not committed")
+            for follower, it in self.run.cluster.partitions[replica.partition].fetches.items():
+                if isinstance(it, ParkedFetch) and it.leader == broker and it.request.offset < replica.log.end_offset:
+                    self.report(PROMPT, replica, f"it has records for the fetch of broker {follower}")
+
+    def check_parked_requests(self, broker: int) -> None:
+        """The requests of clients wait only for what has not happened yet."""
+        for request_id, parked in self.run.cluster.brokers[broker].records.parked.items():
+            request, _ = self.calls.get((broker, request_id), (None, 0))
+            replicas = parked.replicas
+            if isinstance(request, protocol.FetchRequest):
+                for replica, part in zip(replicas, request.partitions, strict=True):
+                    if has_news(replica, part, is_read_committed=request.is_read_committed):
+                        self.report(PROMPT, replica, f"it has news for the fetch of client {request_id.client}")
+            elif all(not it.leads or it.high_watermark == it.log.end_offset for it in replicas):
+                self.report(PROMPT, replicas[0], f"it knows the outcome of the write of client {request_id.client}")
+
+
+def is_at_the_end(part: protocol.FetchPartition, result: protocol.Fetched) -> bool:
+    """Whether a consumer learns nothing of a partition."""
+    return not result.error and result.preferred_read_replica is None and part.fetch_offset >= result.high_watermark
+
+
+def has_news(replica: Replica, part: protocol.FetchPartition, *, is_read_committed: bool) -> bool:
+    """Whether a fetch would get records, or learn of another leader. Retention and compaction wake no fetch."""
+    if not (replica.leads or replica.follows):
+        return True
+    if part.current_leader_epoch not in (protocol.NO_EPOCH, replica.state.leader_epoch):
+        return True
+    if is_read_committed:
+        return part.fetch_offset < replica.last_stable_offset and not replica.state.topic.removes_records
+    return part.fetch_offset < replica.high_watermark
