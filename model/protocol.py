@@ -160,6 +160,8 @@ class Topic:
     """So long compaction keeps tombstones, and markers without records. None: for ever."""
     configs: tuple[tuple[str, str], ...] = ()
     """What clients have set, by Kafka's names. Of these, brokers read only max.message.bytes."""
+    min_compaction_lag_ms: int = 0
+    """Compaction stops at the first batch that is younger than this."""
 
     @property
     def removes_records(self) -> bool:

@@ -95,6 +95,11 @@ class Log:
         """Where read_committed consumers must wait. Retention may have removed the start of an open transaction."""
         return max(self.producers.last_stable_offset(high_watermark), min(self.start_offset, high_watermark))
 
+    def first_younger(self, age_ms: int, end_offset: int, now: int) -> int:
+        """The offset of the first batch that is younger than an age, if there is one before an end."""
+        young = (it.base_offset for it in self.headers() if now - it.max_timestamp < age_ms)
+        return min(next(young, end_offset), end_offset) if age_ms else end_offset
+
     def committed_only(self, batches: Sequence[EncodedBatch]) -> list[EncodedBatch]:
         """Some batches below the last stable offset, without markers and aborted ones."""
         span = (batches[0].header.base_offset, batches[-1].header.next_offset) if batches else (0, 0)

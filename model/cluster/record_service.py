@@ -10,8 +10,9 @@ Left out: fetch.min.bytes and fetch.max.bytes; ListOffsets with read_committed.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import lru_cache, partial
 from typing import Final, NamedTuple
 
 from logproof.model.cluster.broker_context import BrokerContext
@@ -50,8 +51,6 @@ from logproof.model.protocol import (
 
 FETCH_BATCHES_MAX: Final = 20
 """So many batches of one partition fit a response."""
-CONFIGS: Final[Mapping[bool, LogConfig]] = {False: LogConfig(), True: LogConfig(cleanup_policy=CleanupPolicy.COMPACT)}
-"""What batches are checked against, by whether their topic is compacted."""
 TIMED_OUT: Final = Produced(Error.REQUEST_TIMED_OUT)
 
 
@@ -164,7 +163,7 @@ class RecordService:
             return Produced(error, current_leader=self.leader_of(partition))
         replica = self.broker.replicas[partition]
         limit = self.broker.metadata.configs.get(replica.state.topic.name, {}).get("max.message.bytes")
-        batch = Error.MESSAGE_TOO_LARGE if limit and len(data) > int(limit) else read_batch(data, acks, replica)
+        batch = read_batch(data, acks, replica, config_of(limit, is_compacted=replica.state.topic.is_compacted))
         if isinstance(batch, Error):
             return Produced(batch)
         if batch.header.is_transactional and not is_verified:
@@ -244,9 +243,15 @@ class RecordService:
         return FoundOffset(Error.NONE, end_offset, epoch)
 
 
-def read_batch(data: bytes, acks: int, leader: Replica) -> EncodedBatch | Error:
+@lru_cache(maxsize=64)
+def config_of(max_message_bytes: str | None, *, is_compacted: bool) -> LogConfig:
+    """What the batches of a topic are checked against."""
+    config = LogConfig(cleanup_policy=CleanupPolicy.COMPACT if is_compacted else CleanupPolicy.DELETE)
+    return config if max_message_bytes is None else replace(config, max_message_bytes=int(max_message_bytes))
+
+
+def read_batch(data: bytes, acks: int, leader: Replica, config: LogConfig) -> EncodedBatch | Error:
     """The batch that a producer has sent, or why a leader refuses it, whoever has sent it."""
-    config = CONFIGS[leader.state.topic.is_compacted]
     if acks not in (ACKS_ALL, 0, 1):
         return Error.INVALID_REQUIRED_ACKS
     if acks == ACKS_ALL and not leader.accepts_acks_all():

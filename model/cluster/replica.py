@@ -132,7 +132,8 @@ class Replica:
         topic, log, high_watermark = self.state.topic, self.log, self.high_watermark
         first = log.batches[0].header if log.batches and log.ends[0] <= high_watermark else None
         has_old = first and topic.retention_ms is not None and now - first.max_timestamp > topic.retention_ms
-        is_dirty = first and topic.is_compacted and self.cleaned_offset < self.last_stable_offset
+        end = log.first_younger(topic.min_compaction_lag_ms, high_watermark, now)
+        is_dirty = first and topic.is_compacted and self.cleaned_offset < log.last_stable_offset(end)
         if not has_old and not is_dirty:
             return False
         before = log.batches
@@ -141,8 +142,8 @@ class Replica:
             log.apply_retention(topic.retention_ms, high_watermark, now)
         if is_dirty:
             removable_before = 0 if topic.delete_retention_ms is None else cleaned_elsewhere
-            log.compact(high_watermark, now, topic.delete_retention_ms or 0, removable_before)
-            self.cleaned_offset = self.last_stable_offset
+            log.compact(end, now, topic.delete_retention_ms or 0, removable_before)
+            self.cleaned_offset = log.last_stable_offset(end)
         self.observer.clean(self, before, now)
         return True
 

@@ -87,6 +87,7 @@ class DiskStorage:
             retention_ms=topic.retention_ms,
             cleanup_policy=CleanupPolicy.COMPACT_DELETE if topic.is_compacted else CleanupPolicy.DELETE,
             delete_retention_ms=topic.delete_retention_ms or 0,
+            min_compaction_lag_ms=topic.min_compaction_lag_ms,
             snapshot_batches=log.producers.switches.snapshot_batches,
         )
         opened = PartitionLog.open(self.disk, f"{partition}/{topic.name}-{index}", config, 0, was_clean=was_clean)

@@ -12,9 +12,9 @@ import dataclasses
 import struct
 import sys
 import typing
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import timedelta  # noqa: TID251 - it reads no clock
-from functools import cache
+from functools import cache, partial
 from io import BytesIO
 from typing import Any, Final, NamedTuple, cast
 
@@ -25,7 +25,8 @@ sys.modules.setdefault("hypothesis", cast("Any", None))
 try:
     from kio.index import load_request_schema, load_response_schema
     from kio.schema.errors import ErrorCode
-    from kio.serial import entity_reader, entity_writer
+    from kio.serial import entity_reader, entity_writer, readers
+    from kio.serial._parse import get_reader
     from kio.serial.errors import SerialError
 except ImportError as error:
     raise UserError("real clients need the extra `wire` of logproof: pip install 'kio>=0.6.5'") from error
@@ -45,6 +46,8 @@ __all__ = [
 ]
 
 Fields = dict[str, Any]
+Read = Callable[[bytes, int], tuple[Any, int]]
+"""Returns the value at a position of a frame, and the position after it."""
 HEADER: Final = struct.Struct(">hhi")
 MILLISECOND: Final = timedelta(milliseconds=1)
 BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"", "uuid": None, "datetime_i64": None}
@@ -101,24 +104,70 @@ def decode_request(header: Header, frame: bytes) -> tuple[str, Fields]:
     schema: Any = request_schema(header.api_key, header.version)
     try:
         head, size = entity_reader(schema.__header_schema__)(frame, 0)
-        body, _ = entity_reader(schema)(frame, size)
+        body, _ = read_entity(schema, frame, size)
     except (SerialError, ValueError, LookupError, OverflowError, TypeError) as error:
         reason = str(error) or type(error).__name__
         raise Malformed(f"no {schema.__name__} of version {header.version}: {reason}") from error
-    return head.client_id or "", plain(body)
+    return head.client_id or "", body
 
 
-def plain(value: Any) -> Any:
-    """An entity of kio, or a part of one, as dicts, lists and numbers. Raises Malformed."""
-    if dataclasses.is_dataclass(value):
-        layout = layout_of(cast("type", type(value)))
-        for field in layout:
-            if not field.is_nullable and getattr(value, field.name) is None:  # kio reads any array as null
-                raise Malformed(f"{field.name} of {type(value).__name__} is null, which it can't be")
-        return {field.name: plain(getattr(value, field.name)) for field in layout}
-    if isinstance(value, tuple):
-        return [plain(item) for item in value]
-    return value // MILLISECOND if isinstance(value, timedelta) else value
+def read_entity(schema: Any, frame: bytes, at: int) -> tuple[Fields, int]:
+    """The fields of an entity, and its end. Tagged fields are left out: only brokers send them.
+
+    kio's own reader of entities reserves the memory for an array before it has seen that the elements are there.
+    """
+    values: Fields = {}
+    is_flexible = schema.__flexible__
+    for field, read in readers_of(schema):
+        if field.is_array:
+            count, size = (readers.read_compact_array_length if is_flexible else readers.read_legacy_array_length)(
+                frame, at
+            )
+            if count in (None, -1) and not field.is_nullable:
+                raise ValueError(f"{field.name} of {schema.__name__} is null, which it can't be")
+            values[field.name], at = read_array(field, read, frame, at + size, count)
+        else:
+            values[field.name], at = read(frame, at)
+    tags, size = readers.read_unsigned_varint(frame, at) if is_flexible else (0, 0)
+    at += size
+    for _ in range(tags):
+        at += readers.read_unsigned_varint(frame, at)[1]
+        at += sum(readers.read_unsigned_varint(frame, at))
+    if at > len(frame):
+        raise ValueError("a tagged field is longer than the frame")
+    return values, at
+
+
+def read_array(field: Field, read: Read, frame: bytes, at: int, count: int | None) -> tuple[list[Any] | None, int]:
+    """So many elements, or null, and their end."""
+    if count is None or count == -1:
+        return None, at
+    if not 0 <= count <= len(frame) - at:
+        raise ValueError(f"{field.name} claims {count:,} elements in {len(frame) - at} bytes")
+    items = list[Any]()
+    for _ in range(count):
+        item, at = read(frame, at)
+        items.append(item)
+    return items, at
+
+
+@cache
+def readers_of(schema: Any) -> tuple[tuple[Field, Read], ...]:
+    """The fields that every such entity has, each with what reads it or one of its elements."""
+
+    def reader_of(field: Field) -> Read:
+        if field.nested is not None:
+            return partial(read_entity, field.nested)
+        kind = field.kind.replace("timedelta_i", "int")
+        read_value = get_reader(kind, schema.__flexible__, field.is_nullable and not field.is_array)
+
+        def read(frame: bytes, at: int) -> tuple[Any, int]:
+            value, size = read_value(frame, at)
+            return value, at + size
+
+        return read
+
+    return tuple((field, reader_of(field)) for field in layout_of(schema) if not field.is_tagged)
 
 
 def encode_response(header: Header, fields: Fields) -> bytes:
@@ -139,6 +188,7 @@ class Field(NamedTuple):
     is_array: bool
     has_default: bool
     is_nullable: bool
+    is_tagged: bool
 
 
 @cache
@@ -152,7 +202,9 @@ def layout_of(schema: type) -> tuple[Field, ...]:
         is_array = any(typing.get_origin(option) is tuple for option in options)
         kind = field.metadata.get("kafka_type", "")
         has_default = field.default is not dataclasses.MISSING
-        found.append(Field(field.name, kind, nested, is_array, has_default, type(None) in options))
+        found.append(
+            Field(field.name, kind, nested, is_array, has_default, type(None) in options, "tag" in field.metadata)
+        )
     return tuple(found)
 
 

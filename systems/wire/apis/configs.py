@@ -40,8 +40,9 @@ DEFAULTS: Final[Mapping[str, str]] = {
     "segment.ms": "604800000",
     "unclean.leader.election.enable": "false",
 }
+COMPACTION_TIMES: Final = "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms"
 FIXED: Final = frozenset({"cleanup.policy", "min.insync.replicas", "retention.ms", "unclean.leader.election.enable"})
-"""The settings of the brokers' own topics. Of the others, only max.message.bytes has an effect."""
+"""The settings of the brokers' own topics. Of the others, only a change of max.message.bytes has an effect."""
 FORMS: Final[Mapping[str, str]] = {
     "cleanup.policy": r"(compact|delete)(, ?(compact|delete))?",
     "compression.type": "producer|uncompressed|gzip|snappy|lz4|zstd",
@@ -69,7 +70,11 @@ def complaint_about(config: Mapping[str, str | None]) -> str | None:
 
 
 def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str]) -> Topic:
-    """A topic as the controller creates it. Only a retention that was asked for removes records."""
+    """A topic as the controller creates it. Only a retention that was asked for removes records.
+
+    Logs in memory have no segments. So compaction leaves alone what is younger than an active segment can be.
+    """
+    lag_ms, *rolls_ms = (int(config.get(it, DEFAULTS[it])) for it in COMPACTION_TIMES)
     policy, retention_ms = config.get("cleanup.policy", "delete"), int(config.get("retention.ms", -1))
     return Topic(
         name,
@@ -80,6 +85,7 @@ def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str
         retention_ms if retention_ms >= 0 and "delete" in policy else None,
         "compact" in policy,
         configs=tuple(config.items()),
+        min_compaction_lag_ms=max(lag_ms, min(rolls_ms)) if "compact" in policy else 0,
     )
 
 

@@ -6,10 +6,12 @@ Left out: fetch sessions, fetch.min.bytes, fetching from followers, hints at the
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final, cast
+
+from msgspec import structs
 
 from logproof.model.log.records.batch import CorruptBatch, InvalidBatch, decode, encode, read_header, records
 from logproof.model.log.records.header import LENGTH_AT, LENGTH_END
@@ -59,9 +61,8 @@ async def produce(call: Call) -> Fields | None:
     )
     request = ProduceRequest(body["acks"], body["timeout"], batches)
     if not request.acks:
-        if call.is_carried_out:
-            call.site.cluster.ask(call.broker, request).cancel()
-        if call.refusal or any(error for _, error in named):
+        response = await call.ask(ProduceRequest(1, request.timeout_ms, batches))  # only to learn of refusals
+        if call.refusal or any(error for _, error in named) or any(it.error for it in response.partitions):
             raise Disconnect
         return None
     if body["transactional_id"] is None:
@@ -128,8 +129,21 @@ async def fetch(call: Call) -> Fields:
     is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
     response = await call.ask(FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED))
-    answers = ((one, fetched(call, one, it or Fetched(one.unknown))) for one, it in paired(named, response.partitions))
-    return {"responses": by_topic(answers)}
+    results = ((one, it or Fetched(one.unknown)) for one, it in paired(named, response.partitions))
+    return {"responses": by_topic((one, fetched(call, one, it)) for one, it in within(call.body["max_bytes"], results))}
+
+
+def within(
+    bytes_max: int, results: Iterable[tuple[RequestedPartition, Fetched]]
+) -> Iterator[tuple[RequestedPartition, Fetched]]:
+    """The batches that fit a response. Only its very first one may exceed a limit (KIP-74)."""
+    used = 0
+    for one, result in results:
+        room, data, end = min(bytes_max - used, one.fields["partition_max_bytes"]), result.records, 0
+        while end < len(data) and ((after := end + read_header(data, end).size_bytes) <= room or not used + end):
+            end = after
+        used += end
+        yield one, structs.replace(result, records=data[:end])
 
 
 def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:

@@ -5,6 +5,7 @@ Each takes a `Client`, which has topics and groups of its own, and returns what 
 """
 
 import asyncio
+import dataclasses
 import socket
 import threading
 from functools import partial
@@ -36,7 +37,7 @@ from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.batch import Producer as Stamp
 from logproof.model.log.records.record import Record
 from logproof.systems.wire.apis.table import APIS
-from logproof.systems.wire.codec import entity_of, plain
+from logproof.systems.wire.codec import MILLISECOND, entity_of
 
 SCRIPTS = {}
 SECONDS = 20
@@ -63,6 +64,15 @@ def frame_of(api, version, fields):
     entity_writer(schema.__header_schema__)(buffer, entity_of(schema.__header_schema__, head))
     entity_writer(schema)(buffer, entity_of(schema, fields))
     return buffer.tell().to_bytes(4) + buffer.getvalue()
+
+
+def plain(value):
+    """An entity of kio as dicts, lists and numbers."""
+    if dataclasses.is_dataclass(value):
+        return {field.name: plain(getattr(value, field.name)) for field in dataclasses.fields(value)}
+    if isinstance(value, tuple):
+        return [plain(item) for item in value]
+    return value // MILLISECOND if isinstance(value, type(MILLISECOND)) else value
 
 
 def exchange(address, api, version, **fields):
