@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ast
+import json
 import os
 import re
 import shutil
@@ -240,3 +242,19 @@ def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> N
     for command, code in commands.items():
         run(project, python.with_name("logproof"), *command.split(), code=code)
     run(sources / "clone", python, "-m", "pytest", "-q", *TESTS_OF_LIBRARIES)
+
+
+@pytest.mark.release
+def test_an_editor_finds_every_module_that_the_tree_imports(tmp_path: Path) -> None:
+    """Pyright gets one file with all imports, since it would take minutes to infer the types of the tree."""
+    others = ("logproof/testing/replicated_log", "logproof/testing/kafka_worker", "tests/cli/field_inputs", "/files/")
+    paths = (it for it in files_of_the_tree() if it.suffix == ".py" and not any(map(str(it).count, others)))
+    nodes = (node for path in paths for node in ast.walk(ast.parse(path.read_bytes())))
+    imported = {it.module for it in nodes if isinstance(it, ast.ImportFrom)}
+    modules = sorted(it for it in imported if it and it.partition(".")[0] in ("logproof", "tests"))
+    (file := tmp_path / "imports.py").write_text("".join(f"import {it}\n" for it in (*modules, "logproof.model.gone")))
+    found = run(ROOT, sys.executable, "-m", "pyright", "--outputjson", "--pythonpath", sys.executable, file, code=1)
+    assert "logproof.model.cluster.broker" in modules
+    assert [it["message"] for it in json.loads(found)["generalDiagnostics"]] == [
+        'Import "logproof.model.gone" could not be resolved'
+    ]
