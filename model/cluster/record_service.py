@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.events import ExpireRequests
 from logproof.model.cluster.replica import Replica
+from logproof.model.controller.metadata import Metadata
 from logproof.model.events import NEVER, Timer
 from logproof.model.log.config import CleanupPolicy, LogConfig
 from logproof.model.log.records.batch import CorruptBatch, check_batch, records
@@ -162,8 +163,7 @@ class RecordService:
         if error := self.check(partition, NO_EPOCH):
             return Produced(error, current_leader=self.leader_of(partition))
         replica = self.broker.replicas[partition]
-        limit = self.broker.metadata.configs.get(replica.state.topic.name, {}).get("max.message.bytes")
-        batch = read_batch(data, acks, replica, config_of(limit, is_compacted=replica.state.topic.is_compacted))
+        batch = read_batch(data, acks, replica, self.broker.metadata)
         if isinstance(batch, Error):
             return Produced(batch)
         if batch.header.is_transactional and not is_verified:
@@ -250,8 +250,10 @@ def config_of(max_message_bytes: str | None, *, is_compacted: bool) -> LogConfig
     return config if max_message_bytes is None else replace(config, max_message_bytes=int(max_message_bytes))
 
 
-def read_batch(data: bytes, acks: int, leader: Replica, config: LogConfig) -> EncodedBatch | Error:
+def read_batch(data: bytes, acks: int, leader: Replica, metadata: Metadata) -> EncodedBatch | Error:
     """The batch that a producer has sent, or why a leader refuses it, whoever has sent it."""
+    topic = leader.state.topic
+    config = config_of(metadata.configs.get(topic.name, {}).get("max.message.bytes"), is_compacted=topic.is_compacted)
     if acks not in (ACKS_ALL, 0, 1):
         return Error.INVALID_REQUIRED_ACKS
     if acks == ACKS_ALL and not leader.accepts_acks_all():

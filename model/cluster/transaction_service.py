@@ -209,7 +209,7 @@ class TransactionService:
                 broker.records.produce(request_id, plain, later, is_verified=True)
 
         found = broker.records.check(partition, NO_EPOCH) or read_batch(
-            request.batch, ACKS_ALL, broker.replicas[partition]
+            request.batch, ACKS_ALL, broker.replicas[partition], broker.metadata
         )
         if isinstance(found, Error):
             proceed(found, now)
