@@ -32,6 +32,8 @@ def describe(task: Task, outcome: Outcome) -> str:
         return f"{names[1][:60]} came out before {names[0][:60]}, which has the same key, against the promise of order"
     if kind == "stuck":
         return f"the application is stuck, with {count} not done: {listed(names)}"
+    if kind == "unexpected":
+        return f"the run without faults does not have {listed(names)}, against exactly-once"
     if kind == "wrong":
         return f"the last values should be {listed(names)}, but are {listed(found) or 'missing'}"
     return (

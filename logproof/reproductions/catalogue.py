@@ -10,11 +10,14 @@ from logproof.reproductions import (
     kafka_python_unfinished_join,
     nats_revived_messages,
     persist_queue_unfinished_item,
+    refused_records,
 )
 from logproof.reproductions.story import Story
 
 STORIES: Mapping[str, Story] = {
     "aiokafka-partial-commit": aiokafka_partial_commit.STORY,
+    "bytewax-refused-records": refused_records.BYTEWAX,
+    "faust-refused-records": refused_records.FAUST,
     "kafka-python-aborted-offsets": kafka_python_transactions.ABORTED_OFFSETS,
     "kafka-python-unfenced-commit": kafka_python_transactions.UNFENCED_COMMIT,
     "kafka-python-unfinished-join": kafka_python_unfinished_join.STORY,

@@ -11,7 +11,7 @@ from typing import Final, Literal, NamedTuple
 
 from logproof.checkers.verdict import UserError
 
-Kind = Literal["lost", "repeated", "reordered", "wrong", "stuck"]
+Kind = Literal["lost", "repeated", "reordered", "wrong", "unexpected", "stuck"]
 PROMISES: Final[Mapping[str, tuple[Kind, ...]]] = {
     "at-least-once": ("lost",),
     "at-most-once": ("repeated",),

@@ -13,8 +13,8 @@ from logproof.systems.applications.ledger import Due, Violation
 from logproof.systems.applications.trial import IDLE_SECONDS, Habits, Outcome, Trial
 
 ROUNDS_MAX: Final = 16
-LATER_ROUNDS_SECONDS: Final = 6.0
-"""So long the rounds after the first go on. Trials with faults have no more rounds than this one."""
+LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS = 6.0, 5.0
+"""The rounds after the first go on for the longer of these. Trials with faults have no more rounds than this one."""
 COMMIT_PATIENCES: Final = 3.0
 """With the patience itself, the first commit has 69 s by default. Kafka Connect commits every 60 s."""
 LAST_COMMIT_SECONDS: Final = 6.0
@@ -114,10 +114,10 @@ def work_seconds(trial: Trial) -> float:
 async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None) -> None:
     """See how many rounds a trial can have. One that drops what it has seen before can have only one."""
     task, ledger, began, commits_all = trial.task, trial.ledger, trial.clock(), trial.is_committed
-    due = [ledger.as_due()]
+    due, seconds = [ledger.as_due()], max(LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS * trial.habits.startup)
     trial.habits = replace(trial.habits, awaits_commits=not task.is_numbered)
     while len(due) < (rounds or ROUNDS_MAX) and (commits_all or not trial.habits.awaits_commits):
-        if rounds is None and len(due) > 1 and trial.clock() - began > LATER_ROUNDS_SECONDS:
+        if rounds is None and len(due) > 1 and trial.clock() - began > seconds:
             break
         await trial.begin(())
         if task.expect != "input":
@@ -140,8 +140,8 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
 
 def doubt_before_input(trial: Trial) -> str:
     """Why the outputs can't be told from what was there before."""
-    names = {it.name for it in trial.ledger.due}
-    old = [name for name, it in trial.ledger.outputs if not it.topic and (name in names or not names)]
+    names = {it.name for it in trial.due_in(0)}
+    old = [name for name, it in trial.ledger.outputs if not it.topic and name in names]
     right = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
     return f"the effects have {old[0][:60]} before there is any input; {right}" if old else ""
 

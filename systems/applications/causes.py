@@ -50,6 +50,9 @@ def causes_of_loss(outcome: Outcome) -> Iterator[Cause]:
     if not outcome.is_committed:
         fix = "store a position only when its outputs are acknowledged, and go on from there after a restart"
         yield Cause("after a restart, it begins beyond a message that has no output, and that no commit covers", fix)
+    if "transactions" in traits and "commit outside a transaction" not in traits:
+        fix = "after an abort, seek back to the committed offsets, or exit"
+        yield Cause("it commits past the messages of a transaction that was aborted", fix)
     if actions & {"terminate after", "terminate before"}:
         fix = "on SIGTERM, finish and flush the messages in hand before you commit or close the consumer"
         yield Cause("at shutdown, its commit is ahead of the write", fix)

@@ -191,15 +191,17 @@ class Planner:
         return (1, 2) if api == "Fetch" else (1, last) if api in ("TxnOffsetCommit", "EndTxn") else (1, 2, last)
 
     def _faults_at(self, point: Point) -> Iterator[Fault]:
-        actions: list[Action] = ["kill before", "lose answer", "move leader", "rebalance", "expel"]
-        actions += ["kill after"] if point.api != "Fetch" else []
-        actions += ["cut off leader"] if point.api in WRITES else []
-        if point.number == 1 or self.is_thorough:
-            actions += ["late answer", "kill unnoticed", *(["terminate before"] if point.api != "Fetch" else [])]  # type: ignore[list-item]
+        """All single faults at the first request of a kind. At the others, those whose effect depends on the place."""
+        is_first = self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
+        actions: list[Action] = ["kill before", "lose answer", "expel"]
+        if is_first:
+            actions += ["move leader", "rebalance", "late answer", "kill unnoticed"]
+        if point.api != "Fetch":
+            actions += ["kill after", "terminate before"] if is_first else ["kill after"]
         yield from (Fault(action, point) for action in actions)
-        yield from (Fault("refuse", point, error) for error in self._errors(point.api))
+        yield from (Fault("refuse", point, error) for error in self._errors(point.api)[: None if is_first else 1])
         if point.api in WRITES:
-            yield Fault("fail after", point, "REQUEST_TIMED_OUT")
+            yield from (Fault("fail after", point, "REQUEST_TIMED_OUT"), Fault("cut off leader", point))
         elif point.number <= 2 and point.api != "TxnOffsetCommit":  # the next message is in hand then
             yield Fault("terminate after", point, seconds=round(self.work_seconds / 2, 3))
         if point == ("Fetch", 1):
@@ -235,8 +237,16 @@ class Planner:
             hold = Fault("hold", point, until=Point(point.api, max(totals[point.api], point.number + 1)))
             yield Fault("expel", point), Fault("add instance", point), hold
         for point in often:
-            firsts = [it for it in self._faults_at(point) if it.action in ("lose answer", "refuse", "expel")]
+            errors = self._errors(point.api)
+            if not self.is_thorough:  # a fatal one ends the process, as a kill does
+                errors = (errors[0], errors[-1]) if point.api in WRITES else errors[-1:]
+            firsts = [
+                Fault("lose answer", point),
+                *(Fault("refuse", point, it) for it in errors),
+                Fault("expel", point),
+            ]
             again, commit = Point(point.api, point.number + 1), after(self.requests, point, COMMITS)
-            seconds = [Fault("kill before", again), Fault("lose answer", again)]
+            seconds = [Fault("kill before", again)]
+            seconds += [Fault("lose answer", again)] if point.api in WRITES or self.is_thorough else []
             seconds += [Fault("kill after", commit)] if commit and not self._commits_rarely else []
             yield from product(firsts, seconds)

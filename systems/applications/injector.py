@@ -73,11 +73,9 @@ class FaultInjector:
         """Whether a fault is still going on."""
         return bool(self.holds or self.lasting or self.control.cluster.cut)
 
-    def tend(self, *, is_skipping: bool) -> None:
-        """End a fault that lasts when its time is up, or the application has stopped at it or committed past it."""
-        if (it := self.lasting) and (
-            is_skipping or self.traffic.clock() > it.ends_at or it.instance.exits >= EXITS_MAX
-        ):
+    def tend(self, *, is_passed: bool) -> None:
+        """End a fault that lasts when its time is up, or the application has stopped at it or gone past it."""
+        if (it := self.lasting) and (is_passed or self.traffic.clock() > it.ends_at or it.instance.exits >= EXITS_MAX):
             self.lasting, self.fault_at = None, self.traffic.clock()
             self.traffic.note(
                 "kill -9" if it.fault.action == "stall" else "the brokers accept all writes again", "fault"
@@ -95,6 +93,8 @@ class FaultInjector:
 
     async def intercept(self, instance: Instance, call: Call, serve: Serve) -> Fields | None:
         """Serve a request, with its faults."""
+        if instance.process is None:
+            raise Disconnect
         traits, response = self.traffic.observe(instance, call), None
         if call.api == "FindCoordinator" and call.body.get("key_type", GROUP) == GROUP:
             await self._commit_the_start(call.body.get("coordinator_keys", [call.body.get("key")]))

@@ -46,6 +46,7 @@ class Instance:
         """The offset from which its process has last fetched each partition of the input."""
         self.resumed: dict[Place, int] = {}
         """The offset from which it has done so first."""
+        self._killed: Process | None = None
         self._dead_members, self._dead_producers = set[tuple[str, int]](), set[str]()
 
     @property
@@ -58,10 +59,15 @@ class Instance:
         """Whether its process has got SIGTERM, and still runs."""
         return self._kill_at < inf
 
+    @property
+    def is_dying(self) -> bool:
+        """Whether a process that was killed is not gone yet. No broker hears it any more."""
+        return self._killed is not None and self._killed.exit_code is None
+
     def tend(self, now: float) -> None:
         """Start a process, or notice that it has ended."""
         if self.process is None:
-            if self.is_wanted and now >= self._start_at:
+            if self.is_wanted and now >= self._start_at and not self.is_dying:
                 self._start(now)
         elif (code := self.process.exit_code) is not None:
             self.note(f"{self.name} exits with {code}")
@@ -81,6 +87,7 @@ class Instance:
         environment = {name: filled(value, places) for name, value in self.application.environment.items()}
         own = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], "LOGPROOF_DIRECTORY": places["{directory}"]}
         own["LOGPROOF_INSTANCE"] = str(self.number)
+        self.listeners.drop_connections()
         self.starts, self.started_at = self.starts + 1, now
         self.process = Process(command, own | environment, self.output)
         self.note(f"{self.name} starts")
@@ -94,7 +101,8 @@ class Instance:
     def kill(self, *, is_noticed: bool = True) -> None:
         """Kill its process. If that is noticed, its sessions and transactions end at once, without time-outs."""
         if self.process is not None:
-            self.process.kill()
+            self.process.start_killing()
+            self._killed = self.process
         self.process, self.is_ready, self.must_rejoin = None, False, False
         self.connected_at = self._kill_at = inf
         self.listeners.drop_connections()

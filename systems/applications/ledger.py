@@ -148,6 +148,10 @@ class Ledger:
             again = [it for it in counts if (counts[it] > due[it] if due[it] else 0 < self._ever_due[it] < totals[it])]
             if again:
                 return Violation("repeated", tuple(again))
+            topics = {it.topic for name, it in current if due[name]} if self.task.expect == "baseline" else set()
+            extra = tuple(name for name, it in current if it.topic in topics and not self._ever_due[name])
+            if extra and self.task.forbids("lost"):
+                return Violation("unexpected", extra)
         return self._reordering(current) if self.task.forbids("reordered") else None
 
     def _reordering(self, current: Sequence[tuple[str, Output]]) -> Violation | None:

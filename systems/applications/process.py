@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -14,7 +15,9 @@ from typing import Final
 from logproof.checkers.verdict import UserError
 
 SUPERVISOR: Final = Path(__file__).with_name("supervisor.py")
-TAIL_BYTES, TAIL_LINES = 4096, 12
+TAIL_BYTES, TAIL_LINES, LINE_MAX = 32 << 10, 12, 400
+STACK_FRAME: Final = re.compile(r"\s+(at \S|\.\.\. \d+ )")
+"""A line of a stack trace of Java or Node.js. These would crowd out the error."""
 EFFECTS_SECONDS: Final = 60.0
 
 
@@ -56,10 +59,14 @@ class Process:
         with suppress(BrokenPipeError):
             self._supervisor.stdin.write(b"T")
 
-    def kill(self) -> None:
-        """Kill it and all that it has started."""
+    def start_killing(self) -> None:
+        """Kill it and all that it has started. That is done when it has an exit code."""
         assert self._supervisor.stdin is not None
         self._supervisor.stdin.close()
+
+    def kill(self) -> None:
+        """The same, and wait for it."""
+        self.start_killing()
         self._supervisor.wait()
 
 
@@ -67,7 +74,8 @@ def last_lines(output: Path) -> str:
     """The end of what a process has printed."""
     with suppress(OSError), output.open("rb") as file:
         file.seek(max(output.stat().st_size - TAIL_BYTES, 0))
-        return "\n".join(file.read().decode(errors="replace").splitlines()[-TAIL_LINES:])
+        lines = [line for line in file.read().decode(errors="replace").splitlines() if not STACK_FRAME.match(line)]
+        return "\n".join(line.expandtabs(4)[:LINE_MAX] for line in lines[-TAIL_LINES:])
     return ""
 
 

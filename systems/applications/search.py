@@ -139,6 +139,8 @@ def search_application(application: Application, task: Task, options: SearchOpti
         raise UserError(f"jobs {jobs}: must be 1 to {JOBS_MAX}")
     if application.port and jobs > 1:
         raise UserError(f"jobs {jobs}: must be 1 with a fixed port, which only one cluster can have")
+    if application.port and options.script and "two instances" in map(kind_of, options.script.rounds):
+        raise UserError(f"port {application.port}: this scenario has two instances, which need two addresses")
     for name, seconds in (("patience", application.patience), ("budget", options.budget)):
         if seconds is not None and not 0 < seconds < float("inf"):
             raise UserError(f"{name} {seconds}: must be a number of seconds above 0")

@@ -150,6 +150,8 @@ class Trial:
             instance.kill()
         for instance in self.instances:
             await instance.listeners.close()
+        while any(instance.is_dying for instance in self.instances):
+            await asyncio.sleep(TICK_SECONDS / 5)
         if self.is_kept:
             with suppress(OSError):
                 self.topics.export(self.directory)
@@ -215,8 +217,7 @@ class Trial:
         messages = self.task.messages_of_round(number)
         self.rounds.append(scenario)
         self._first_event = len(self.traffic.events) if number else 0
-        learned = habits.due[number] if number < len(habits.due) else ()
-        self.ledger.begin(due_like_input(self.task, messages) if self.task.expect == "input" else learned)
+        self.ledger.begin(self.due_in(number))
         self.traffic.begin()
         has_rival = any(fault.action == "add instance" for fault in scenario)
         injector.begin(scenario, 2 + 2 * habits.startup if has_rival else 0.7 + 1.2 * habits.commit)
@@ -225,6 +226,12 @@ class Trial:
         await self.topics.feed(messages, self._transactions_of_input(scenario))
         self.fed_at = self.clock()
         self._advance()
+
+    def due_in(self, number: int) -> Sequence[Due]:
+        """The outputs of a round, as far as they are known."""
+        if self.task.expect == "input":
+            return due_like_input(self.task, self.task.messages_of_round(number))
+        return self.habits.due[number] if number < len(self.habits.due) else ()
 
     def _transactions_of_input(self, scenario: Scenario) -> tuple[bool, ...]:
         """An aborted copy before each batch, unless it is read and that is allowed. Fetches get all from then on."""
@@ -317,7 +324,7 @@ class Trial:
             self._advance()
         elif self._is_starting:
             self.advanced_at = self.clock()
-        self.injector.tend(is_skipping=self._is_skipping)
+        self.injector.tend(is_passed=self._is_skipping or bool(ledger.dead_lettered))
 
     async def _read_effects(self) -> None:
         if (effects := self.application.effects) is not None:
@@ -359,7 +366,8 @@ class Trial:
     def is_out_of_patience(self) -> bool:
         """Whether the application has made no progress for longer than its pace explains."""
         habits, since = self.habits, max(self.advanced_at, self.injector.fault_at)
-        commit = 1.2 * habits.commit if self.rounds and not self.is_committed and self.traffic.has_offsets else 0
+        has_fetched = any(point.api == "Fetch" for _, point in self.traffic.requests)
+        commit = 1.2 * habits.commit if has_fetched and not self.is_committed and self.traffic.has_offsets else 0
         pace = commit if habits.written is None else max(commit, habits.idle)  # until then, `idle` is only a guess
         return not self.injector.is_at_work and self.has_waited(since, pace, self.application.patience)
 

@@ -58,6 +58,13 @@ def test_a_copy_in_one_topic_does_not_make_up_for_another():
     assert [it.name for it in ledger.missing] == ["audit[k] = a"]
 
 
+@pytest.mark.parametrize(("promise", "kind"), [("exactly-once", "unexpected"), ("at-least-once", None)])
+def test_an_output_that_the_baseline_lacks_breaks_exactly_once(promise, kind):
+    task = task_with(promise, expect="baseline")
+    found = ledger_after(task, outputs_of("1234"), ledger_after(task, outputs_of("123")).as_due()).violation()
+    assert (found and found.kind) == kind
+
+
 @pytest.mark.parametrize(("values", "found"), [("123", None), ("3", None), ("1234", "4"), ("12", "2")])
 def test_only_the_last_value_of_a_key_counts(values, found):
     task = task_with("exactly-once", expect="last-per-key")

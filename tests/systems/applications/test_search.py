@@ -24,6 +24,8 @@ from tests.command_line import heed_ctrl_c
 
 WORKERS = Path(__file__).with_name("workers")
 DETACHED = "setsid env -i sleep" if sys.platform == "linux" else "sleep"
+JOBS = 10
+"""Fewer than by default, since the tests themselves run side by side."""
 MISTAKES = {
     "confluent commits_before_flush": ("at-least-once", "lost"),
     "confluent ignores_delivery_errors": ("at-least-once", "lost"),
@@ -63,7 +65,7 @@ def search(name, *more, script=None):
     has_database = name.endswith("inserts_again")
     task = with_input(Task(("in",), () if has_database else ("out",), MISTAKES[name][:1]), None)
     application = Application(command_of(name, *more), rows_in if has_database else None)
-    return search_application(application, task, SearchOptions(script=script))
+    return search_application(application, task, SearchOptions(JOBS, script=script))
 
 
 @pytest.mark.deep
@@ -110,7 +112,7 @@ def test_correct_applications_show_only_the_known_bugs_of_their_libraries(name, 
     promise = "exactly-once" if "transacts" in name else "at-least-once"
     task = with_input(Task(("in",), ("out",), (promise,)), None)
     application = Application((sys.executable, str(WORKERS / "correct.py"), *name.split()))
-    found = search_application(application, task, SearchOptions())
+    found = search_application(application, task, SearchOptions(JOBS))
     assert found.verdict == verdict, "\n".join(lines_of(found))
 
 

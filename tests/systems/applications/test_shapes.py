@@ -101,7 +101,10 @@ def test_a_command_prints_the_effects(app):
     options = ["--effects", "cat {directory}/rows"]
     assert app("stores", KILL, outputs=(), options=options)["verdict"] == "holds"
     assert cause_in(app("stores", KILL, outputs=(), promises=("exactly-once",), options=options))[0] == "repeated"
-    assert "before there is any input" in app("stores", KILL, outputs=(), options=["--effects", "echo 1"])["summary"]
+    assert (
+        "before there is any input"
+        in app("stores", KILL, outputs=(), options=["--effects", """echo '{"id": 1}'"""])["summary"]
+    )
     failed = app("stores", KILL, outputs=(), options=["--effects", "exit 7", "--patience", "3"])
     assert failed["summary"] == "the command of --effects fails: it exits with 7"
 

@@ -151,7 +151,7 @@ def skips_after_ten_tries(is_fixed):
         errors = []
         producer.produce(topic, value, on_delivery=lambda error, _: errors.append(error))
         producer.flush()
-        return errors == [None]
+        return errors[0] is None
 
     for message in messages(consumer):
         if not any(is_written("out", message.value()) for _ in range(10)) and is_fixed:
