@@ -38,6 +38,8 @@ class Outcome:
     """What was broken on purpose, and is found: the name of a variant or of a recording."""
     figures: Mapping[str, Any] = field(default_factory=dict)
     """Counts and bounds, ready for JSON."""
+    breaks: str | None = None
+    """The guarantee that the violation of a run names. The check need not be evidence for it."""
 
     @property
     def exit_code(self) -> int:
@@ -45,6 +47,11 @@ class Outcome:
         if self.complaint is None:
             return 0
         return 2 if self.verdict == "unknown" else 1
+
+    def exit_code_for(self, guarantee: str) -> int:
+        """The same for one guarantee. It is unknown if another one is broken first, or a planted bug is not found."""
+        is_refuted = self.caught is None and self.breaks in (None, guarantee)
+        return self.exit_code if is_refuted or self.complaint is None else 2
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,8 +33,8 @@ def take_every_step() -> Outcome:
     """Lead the cluster through every step of a state graph."""
     cover = explore_and_cover(at(protocol.SPEC, **BOUNDS))
     result = cover.run()
-    if result.violation is not None:
-        return Outcome("violated", "", f"{result.violation.step} {result.violation}")
+    if (wrong := result.violation) is not None:
+        return Outcome("violated", "", f"{wrong.step} {wrong}", breaks=wrong.guarantee)
     return Outcome("holds", f"holds for {cover.graph.edges:,} steps of a state graph, and {result.refused:,} refusals")
 
 
@@ -47,8 +47,8 @@ def follow_counterexample(expected: ExpectedViolation) -> Outcome:
     with_bug, without_bug = (
         follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{mutant: True}), NO_BUGS)
     )
-    if without_bug.violation is not None:
-        return Outcome("violated", "", f"without {mutant}: {without_bug.violation}")
+    if (wrong := without_bug.violation) is not None:
+        return Outcome("violated", "", f"without {mutant}: {wrong}", breaks=wrong.guarantee)
     if with_bug.violation is None or with_bug.violation.event != with_bug.refused_step:
         return Outcome("holds", "", f"{mutant} must be caught at step {with_bug.refused_step}", caught=mutant)
     return Outcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=mutant)

@@ -83,7 +83,7 @@ def add_runs(options: RunOptions, seeds: Sequence[int]) -> tuple[Result, int]:
 def outcome_of(total: Result, seed: int) -> Outcome:
     """The outcome of runs of a system as it should be. It says how much of them was checked."""
     if total.violation is not None:
-        return Outcome("violated", "", f"seed {seed}: {total.violation}")
+        return Outcome("violated", "", f"seed {seed}: {total.violation}", breaks=total.violation.guarantee)
     if total.verdict == "unknown":
         return Outcome("unknown", "", " ".join(total.scope.sentences()))
     converged = total.runs - total.stalled_runs

@@ -26,6 +26,7 @@ def as_json(one: Coverage, results: Sequence[Result]) -> dict[str, Any]:
         "statement": one.guarantee.statement,
         "needed": [kind for kind in KINDS if kind in one.guarantee.needed],
         "missing": list(one.missing),
+        "broken_by": [result.check.name for result in results if result.outcome.breaks == one.guarantee.id],
         "evidence": [evidence_as_json(e, results, counts=e in one.evidence) for e in (*one.evidence, *one.refuted)],
     }
 
@@ -50,6 +51,7 @@ def check_as_json(result: Result) -> dict[str, Any]:
         "verdict": result.outcome.verdict,
         "as_expected": as_expected,
         **({} if as_expected else {"complaint": result.outcome.complaint}),
+        **({"breaks": result.outcome.breaks} if result.outcome.breaks else {}),
         **result.outcome.figures,
     }
 
@@ -67,8 +69,8 @@ def as_junit(results: Sequence[Result]) -> bytes:
         time=f"{sum(result.seconds for result in results):.3f}",
     )
     for result in results:
-        guarantees = sorted({evidence.guarantee for evidence in result.check.evidence})
-        area = guarantees[0].partition("-")[0] if guarantees else "other"
+        guarantee = result.outcome.breaks or min((it.guarantee for it in result.check.evidence), default="other")
+        area = guarantee.partition("-")[0]
         case = SubElement(
             suite, "testcase", classname=f"logproof.{area}", name=result.check.name, time=f"{result.seconds:.3f}"
         )

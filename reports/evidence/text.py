@@ -40,7 +40,7 @@ def report(covered: Sequence[Coverage], results: Sequence[Result], detailed: Col
 
 def line_of(one: Coverage, results: Sequence[Result], width: int) -> str:
     """A guarantee with its verdict, the kinds of evidence that it has, and as much of its statement as fits."""
-    codes = {r.outcome.exit_code for r in results if any(e.guarantee == one.guarantee.id for e in r.check.evidence)}
+    codes = {r.outcome.exit_code_for(one.guarantee.id) for r in results if r.concerns(one.guarantee.id)}
     lacking = [kind for kind in one.missing if kind not in one.left_out]
     if codes - {0}:
         verdict = "FAILED" if 1 in codes else "unknown"
@@ -61,6 +61,8 @@ def paragraphs(one: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, 
         reason = "does not count: " if has_failed else "does not count, since only planted bugs were checked: "
         remark = reason if evidence in one.refuted else ""
         yield f"{evidence.kind} {evidence.subject}.{evidence.property}: {remark}{summarise(evidence, results)}", 4
+    if breaking := [r.check.name for r in results if r.outcome.breaks == one.guarantee.id]:
+        yield f"broken in the runs of {', '.join(breaking)}", 4
     for reason, is_left_out in (("missing", False), ("left out by --quick", True)):
         kinds = [kind for kind in one.missing if (kind in one.left_out) == is_left_out]
         if kinds:
@@ -86,7 +88,8 @@ def failures(results: Sequence[Result]) -> list[str]:
 
 def verdict_on(result: Result) -> str:
     """The name of a check that did not have the expected result, and its verdict."""
-    return f"{result.check.name} {'has no verdict' if result.outcome.exit_code == 2 else 'FAILED'}"
+    verdict = "has no verdict" if result.outcome.exit_code == 2 else "FAILED"
+    return f"{result.check.name} {verdict}{f' for {result.outcome.breaks}' if result.outcome.breaks else ''}"
 
 
 def describe(check: Check, outcome: Outcome) -> str:

@@ -31,7 +31,7 @@ class Cell:
 
 def guarantees_page(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """Render the page for some guarantees and the results of their checks."""
-    behind = {one.guarantee.id: results_behind(one, results) for one in covered}
+    behind = {one.guarantee.id: [it for it in results if it.concerns(one.guarantee.id)] for one in covered}
     return render_page(
         "guarantees.html",
         "What Kafka guarantees, and how far it is checked",
@@ -55,19 +55,17 @@ def guarantees_page(covered: Sequence[Coverage], results: Sequence[Result]) -> s
     )
 
 
-def results_behind(one: Coverage, results: Sequence[Result]) -> list[Result]:
-    """The results of the checks that support a guarantee."""
-    return [result for result in results if any(e.guarantee == one.guarantee.id for e in result.check.evidence)]
-
-
 def cell_of(one: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
     """What the checks say on a guarantee by one kind of evidence."""
-    ours = [r for r in behind if any(e.guarantee == one.guarantee.id and e.kind == kind for e in r.check.evidence)]
+    name = one.guarantee.id
+    ours = [
+        r for r in behind if any(e.kind == kind and name in (e.guarantee, r.outcome.breaks) for e in r.check.evidence)
+    ]
     problems = tuple(describe(r.check, r.outcome) for r in ours if r.outcome.complaint is not None)
     fine = [r.outcome for r in ours if r.outcome.complaint is None]
     holds = tuple(outcome.summary for outcome in fine if outcome.caught is None)
     if problems:
-        state = "failed" if any(r.outcome.exit_code == 1 for r in ours) else "unknown"
+        state = "failed" if any(r.outcome.exit_code_for(name) == 1 for r in ours) else "unknown"
     elif kind in one.missing:
         state = "missing"
     else:

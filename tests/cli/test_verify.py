@@ -222,7 +222,12 @@ def test_an_internal_error_is_annotated_where_it_was_raised(monkeypatch):
 
 @pytest.mark.parametrize(
     ("outcome", "begins"),
-    [(HOLDS, "REP-3    lacks PS   E     Every"), (LOST, "REP-3    FAILED  "), (UNKNOWN, "REP-3    unknown  ")],
+    [
+        (HOLDS, "REP-3    lacks PS   E     Every"),
+        (LOST, "REP-3    FAILED  "),
+        (UNKNOWN, "REP-3    unknown  "),
+        (MISSED, "REP-3    unknown  "),
+    ],
 )
 def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeypatch, outcome, begins):
     give(monkeypatch, outcome)
@@ -231,6 +236,17 @@ def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeyp
     assert lines[list(GUARANTEES).index("REP-3")].startswith(begins)
     asked = (["REP"], ["REP-3"], ["--full"])
     assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in asked] == [0, 1, 1]
+
+
+def test_a_run_fails_only_the_guarantee_that_its_violation_names(monkeypatch):
+    give(monkeypatch, HOLDS, Outcome("violated", "", "seed 0: TXN-2 (a rule)", breaks="TXN-2"))
+    code, lines = logproof("verify")[:2]
+    assert code == 1
+    assert {line.split()[0]: line.split()[1] for line in lines if line[9:16] in ("FAILED ", "unknown")} == {
+        "REP-3": "unknown",
+        "TXN-2": "FAILED",
+    }
+    assert "check 1 FAILED for TXN-2: seed 0: TXN-2 (a rule)" in lines
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ from logproof.testing.pytest_plugin import kept_file
 from logproof.testing.spec_assertion import explore_everything
 from tests.guarantees.machines import Violated as RunViolated
 from tests.guarantees.mutants import find_mutant
-from tests.guarantees.plugin import BROKEN, SUPPORTS
+from tests.guarantees.plugin import BROKEN, SUPPORTS, is_long
 
 
 @pytest.fixture
@@ -54,16 +54,12 @@ def verify(request, mutant):
             instance = at(find_spec(subject), **outcome.figures.get("bounds", {}))
             fail_if_violated(instance, explore_everything(instance, SearchOptions(workers=1)).verdict)
         if outcome.complaint:
+            if outcome.breaks or outcome.caught or outcome.verdict == "unknown":
+                request.node.user_properties.append((BROKEN, outcome.breaks))
             pytest.fail(f"{outcome.complaint}\nto reproduce: {check.command}", pytrace=False)
         request.node.user_properties.append((SUPPORTS, outcome.caught is None))
 
     return run
-
-
-@pytest.fixture
-def is_long(request):
-    """Whether there is time for many random runs."""
-    return request.config.getoption("hypothesis_profile") == "long"
 
 
 def fail_with_story(request, failure):
@@ -89,7 +85,7 @@ def fail_with_run(request):
 
 
 @pytest.fixture
-def drive(request, mutant, is_long, fail_with_run):
+def drive(request, mutant, fail_with_run):
     """Let Hypothesis drive a machine: a few seeded runs, or many random ones with `--hypothesis-profile long`.
 
     The events of a run that fails are shrunk, which leaves less than shrinking its steps would. With a known bug, the
@@ -97,7 +93,7 @@ def drive(request, mutant, is_long, fail_with_run):
     """
 
     def run(machine):
-        few = {} if is_long else {"max_examples": 6, "stateful_step_count": 30, "derandomize": True}
+        few = {} if is_long(request.config) else {"max_examples": 6, "stateful_step_count": 30, "derandomize": True}
         limits = settings(
             deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck), database=None, **few
         )

@@ -1,6 +1,7 @@
 """What pytest does for these tests: it selects by guarantee, plants a known bug, and ends with a summary by area."""
 
 import re
+import secrets
 from collections import defaultdict
 
 import pytest
@@ -12,9 +13,21 @@ ID = re.compile(r"[A-Z]+-\d+")
 SUPPORTS = "supports its guarantees"
 """The property of a test that has shown something to hold, and not only caught a planted bug."""
 BROKEN = "breaks this guarantee"
-"""The property of a failed test whose violation names a guarantee. Without it, all in the test's id have failed."""
+"""The property of a failed test that refutes only this guarantee, or none. The others in its id are unknown then."""
 
-settings.register_profile("long", max_examples=200, stateful_step_count=80)
+settings.register_profile("long", max_examples=200, stateful_step_count=80, derandomize=False)
+
+
+def is_long(config):
+    """Whether there is time for many random runs."""
+    return config.getoption("hypothesis_profile") == "long"
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_configure(config):
+    """A long session has a fresh seed, unless it is given one. Hypothesis and all workers get it."""
+    if is_long(config) and config.option.hypothesis_seed is None:
+        config.option.hypothesis_seed = str(secrets.randbits(40))
 
 
 def guarantees_of(nodeid):
@@ -44,29 +57,34 @@ def pytest_collection_modifyitems(config, items):
 
 def summary_lines(reports):
     """A line for each area that has tests among the reports."""
-    tests, failed, supported = defaultdict(set), set(), set()
+    tests, failed, unknown, supported = defaultdict(set), set(), set(), set()
     for report in reports:
-        broken = dict(report.user_properties).get(BROKEN)
-        for name in [broken] if broken else guarantees_of(report.nodeid):
+        properties = dict(getattr(report, "user_properties", ()))  # one of a failed collection has none
+        for name in filter(None, (properties.get(BROKEN), *guarantees_of(report.nodeid))):
             tests[GUARANTEES[name].area].add(report.nodeid)
             if report.failed:
-                failed.add(name)
-            elif report.passed and dict(report.user_properties).get(SUPPORTS):
+                (failed if properties.get(BROKEN, name) == name else unknown).add(name)
+            elif report.passed and properties.get(SUPPORTS):
                 supported.add(name)
     for area in filter(tests.__contains__, AREAS):
         names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area]
-        holding = [name for name in names if name in supported - failed]
+        holding = [name for name in names if name in supported - failed - unknown]
         line = f"{AREAS[area]:<38}{len(holding):>2} of {len(names):>2} hold, {len(tests[area]):>3} tests"
-        for word, some in (("FAILED", failed), ("not tried", set(names) - supported - failed)):
+        untried = set(names) - supported - failed - unknown
+        for word, some in (("FAILED", failed), ("unknown", unknown - failed), ("not tried", untried)):
             listed = [name for name in names if name in some]
             line += f"; {word}: {' '.join(listed)}" if listed else ""
         yield line
 
 
-def pytest_terminal_summary(terminalreporter):
+def pytest_terminal_summary(terminalreporter, config):
     reports = [report for kind in ("passed", "failed", "error") for report in terminalreporter.stats.get(kind, ())]
     lines = list(summary_lines(reports))
     if lines:
         terminalreporter.section("guarantees")
         for line in lines:
             terminalreporter.line(line, red="FAILED" in line)
+        if is_long(config):
+            terminalreporter.line(
+                f"to repeat these runs: --hypothesis-profile long --hypothesis-seed {config.option.hypothesis_seed}"
+            )

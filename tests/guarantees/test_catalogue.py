@@ -55,8 +55,8 @@ def test_the_summary_counts_what_holds_and_names_the_rest():
 def test_the_summary_blames_only_the_guarantee_that_a_violation_names():
     failed = report("CLI-1 CLI-2 a", "failed")
     failed.user_properties.append((BROKEN, "CLI-3"))
-    (line,) = summary_lines([failed])
-    assert line.endswith("FAILED: CLI-3; not tried: CLI-1 CLI-2")
+    (line,) = summary_lines([failed, report("CLI-1 b", "passed")])
+    assert line.endswith("0 of  3 hold,   2 tests; FAILED: CLI-3; unknown: CLI-1 CLI-2")
 
 
 def test_an_unknown_mutant_is_refused_with_near_names():

@@ -5,12 +5,10 @@ pytest tests/guarantees/test_runs.py --hypothesis-profile long    # twenty times
 """
 
 import pytest
-from hypothesis import Phase, given, settings
-from hypothesis import strategies as st
 
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
-from tests.guarantees.plugin import BROKEN, SUPPORTS
+from tests.guarantees.plugin import BROKEN, SUPPORTS, is_long
 from tests.guarantees.stranger import Stranger
 
 OF_BROKERS = "REP-1 REP-2 REP-3 REP-4 REP-5 REP-6 REP-7 REP-8"
@@ -41,24 +39,18 @@ def cases_of(profiles):
     ]
 
 
-def fresh_seeds():
-    """Others with each call, unless `--hypothesis-seed` is given."""
-    seeds = []
-
-    @settings(max_examples=LONGER * RUNS_OF_A_TEST, phases=[Phase.generate], database=None)
-    @given(st.binary(min_size=4, max_size=4))
-    def draw(seed):
-        seeds.append(int.from_bytes(seed))
-
-    draw()
-    return seeds
+def seeds_of(config, first):
+    """The seeds of a test. Those of a long session count from the session's own."""
+    if not is_long(config):
+        return range(first, first + RUNS_OF_A_TEST)
+    first = int(config.option.hypothesis_seed) + LONGER * first
+    return range(first, first + LONGER * RUNS_OF_A_TEST)
 
 
 @pytest.mark.parametrize(("profile", "first"), cases_of(PROFILES))
-def test_seeded_runs(profile, first, request, is_long, fail_with_run):
-    seeds = fresh_seeds() if is_long else range(first, first + RUNS_OF_A_TEST)
+def test_seeded_runs(profile, first, request, fail_with_run):
     followed = watched = 0
-    for seed in seeds:
+    for seed in seeds_of(request.config, first):
         print(f"to repeat, in Python: simulate({seed}, RunOptions({profile!r}))")
         result = simulate(seed, RunOptions(profile)).result
         if result.violation is not None:
@@ -69,8 +61,8 @@ def test_seeded_runs(profile, first, request, is_long, fail_with_run):
 
 
 @pytest.mark.parametrize(("profile", "first"), cases_of(WITH_A_STRANGER))
-def test_brokers_serve_a_stranger(profile, first, request, is_long):
-    for seed in fresh_seeds() if is_long else range(first, first + RUNS_OF_A_TEST):
+def test_brokers_serve_a_stranger(profile, first, request):
+    for seed in seeds_of(request.config, first):
         if violations := Stranger(seed, profile).take_part():
             request.node.user_properties.append((BROKEN, violations[0].guarantee))
             pytest.fail(f"{violations[0]}\nto repeat: Stranger({seed}, {profile!r}).take_part()", pytrace=False)

@@ -32,6 +32,10 @@ class Result:
     """How long it took; nothing if its result was kept from an earlier run."""
     is_kept: bool = False
 
+    def concerns(self, guarantee: str) -> bool:
+        """Whether the check is evidence for a guarantee, or has found it broken."""
+        return guarantee == self.outcome.breaks or any(it.guarantee == guarantee for it in self.check.evidence)
+
 
 @dataclass(frozen=True, slots=True)
 class Resources:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.results.coverage import coverage
 from logproof.checkers.evidence.results.runner import Result
-from logproof.reports.pages.guarantees import cell_of, guarantees_page, results_behind
+from logproof.reports.pages.guarantees import cell_of, guarantees_page
 from tests.reports.pages.parsed_page import Page
 
 EXPLORED = Evidence("REP-4", "E", "replication", "follower_prefix")
@@ -22,11 +22,10 @@ def result_of(name: str, outcome: Outcome) -> Result:
 def test_a_cell_says_what_holds_and_what_was_caught() -> None:
     results = [result_of("replication", HOLDS), result_of("replication-kip_101_lookup-follower_prefix", CAUGHT)]
     one = next(c for c in coverage([EXPLORED]) if c.guarantee.id == "REP-4")
-    behind = results_behind(one, results)
-    explored = cell_of(one, "E", behind)
+    explored = cell_of(one, "E", results)
     assert (explored.state, explored.holds, explored.caught) == ("there", ("holds at 3/2/2/2: 123 states",), 1)
-    assert cell_of(one, "S", behind).state == "missing"
-    assert cell_of(one, "P", behind).state == "not-needed"
+    assert cell_of(one, "S", results).state == "missing"
+    assert cell_of(one, "P", results).state == "not-needed"
 
 
 def test_a_failure_is_seen_and_stays_text() -> None:
