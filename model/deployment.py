@@ -73,6 +73,8 @@ class Deployment:
         self, system: System, observer: Observer | None = None, storage: Callable[[], Storage] = MemoryStorage
     ) -> None:
         """Nothing has happened yet. Raises ValueError if the description contradicts itself."""
+        if any(it.first_sequence != system.cluster.first_sequence for it in system.producers):
+            raise ValueError(f"each producer must have the cluster's first_sequence, {system.cluster.first_sequence}")
         self.system, self.cluster = system, Cluster(system.cluster, observer, storage)
         self.effects = self.cluster.effects
         self.applications = shared = Applications(
@@ -141,6 +143,8 @@ class Deployment:
         settings = next((group for group in self.system.cluster.groups if group.group_id == group_id), None)
         if settings is None:
             raise ValueError(f"group {group_id!r} is not configured")
+        if not set(own := self.system.consumers[index].subscription or ()) <= set(settings.topics):
+            raise ValueError(f"subscription is {own}; it must be among the topics of its group, {settings.topics}")
         members = [n for n, consumer in enumerate(self.system.consumers) if consumer.group_id == group_id]
         ids = range(members.index(index), MEMBER_IDS, len(members))
         return Membership(settings, self.cluster.observer.observe_group(group_id), ids)

@@ -382,7 +382,7 @@ class JoinGroupRequest(GroupRequest, frozen=True):
 
     `spare` is the member id that it gets if it has none. The ids of a static member increase. Apache Kafka's
     coordinator draws the id when the request arrives. `timeouts_ms` are the member's for its session and for
-    rebalances, if they are not those of the group's settings.
+    rebalances, and `topics` is its subscription, if they are not those of the group's settings.
     """
 
     member_id: int
@@ -392,6 +392,7 @@ class JoinGroupRequest(GroupRequest, frozen=True):
     owned: PartitionSet
     user_data: UserData = NO_USER_DATA
     timeouts_ms: tuple[int, int] | None = None
+    topics: tuple[str, ...] | None = None
 
 
 class ClaimingMember(NamedTuple):

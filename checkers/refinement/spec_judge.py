@@ -138,16 +138,14 @@ class SpecJudge:
         right = oracle.instance.fire(oracle.state(row), step.action, step.binding)
         assert right is not None
         step.apply(row)
-        return replace(violation, found=f"the result differs: {self.list_differences(row, oracle.row_of(right))}")
+        differences = self.list_differences(row[: oracle.compared], oracle.row_of(right))
+        return replace(violation, found=f"the result differs: {differences}")
 
     def step_at(self, position: int) -> tuple[JournalStep, Array]:
-        """The step at a position of the journal, and the state before it."""
-        row = self.states.initial.copy()
-        for step in self.oracle.steps(self.states.journal):
-            if step.position == position:
-                return step, row
-            step.apply(row)
-        raise AssertionError("the oracle has judged a step that the journal has")
+        """The step at a position of the journal, and the spec's state before it, with its history."""
+        journal, again = self.states.journal, SpecJudge(self.system, self.states).judgement
+        again.judge(journal[:position], 0)
+        return next(it for it in self.oracle.steps(journal) if it.position == position), again.expected.columns
 
     def trace(self) -> Trace:
         """All that the system did, as a trace of the spec; its last step may be a wrong one."""

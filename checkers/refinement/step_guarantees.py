@@ -21,7 +21,8 @@ GUARANTEES: Final[Mapping[str, Mapping[str, str]]] = {
         "coordinator_replace_member": "GRP-3", "coordinator_release_member": "GRP-3", "consumer_revoke": "GRP-2",
         "coordinator_handle_commit": "OFF-1", "": "GRP-1",
     },
-    "producer": {"": "TXN-1"},
+    "producer": {"take_epoch": "TXN-2", "": "TXN-1"},
+    "share_partition": {"": "GRP-6"},
     "consumer": {"": "OFF-4"},
 }  # fmt: skip
 """For each spec, by how the name of the action begins. The first entry that fits counts."""

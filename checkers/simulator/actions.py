@@ -8,9 +8,11 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import MISSING, dataclass, field, fields
+from functools import partial
 from typing import Final, Protocol
 
 from logproof.checkers.simulator.field_types import check_fields
+from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.requests import API_NAMES, api_of
 from logproof.checkers.simulator.run import Role, Run
 from logproof.model.client.events import HandleRequest
@@ -147,6 +149,38 @@ class OnRequest:
         run.scheduler.interceptors.setdefault(HandleRequest, []).append(admit)
 
 
+@dataclass(frozen=True, slots=True)
+class OnState:
+    """Right after the event in which a broker reaches a rare state, once in so many times. See `Affected`."""
+
+    state: RareState
+    once_in: int = 1
+    times: int | None = None
+
+    def __post_init__(self) -> None:
+        check_fields(self)
+
+    def __str__(self) -> str:
+        return f"when {self.state.value}{f', once in {self.once_in} times' * (self.once_in > 1)}"
+
+    def arm(self, run: Run, fire: Fire) -> None:
+        """See `Trigger`."""
+        left = -1 if self.times is None else self.times
+
+        def strike(broker: int, partition: int | None) -> None:
+            nonlocal left
+            if (
+                left
+                and not run.is_healed
+                and (self.once_in <= 1 or run.choices.happens("trigger", once_in=self.once_in))
+            ):
+                run.affected = broker, partition
+                left -= fire()
+                run.affected = None
+
+        run.rare_states.listeners[self.state].append(lambda *place: run.scheduler.after(0, partial(strike, *place)))
+
+
 # -------------------------------------------------------------------------------------------------------------- targets
 
 
@@ -194,6 +228,19 @@ class Coordinator:
 
 
 @dataclass(frozen=True, slots=True)
+class Affected:
+    """The broker, or the partition, that has reached the state of `OnState`."""
+
+    def __str__(self) -> str:
+        return "the affected broker"
+
+    def partition(self, run: Run) -> Partition | None:
+        """The partition, if it exists."""
+        number = None if run.affected is None else run.affected[1]
+        return run.cluster.partitions[number] if number in run.cluster.metadata.partitions else None
+
+
+@dataclass(frozen=True, slots=True)
 class ActiveController:
     """The controller that leads in the newest epoch."""
 
@@ -215,7 +262,7 @@ class AnyOf:
         return f"one of {show(self.nodes)}"
 
 
-Target = int | Role | tuple[Role | int, ...] | AnyOf | Leader | Coordinator | ActiveController
+Target = int | Role | tuple[Role | int, ...] | AnyOf | Leader | Coordinator | ActiveController | Affected
 """A node by its number, all nodes of some kinds, or a node that is found when the fault strikes."""
 ANY_LEADER: Final = Leader(None, None)
 
@@ -235,6 +282,8 @@ def nodes_of(run: Run, target: Target) -> list[int]:
         return [] if partition is None or partition.state.leader is None else [partition.state.leader]
     if isinstance(target, ActiveController):
         return active_controller(run)
+    if isinstance(target, Affected):
+        return [] if run.affected is None else [run.affected[0]]
     if isinstance(target, AnyOf):
         nodes = nodes_of(run, target.nodes)
         return [run.choices.pick(nodes, "node")] if nodes else []

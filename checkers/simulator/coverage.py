@@ -1,9 +1,9 @@
-"""What runs of the reference cluster have covered: the steps of the spec, and the events that lead to them.
+"""What runs of the reference cluster have covered: steps of the spec, the events that lead to them, and rare states.
 
 A step of the spec that never occurs, or an event that never leads to a step, shows that the runs or the spec lack
 something. Heartbeats lead to none, for example, unless they unfence a broker.
 
-Left out: pairs of steps, and states.
+Left out: pairs of steps.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.simulator.rare_states import RareState
 from logproof.model.events import TimedEvent
 
 
@@ -25,11 +26,13 @@ class Coverage:
     events: Counter[str] = field(default_factory=Counter)
     changes: Counter[str] = field(default_factory=Counter)
     """The events that led to a step of the spec."""
+    states: Counter[RareState] = field(default_factory=Counter)
+    """In how many runs each was reached."""
 
     def __add__(self, other: Coverage) -> Coverage:
         steps = self.steps.copy()
         steps.update(other.steps)  # unlike +, this keeps the zeros
-        return Coverage(steps, self.events + other.events, self.changes + other.changes)
+        return Coverage(steps, self.events + other.events, self.changes + other.changes, self.states + other.states)
 
     @property
     def steps_never_taken(self) -> list[str]:
@@ -42,10 +45,10 @@ class Coverage:
         return sorted(event for event in self.events if not self.changes[event])
 
 
-def coverage_of_run(judges: Iterable[SpecJudge], events: Sequence[TimedEvent]) -> Coverage:
+def coverage_of_run(judges: Iterable[SpecJudge], events: Sequence[TimedEvent], states: Iterable[RareState]) -> Coverage:
     """The coverage of one run. Steps count for the specs of partitions."""
     kinds, changing = [type(event) for event, _ in events], set[int]()
-    coverage = Coverage()
+    coverage = Coverage(states=Counter(dict.fromkeys(states, 1)))
     for judge in judges:
         changing.update(judge.states.earlier)
         if judge.system == "cluster":

@@ -12,6 +12,7 @@ from logproof.checkers.simulation.choices import Choices
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.ledger import Ledger
 from logproof.checkers.simulator.links import Links
+from logproof.checkers.simulator.rare_states import RareStates
 from logproof.checkers.simulator.scheduler import Scheduler
 from logproof.checkers.violation import Violation
 from logproof.model.client.events import HandleRequest
@@ -50,7 +51,7 @@ class Run:
         self.description, self.choices, self.scheduler = description, choices, Scheduler(choices)
         self.has_cluster = isinstance(description, System)
         self.events = self.scheduler.events
-        self.ledger = Ledger()
+        self.ledger, self.rare_states = Ledger(), RareStates()
         self.notes = Recorder()
         """When faults began and ended, as a history has it."""
         self.violations: dict[str, Violation] = {}
@@ -64,6 +65,8 @@ class Run:
         self.is_healed = False
         self.arriving: HandleRequest | None = None
         """The request at which a fault is triggered right now. A fault that takes it out sets this to None."""
+        self.affected: tuple[int, int | None] | None = None
+        """The broker and the partition of the rare state at which a fault is triggered right now."""
         self.lasting: list[Callable[[], object]] = []
         """What ends each fault that lasts."""
         self.noted_faults = 0

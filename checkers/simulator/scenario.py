@@ -9,13 +9,13 @@ from typing import Final
 from logproof.checkers.quantity import quantity
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.checks.clients import Clients, Writes
+from logproof.checkers.simulator.checks.clients import Clients, Resets, Writes
 from logproof.checkers.simulator.checks.deadlines import Deadlines
 from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.checks.rules import Rules
 from logproof.checkers.simulator.checks.services import Services
 from logproof.checkers.simulator.checks.share_groups import ShareGroups
-from logproof.checkers.simulator.checks.specs import ClientSpecs, GroupSpecs, PartitionSpecs, QuorumSpec
+from logproof.checkers.simulator.checks.specs import ClientSpecs, GroupSpecs, PartitionSpecs, QuorumSpec, ShareSpecs
 from logproof.checkers.simulator.checks.transactions import Transactions
 from logproof.checkers.simulator.checks.waits import Waits
 from logproof.checkers.simulator.options import EVENTS
@@ -23,9 +23,9 @@ from logproof.model.deployment import System
 from logproof.model.quorum.node import Settings as QuorumSettings
 
 Checks = tuple[type[Check], ...]
-SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, ClientSpecs, GroupSpecs
+SPECS: Final[Checks] = PartitionSpecs, QuorumSpec, ClientSpecs, GroupSpecs, ShareSpecs
 """The checks that let compiled specs follow each step."""
-WITHOUT_SPECS: Final[Checks] = Rules, Deadlines, Clients, Writes, Groups, Transactions, ShareGroups, Waits
+WITHOUT_SPECS: Final[Checks] = Rules, Deadlines, Resets, Clients, Writes, Groups, Transactions, ShareGroups, Waits
 ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS, Services
 
 

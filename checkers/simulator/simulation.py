@@ -51,10 +51,11 @@ class Simulation:
         run = self.state = Run(scenario.system, choices_from_seed(seed))
         self.scenario, self.scheduler, self.events = scenario, run.scheduler, run.events
         self.checks = [kind(run) for kind in scenario.checks if kind.applies_to(run)]
-        observer = combine(Observer, [run.ledger, *self.checks])
+        observer = combine(Observer, [run.ledger, run.rare_states, *self.checks])
         if isinstance(scenario.system, System):
             run.deployment = Deployment(scenario.system, observer, storage_of(scenario.system.cluster.disk))
             run.cluster, run.scheduler.shell = run.deployment.cluster, run.deployment
+            run.rare_states.cluster = run.cluster
         else:
             run.quorum = run.scheduler.shell = Quorum(scenario.system, observer.observe_quorum())
         run.ledger.is_running = True
@@ -287,7 +288,7 @@ class Simulation:
             stalls=Counter(dict.fromkeys(self.state.excuses.values(), 1)),
             stops=Counter(dict.fromkeys((states.stopped for states in stopped), 1)),
             gaps=Counter(() if violation else self._find_gaps()),
-            coverage=coverage_of_run(judges, self.events),
+            coverage=coverage_of_run(judges, self.events, self.state.rare_states.counts),
             violation=violation,
             plan=None if violation is None else Plan.of(self.scenario.system, self.events[: violation.event]),
         )

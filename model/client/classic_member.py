@@ -201,7 +201,9 @@ class ClassicMember(GroupMember):
         if self.now >= self.retry_ms and not self.is_awaiting(JoinGroupRequest):
             claims = (self.owned, NO_USER_DATA) if self.is_cooperative else (0, self.user_data)
             self.requests.append(
-                JoinGroupRequest(self.member_id, self.spare_ids[0], self.instance, self.generation, *claims)
+                JoinGroupRequest(
+                    self.member_id, self.spare_ids[0], self.instance, self.generation, *claims, topics=self.subscription
+                )
             )
 
     def handle_group_response(self, request: Request, response: Response) -> None:

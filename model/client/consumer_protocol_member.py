@@ -153,7 +153,9 @@ class ConsumerProtocolMember(GroupMember):
         """Send a heartbeat, unless there is one under way already."""
         if not self.is_awaiting(ConsumerGroupHeartbeatRequest):
             owned = self.owned if self.settings.switches.untaken_partitions_not_named else self.owned | self.assignment
-            self.requests.append(ConsumerGroupHeartbeatRequest(self.member_id, self.instance, self.generation, owned))
+            self.requests.append(
+                ConsumerGroupHeartbeatRequest(self.member_id, self.instance, self.generation, owned, self.subscription)
+            )
 
     def handle_group_response(self, request: Request, response: Response) -> None:
         """Learn of the assignment, or that the coordinator has given the partitions to others."""

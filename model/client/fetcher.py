@@ -93,6 +93,8 @@ class ConsumerSettings:
     group_instance_id: int | None = None
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
     switches: ConsumerSwitches = ConsumerSwitches()
+    subscription: tuple[str, ...] | None = None
+    """What it reads as a member, if that is not all the topics of its group."""
 
 
 class FetchState(Enum):

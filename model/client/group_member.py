@@ -110,6 +110,7 @@ class GroupMember(ABC):
         """Create a consumer that is not in the group yet."""
         self.client, self.spare_ids, self.instance = identity
         self.settings, self.observer, self.fetcher = settings, observer, fetcher
+        self.subscription = fetcher.settings.subscription
         self.member_id, self.generation = NO_MEMBER, NO_GENERATION
         """The generation or, in a group of KIP-848, the member epoch."""
         self.is_closing = self.is_closed = False
@@ -141,8 +142,6 @@ class GroupMember(ABC):
         """Return new records. The application has processed those of the last poll."""
         self.now = self.polled_ms = now
         self.processed.update((p, it.reached) for p, it in self.positions.items() if it.is_known)
-        if self.is_closed:
-            return []
         self.reconcile()
         if now >= self.commit_ms and not self.revoking and not self.is_awaiting(OffsetCommitRequest):
             self.commit_ms = now + self.settings.auto_commit_interval_ms

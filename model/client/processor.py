@@ -19,6 +19,7 @@ from logproof.model.client import events
 from logproof.model.client.applications import Applications, Consumer, Membership, Polled
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, ReadRequest, Records
 from logproof.model.client.group_member import MemberObserver
+from logproof.model.client.producer import ProducerObserver
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.events import NEVER, Timer
@@ -118,7 +119,7 @@ class Processor(Consumer):
         super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
         self.transactional_id, self.supervisor = transactional_id, supervisor
         self.transactions = replace(supervisor.settings, version=min(version, supervisor.settings.version))
-        self.producer = TransactionalProducer(transactional_id, self.transactions, self)
+        self.producer = TransactionalProducer(transactional_id, self.transactions, self, ProducerObserver())
         self.attempt: Attempt | None = None
         self.stall_end = -NEVER
         if supervisor.meant.setdefault(transactional_id, number) != number:
@@ -165,8 +166,13 @@ class Processor(Consumer):
             if self.supervisor.meant[self.transactional_id] != self.number:
                 self.vanish(now)
                 return super().work(now)
-            self.producer = TransactionalProducer(self.transactional_id, self.transactions, self)
+            self.replace_producer()
         return min(self.stall_end if now < self.stall_end else self.producer.work(now), super().work(now))
+
+    def replace_producer(self) -> None:
+        """Go on with a producer that has no id yet."""
+        observer = self.producer.records.observer
+        self.producer = TransactionalProducer(self.transactional_id, self.transactions, self, observer)
 
     def end(self, attempt: Attempt, now: int) -> None:
         """Go back to the committed offsets, unless the transaction is known to be committed."""
@@ -207,7 +213,7 @@ class Processor(Consumer):
         """Be a new process."""
         self.leave_attempt(now)
         self.supervisor.tell(now, self.number, why)
-        self.producer = TransactionalProducer(self.transactional_id, self.transactions, self)
+        self.replace_producer()
         self.stall_end = -NEVER
         return super().restart_client(now)
 

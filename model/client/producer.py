@@ -82,10 +82,13 @@ class WaitingRecord(NamedTuple):
 
 
 class ProducerObserver:
-    """Is told what an idempotent producer does with its sequence numbers, right after. This one ignores it."""
+    """Is told what a producer does with its sequence numbers, right after. This one ignores it."""
 
     def reopen(self, producer: Producer) -> None:
         """Another producer has taken the place of the one so far."""
+
+    def take_epoch(self, producer: Producer) -> None:
+        """A transactional producer has heard of its epoch, or is new. It has given up all batches so far."""
 
     def send(self, batch: ProducerBatch) -> None:
         """A batch is sent, for the first time or again."""
@@ -111,7 +114,8 @@ class Producer:
         self.producer_id, self.settings = producer_id, settings
         self.observer = ProducerObserver()
         self.accumulator = RecordAccumulator(settings)
-        self.sequences = defaultdict[int, Sequences](lambda: Sequences(settings.switches))
+        first = settings.first_sequence
+        self.sequences = defaultdict[int, Sequences](lambda: Sequences(settings.switches, 0, first, first - 1))
         self.leaders: dict[PartitionId, Leader] = {}
         self.sticky: dict[PartitionId, StickyBytes] = {}
         """Where records without a key go, by the first partition of their topic."""

@@ -58,6 +58,8 @@ class ProducerSettings:
     is_transactional: bool = False
     """Whether its batches are marked as parts of transactions; see `transactional_producer`."""
     switches: ProducerSwitches = NO_BUGS
+    first_sequence: int = 0
+    """That of the cluster's settings."""
 
     def __post_init__(self) -> None:
         """Refuse what Apache Kafka refuses."""
@@ -65,6 +67,8 @@ class ProducerSettings:
             raise ValueError(f"acks is {self.acks}; an idempotent producer needs {ACKS_ALL}, which means all")
         if self.enable_idempotence and self.max_in_flight_requests > 5:
             raise ValueError(f"max_in_flight_requests is {self.max_in_flight_requests}; at most 5 with idempotence")
+        if not 0 <= self.first_sequence < 1 << 31:
+            raise ValueError(f"first_sequence is {self.first_sequence}; it must be from 0 to 2^31 - 1")
         least = self.linger_ms + self.request_timeout_ms
         if self.delivery_timeout_ms < least:
             raise ValueError(

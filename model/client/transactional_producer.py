@@ -19,7 +19,7 @@ from typing import Final
 
 from logproof.model.client.group_member import OTHER_COORDINATOR
 from logproof.model.client.network_client import Exchange, NetworkClient
-from logproof.model.client.producer import OUTDATED_METADATA, Producer
+from logproof.model.client.producer import OUTDATED_METADATA, Producer, ProducerObserver
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.events import NEVER
@@ -89,11 +89,13 @@ class Transaction:
 class TransactionalProducer:
     """One producer. It sends through the client of its process, which calls `work` after every event."""
 
-    def __init__(self, transactional_id: str, settings: TransactionSettings, client: NetworkClient) -> None:
+    def __init__(
+        self, transactional_id: str, settings: TransactionSettings, client: NetworkClient, observer: ProducerObserver
+    ) -> None:
         """It has no producer id yet. Its requests have the version of the settings."""
         self.transactional_id, self.settings, self.client = transactional_id, settings, client
         self.phase, self.producer = Phase.STARTING, (NO_PRODUCER_ID, NO_EPOCH)
-        self.records = self.new_records()
+        self.records = self.new_records(observer)
         self.transaction = Transaction((), outcome=Outcome.FAILED)
         """The last one."""
         self.additions: list[Request] = []
@@ -105,7 +107,7 @@ class TransactionalProducer:
         self.awaited: int | None = None
         self.retry_ms = -NEVER
 
-    def new_records(self) -> Producer:
+    def new_records(self, observer: ProducerObserver) -> Producer:
         """The sender of the records of one epoch."""
         timeouts = self.settings.request_timeout_ms, self.settings.retry_backoff_ms
         settings = ProducerSettings(
@@ -118,7 +120,8 @@ class TransactionalProducer:
             is_transactional=True,
         )
         records = Producer(self.producer[0], settings)
-        records.epoch = self.producer[1]
+        records.epoch, records.observer = self.producer[1], observer
+        observer.take_epoch(records)
         return records
 
     # -- the application
@@ -271,5 +274,5 @@ class TransactionalProducer:
             self.transaction.outcome = Outcome.ACKNOWLEDGED if self.transaction.commits else Outcome.FAILED
         if self.phase is Phase.STARTING or self.settings.version == 2:
             self.producer, self.needs_epoch = (response.producer_id, response.producer_epoch), False
-            self.records = self.new_records()
+            self.records = self.new_records(self.records.observer)
         self.enter(Phase.STARTING if self.needs_epoch else Phase.READY)

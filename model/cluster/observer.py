@@ -12,6 +12,7 @@ from logproof.model.cluster.partition import LogObserver, Partition
 from logproof.model.group.coordinator.coordinator import GroupCoordinatorObserver
 from logproof.model.protocol import Request, RequestId, Response
 from logproof.model.quorum.observer import Observer as QuorumObserver
+from logproof.model.share.share_partition import ShareObserver
 from logproof.model.transactions.observer import TransactionCoordinatorObserver
 
 
@@ -38,6 +39,11 @@ class Observer(LogObserver):
     def observe_transactions(self) -> TransactionObserver:
         """The observer of all transaction coordinators, and of the applications that use them."""
         return TransactionObserver()
+
+    def observe_share(self, group_id: str, partition: int) -> ShareObserver:
+        """The observer of a share group in a partition. All its leaders ask for it."""
+        del group_id, partition
+        return ShareObserver()
 
     def create_partition(self, partition: Partition) -> None:
         """A partition exists, and has no leader yet. Whoever wants to know its steps sets `partition.observer`."""

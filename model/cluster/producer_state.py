@@ -89,11 +89,12 @@ class ProducerStateManager(ABC):
             return found if found is self.states.entries[header.producer_id].batches[-1] else None
         return found
 
-    def check(self, header: BatchHeader) -> Error:
+    def check(self, header: BatchHeader, first_sequence: int = 0) -> Error:
         """Whether a leader may append a batch that is no duplicate of a remembered one."""
         entry = self.states.entries.get(header.producer_id)
         if entry is None:
-            is_first = header.base_sequence <= 0 or self.switches.any_first_sequence
+            first = 0 if header.producer_epoch or header.is_transactional else first_sequence
+            is_first = header.base_sequence < 0 or header.base_sequence == first or self.switches.any_first_sequence
             return Error.NONE if is_first else Error.OUT_OF_ORDER_SEQUENCE_NUMBER
         try:
             self.states.validate(header, None)

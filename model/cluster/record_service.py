@@ -171,7 +171,7 @@ class RecordService:
         if batch.header.producer_id >= 0:
             if (duplicate := replica.producers.find_duplicate(batch.header)) is not None:
                 return Produced(Error.NONE, duplicate.first_offset)
-            if error := replica.producers.check(batch.header):
+            if error := replica.producers.check(batch.header, self.broker.settings.first_sequence):
                 return Produced(error)
         base_offset = replica.log.end_offset
         self.broker.context.partitions[partition].append(replica, batch, acks)

@@ -69,6 +69,8 @@ class Settings:
     producer_switches: ProducerStateSwitches = ProducerStateSwitches()  # noqa: RUF009 - it is frozen
     writes_no_ops_when_idle: bool = True
     """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
+    first_sequence: int = 0
+    """Where idempotent producers begin in their first epoch, as if they had sent so many records. In Kafka, 0."""
 
     @property
     def first_topics(self) -> tuple[Topic, ...]:

@@ -58,6 +58,7 @@ class ShareService:
 
     def __init__(self, broker: ShareHost, client: BrokerClient, settings: ShareSettings) -> None:
         self.broker, self.client, self.settings = broker, client, settings
+        self.observe = broker.observer.observe_share
         self.shares: dict[tuple[str, PartitionId], SharePartition] = {}
         self.coordinators: dict[int, ShareCoordinator] = {}
         """By the indexes of their partitions."""
@@ -117,12 +118,15 @@ class ShareService:
         share = self.shares.get(key)
         if share is None or now - share.used_ms > self.settings.session_timeout_ms:
             self.shares[key] = share = SharePartition(replica.state.leader_epoch, now)
+            self.observe(*key).begin(self.broker.number, share)
             self.load(request, replica, now)
         share.used_ms = now
         if share.start_offset == NO_OFFSET:
             return self.answer(request_id, request, Error.COORDINATOR_LOAD_IN_PROGRESS)
         lock = Lock(request.member_id, now + self.settings.record_lock_duration_ms)
-        return self.broker.answer(request_id, self.acquire(share, replica, lock, request.max_records, now))
+        response = self.acquire(share, replica, lock, request.max_records, now)
+        self.observe(*key).acquire(self.broker.number, share, request, response.acquired, now)
+        return self.broker.answer(request_id, response)
 
     def end_offset(self, leader: Replica) -> int:
         """Up to where members may read."""
@@ -156,18 +160,23 @@ class ShareService:
     def acknowledge(self, request_id: RequestId, request: ShareAcknowledgeRequest, now: int) -> None:
         """Release some records of a member, and confirm the others once the group's state has them."""
         key, accepted = (request.group_id, request.partition), (*request.accepted, *request.gaps)
-        share = self.shares.get(key)
+        share, observer = self.shares.get(key), self.observe(*key)
         if error := self.broker.records.check(request.partition, NO_EPOCH):
             return self.answer(request_id, request, error)
-        if share is None or not share.is_held_by(request.member_id, (*accepted, *request.released)):
+        if share is None:
+            return self.answer(request_id, request, Error.INVALID_RECORD_STATE)
+        if not share.is_held_by(request.member_id, (*accepted, *request.released)):
+            observer.hold(self.broker.number, share, request, Error.INVALID_RECORD_STATE)
             return self.answer(request_id, request, Error.INVALID_RECORD_STATE)
 
         def proceed(error: Error, _now: int) -> None:
             share.release(accepted)
+            observer.confirm(self.broker.number, share, request, error)
             self.answer(request_id, request, error)
 
         share.release(request.released)
         share.hold(accepted)
+        observer.hold(self.broker.number, share, request, Error.NONE)
         if not accepted:
             return proceed(Error.NONE, now)
         log_start_offset = self.broker.replicas[request.partition].log.start_offset
@@ -187,6 +196,7 @@ class ShareService:
             if response.error is Error.FENCED_LEADER_EPOCH:
                 del self.shares[key]
             share.learn(response.start_offset, response.acknowledged)
+            self.observe(*key).learn(self.broker.number, share, response)
             return proceed(response.error, later)
 
         if coordinator is None:

@@ -28,7 +28,7 @@ class Settings:
     assignor: str = "range"
     group_id: str = "g"
     topics: tuple[str, ...] = ("t",)
-    """What all members subscribe to."""
+    """What its members subscribe to, unless they read only some of these."""
     group_max_size: int = 2**31 - 1
     """How many members the group may have. Kafka has a setting for each protocol."""
     session_timeout_ms: int = 45_000

@@ -6,13 +6,40 @@ Left out: the limits of deliveries and of locks; rejected records.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import NamedTuple
 
 from logproof.model.events import NEVER
-from logproof.model.protocol import NO_OFFSET
+from logproof.model.protocol import (
+    NO_OFFSET,
+    Error,
+    ShareAcknowledgeRequest,
+    ShareFetchRequest,
+    ShareGroupStateResponse,
+)
+
+
+class ShareObserver:
+    """Is told what the leader of a partition does for a share group, right after. This one ignores it."""
+
+    def begin(self, broker: int, share: SharePartition) -> None:
+        """A leader knows nothing of the group, and asks for its state."""
+
+    def learn(self, broker: int, share: SharePartition, response: ShareGroupStateResponse) -> None:
+        """A coordinator has told the state."""
+
+    def acquire(
+        self, broker: int, share: SharePartition, request: ShareFetchRequest, offsets: Sequence[int], now: int
+    ) -> None:
+        """A member has got records."""
+
+    def hold(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
+        """A member's acknowledgement is about to be written, or is refused."""
+
+    def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
+        """The member is told what has become of that. The leader may have forgotten the group by now."""
 
 
 class Lock(NamedTuple):

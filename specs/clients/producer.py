@@ -1,4 +1,4 @@
-"""The sequence numbers of an idempotent producer, with every step that the reference producer takes.
+"""The sequence numbers of an idempotent or transactional producer, with every step that the reference producer takes.
 
 This is the producer of `specs.sequence_numbers` and `specs.in_flight_batches`, where its rules are explored. It also
 has what those leave out: batches of several records, responses in any order, and batches that end without a clear
@@ -19,6 +19,7 @@ IN_FLIGHT: Final = 5
 SEQUENCES: Final = 1 << 31
 PARTITION, INDEX = Int(0, PARTITIONS - 1), Int(0, IN_FLIGHT - 1)
 SEQUENCE, EPOCH = Int(0, SEQUENCES - 1), Int(0, 32_767)
+PRODUCER_ID = Int(0, SEQUENCES - 1)
 
 NOT_WRITTEN: Final = 0
 OUT_OF_ORDER: Final = 1
@@ -56,6 +57,9 @@ class State(Record):
 
     epoch = EPOCH
     partitions = Array(Partition, PARTITIONS)
+    given_id = Maybe(PRODUCER_ID)
+    given_epoch = Maybe(EPOCH)
+    """What the coordinator of a transactional producer has told it last."""
 
 
 def initial(s: State) -> None:
@@ -101,6 +105,32 @@ def reopen(s: State) -> bool:
     s.epoch = 0
     for p in range(PARTITIONS):
         start_again(s.partitions[p], 0)
+    return True
+
+
+@action(producer_id=Maybe(PRODUCER_ID), epoch=Maybe(EPOCH))
+def take_epoch(s: State, producer_id: int, epoch: int) -> bool:
+    """A transactional producer gives up its batches, and begins at 0 with a later epoch or another id, or with none."""
+    if producer_id != NONE and producer_id == s.given_id and epoch <= s.given_epoch:
+        return False
+    s.given_id = producer_id
+    s.given_epoch = epoch
+    s.epoch = max(epoch, 0)
+    for p in range(PARTITIONS):
+        for _ in range(s.partitions[p].count):
+            finish(s.partitions[p], 0)
+        start_again(s.partitions[p], 0)
+    return True
+
+
+@action(partition=PARTITION, sequence=SEQUENCE)
+def skip_to(s: State, partition: int, sequence: int) -> bool:
+    """In its first epoch, a producer may begin as if it had sent so many records to a partition."""
+    p = s.partitions[partition]
+    if s.epoch != 0 or p.next_sequence != 0 or p.last_acknowledged != NONE or p.count > 0:
+        return False
+    p.next_sequence = sequence
+    p.last_acknowledged = sequence - 1
     return True
 
 
@@ -211,6 +241,6 @@ SPEC = Spec(
     doc="The sequence numbers of the reference producer, for judging it.",
     state=State,
     initial=initial,
-    actions=(reopen, send, send_again, acknowledge, retry, give_up, resolve),
+    actions=(reopen, take_epoch, skip_to, send, send_again, acknowledge, retry, give_up, resolve),
     columns="partitions",
 )

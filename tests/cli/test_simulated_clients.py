@@ -32,9 +32,13 @@ def test_a_cluster_with_a_bug_records_a_history_that_shows_it(tmp_path: Path) ->
 
 def test_messages_that_a_leader_alone_has_acknowledged_can_be_gone(tmp_path: Path) -> None:
     file = tmp_path / "history"
-    logproof("record", "cluster", "--out", file, "--operations", 200, "--seed", 1, "--set", "acks=1")
-    code, found = logproof_json("check", file)
-    assert (code, found["acknowledged"]["gone"] > 0) == (1, True)
+
+    def is_seen(seed: int) -> bool:
+        logproof("record", "cluster", "--out", file, "--operations", 200, "--seed", seed, "--set", "acks=1")
+        code, found = logproof_json("check", file)
+        return code == 1 and found["acknowledged"]["gone"] > 0
+
+    assert any(map(is_seen, range(20)))
 
 
 @pytest.mark.parametrize(

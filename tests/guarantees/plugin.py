@@ -14,6 +14,8 @@ SUPPORTS = "supports its guarantees"
 """The property of a test that has shown something to hold, and not only caught a planted bug."""
 BROKEN = "breaks this guarantee"
 """The property of a failed test that refutes only this guarantee, or none. The others in its id are unknown then."""
+MISSED = "has not reached these"
+"""The property of a test that shares some goals with others: how many such tests there are, and what it has missed."""
 
 settings.register_profile("long", max_examples=200, stateful_step_count=80, derandomize=False)
 
@@ -77,9 +79,25 @@ def summary_lines(reports):
         yield line
 
 
+def never_reached(reports):
+    """The goals that all tests have missed. Nothing is known of them unless all these tests have passed."""
+    told = [value for report in reports for name, value in report.user_properties if name == MISSED]
+    return sorted(set.intersection(*(set(missed) for _, missed in told))) if told and len(told) == told[0][0] else []
+
+
+def pytest_sessionfinish(session):
+    """The gate fails if its runs never reach a rare state or a form of request."""
+    reporter = session.config.pluginmanager.get_plugin("terminalreporter")
+    if reporter is not None and never_reached(reporter.stats.get("passed", ())):
+        session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
+
+
 def pytest_terminal_summary(terminalreporter, config):
     reports = [report for kind in ("passed", "failed", "error") for report in terminalreporter.stats.get(kind, ())]
     lines = list(summary_lines(reports))
+    lines += (
+        f"FAILED: no run has reached this: {it}" for it in never_reached(terminalreporter.stats.get("passed", ()))
+    )
     if lines:
         terminalreporter.section("guarantees")
         for line in lines:

@@ -5,45 +5,77 @@ rules of the services. Each of its requests must get exactly one response.
 """
 
 from collections import Counter, defaultdict
+from dataclasses import replace
+from functools import cache
 
 from msgspec import structs
 
+from logproof.checkers.refinement.groups.follower import GroupFollower
 from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.services import Services
-from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs
+from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs, ShareSpecs
 from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED, Transactions
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.requests import NAMES
 from logproof.checkers.simulator.scheduler import PROMPT
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.violation import Property
 from logproof.model import protocol
 from logproof.model.deployment import OUTSIDE
-from logproof.model.protocol import EARLIEST, LATEST, NO_EPOCH, RequestId, Topic
+from logproof.model.log.records import batch
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import ACKS_ALL, EARLIEST, LATEST, NO_EPOCH, Error, RequestId, Topic
 
 ANSWERED = Property("REP-8", "requests_are_answered", "a broker that keeps running answers each request once")
+REFUSED = Property("LOG-1", "wrong_batches_are_refused", "a leader refuses what no producer may send, and says why")
 ROUNDS, EVENTS_BETWEEN = 80, 25
 TWISTED = protocol.GroupRequest, protocol.TransactionRequest, protocol.ShareRequest, protocol.ProduceRequest
 MAY_WAIT = protocol.JoinGroupRequest, protocol.SyncGroupRequest
 """These wait for other members, and a later request of the same member takes their place."""
 NUMBERS = "generation", "member_epoch", "member_id", "max_records"
 FLAGS = "committed", "require_stable", "verify_only"
-OTHER_VALUES = {"topics": ("t", "x"), "rebalance_timeout_ms": 300, "transaction_timeout_ms": 300}
+OTHER_VALUES = {
+    "topics": ("t", "x"), "rebalance_timeout_ms": 300, "transaction_timeout_ms": 300, "timeouts_ms": (100, 300),
+}  # fmt: skip
 BOTH = False, True
+GROUP = "z"
+"""The stranger's own, which is not configured, and has either protocol."""
+NOT_NOW = Error.NOT_LEADER_OR_FOLLOWER, Error.UNKNOWN_TOPIC_ID, Error.NOT_ENOUGH_REPLICAS
+
+
+@cache
+def defaults_of(kind):
+    """The fields that a type of request may leave out, with their defaults."""
+    return [(it.name, it.default) for it in structs.fields(kind) if not it.required]
+
+
+FORMS = {
+    f"{kind.__name__}{f' with {name}' * bool(name)}"
+    for kind in NAMES
+    if kind not in (protocol.AnnotatedRequest, protocol.VersionedRequest)
+    for name, _ in (("", None), *defaults_of(kind))
+}
+"""Each type of request, and each field of it with another value than its default."""
 
 
 class Eavesdropper(Check):
-    """Keeps the last requests of each type, with their brokers."""
+    """Keeps the last requests of each type, with their brokers, and the forms of all."""
 
     def __init__(self, run):
         super().__init__(run)
         self.heard = defaultdict(list)
+        self.forms = set()
 
     def receive_request(self, broker, request_id, request, _now):
-        """A first JoinGroup brings the new member id that a coordinator would draw, so it can't be repeated."""
-        is_first = isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER
-        if request_id.client != OUTSIDE and isinstance(request, TWISTED) and not is_first:
+        kind = type(request).__name__
+        self.forms.add(kind)
+        self.forms.update(
+            f"{kind} with {name}" for name, usual in defaults_of(type(request)) if getattr(request, name) != usual
+        )
+        if request_id.client != OUTSIDE and isinstance(request, TWISTED):
             self.heard[type(request)][:-3] = []
             self.heard[type(request)].append((broker, request))
 
@@ -52,19 +84,23 @@ class Stranger:
     """Takes part in the run of a seed."""
 
     def __init__(self, seed, profile):
-        checks = PartitionSpecs, GroupSpecs, Transactions, Services, Eavesdropper
+        checks = PartitionSpecs, GroupSpecs, ShareSpecs, Transactions, Services, Eavesdropper
         self.run = Simulation(draw_scenario(seed, RunOptions(profile), checks), seed)
         self.choices, self.sent = choices_from_seed(seed), []
+        self.errors = {}
+        """Those that a leader must give to some requests, by their numbers."""
         for check in (it for it in self.run.checks if isinstance(it, GroupSpecs)):
+            check.groups[GROUP] = GroupFollower(replace(self.run.cluster.settings.group_defaults, group_id=GROUP), ())
             for group in check.groups.values():
                 group.end_journal("a stranger speaks for its members")
 
     def pick(self, *things):
         return self.choices.pick(things, "what a stranger sends")
 
-    def send(self, number, request):
+    def send(self, number, request, error=None):
         broker = self.run.cluster.brokers[number]
         if self.run.scheduler.is_running(number) and not broker.has_stopped:
+            self.errors[len(self.sent)] = error
             self.sent.append((broker, broker.records, request))
             now = self.run.now + self.run.scheduler.clocks.get(number, 0)
             broker.handle(RequestId(OUTSIDE, len(self.sent) - 1), request, now)
@@ -85,23 +121,58 @@ class Stranger:
         yield protocol.ListOffsetsRequest((protocol.OffsetQuery(partition, timestamp, epoch),))
         yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(partition, pick(*range(known + 2)), epoch),))
 
+    def write(self, partition):
+        """A Produce request that is wrong, and its error."""
+        record, producer = Record(0, 0, b"k", b"0"), batch.Producer(1 << 20, 0, 0)
+        data = batch.encode(batch.Batch(0, [record]))
+        transactional = batch.encode(batch.Batch(0, [record], producer=producer, is_transactional=True))
+        end = Record(0, 0, *encode_control(EndTransaction(ControlType.ABORT, 0)))
+        marker = batch.encode(batch.Batch(0, [end], producer=producer, is_transactional=True, is_control=True))
+        acks, wrong, error = self.pick(
+            (2, data, Error.INVALID_REQUIRED_ACKS),
+            (1, data[:-1] + b"?", Error.CORRUPT_MESSAGE),
+            (ACKS_ALL, data + bytes(1 << 21), Error.MESSAGE_TOO_LARGE),
+            (ACKS_ALL, transactional, Error.INVALID_TXN_STATE),
+            (1, marker, Error.INVALID_RECORD),
+        )
+        return protocol.ProduceRequest(acks, 50, ((partition, wrong),) * self.pick(1, 2)), error
+
     def administer(self):
-        """Topics of its own come and go, and the offsets of groups."""
-        pick, name = self.pick, self.pick("x", "x", "y")
-        topic = Topic(name, pick(0, 1, 1, 2), pick(1, 1, 1, 9), 1, configs=pick((), (("max.message.bytes", "900"),)))
-        requests = [
+        """Topics of its own come and go."""
+        pick, name = self.pick, self.pick("x", "x", "x", "y", "y", "no name")
+        configs, replicas = pick((), (("max.message.bytes", "900"),)), pick((), (), (0,), (0, 0), (9,))
+        topic = Topic(name, pick(0, 1, 1, 2), len(replicas) or pick(1, 1, 1, 9), 1, replicas=replicas, configs=configs)
+        return pick(
             protocol.CreateTopicsRequest((topic,)),
             protocol.CreatePartitionsRequest(((name, pick(1, 2, 3)),)),
             protocol.DeleteTopicsRequest(pick((name,), ("x", "y"))),
             protocol.AlterConfigsRequest(((name, (("max.message.bytes", pick(None, "800")),)),)),
+        )
+
+    def visit(self, group_id):
+        """Look at the offsets of a group, or change them. In its own group, the stranger is a member, too."""
+        pick, offsets = self.pick, (protocol.PartitionOffset(self.pick(0, 1), self.pick(0, 1)),)
+        requests = [
+            *[protocol.OffsetFetchRequest(-1, -1, pick(1, 3, 15), pick(*BOTH))] * 6,
+            protocol.OffsetCommitRequest(-1, None, -1, offsets, metadata=pick((), ("a text",))),
+            protocol.OffsetDeleteRequest(pick(1, 2, 3)),
+            protocol.DeleteGroupRequest(),
         ]
-        for group in self.run.cluster.settings.all_groups:
-            requests += (
-                protocol.OffsetFetchRequest(-1, -1, pick(1, 3, 15), pick(*BOTH), group_id=group.group_id),
-                protocol.OffsetDeleteRequest(pick(1, 2, 3), group_id=group.group_id),
-                protocol.DeleteGroupRequest(group_id=group.group_id),
+        if group_id == GROUP:
+            requests[:5] = (
+                protocol.JoinGroupRequest(pick(-1, 0), 0, None, -1, 0),
+                protocol.JoinGroupRequest(-1, pick(1, 2), 0, -1, 0),
+                protocol.LeaveGroupRequest(pick(0, 1, 2)),
+                protocol.ConsumerGroupHeartbeatRequest(3, None, pick(protocol.JOINS, protocol.LEAVES), 0, ("t",)),
             )
-        return pick(*requests)
+        return structs.replace(pick(*requests), group_id=group_id)
+
+    def pester(self, heard):
+        """Ask for the offsets that the last transaction has staged, or end it the other way."""
+        for broker, request in heard.get(protocol.TxnOffsetCommitRequest, ())[-1:]:
+            self.send(broker, protocol.OffsetFetchRequest(-1, -1, 15, group_id=request.group_id))
+        for broker, request in heard.get(protocol.EndTxnRequest, ())[-1:] * self.pick(0, 0, 1):
+            self.send(broker, structs.replace(request, committed=not request.committed))
 
     def twist(self, request):
         """A request as it was, or with one field that is a little different."""
@@ -113,15 +184,20 @@ class Stranger:
                 changes.append({name: max(value + pick(-1, 1), int(name == "generation"))})  # there is no generation 0
             elif name in FLAGS:
                 changes.append({name: not value})
+            elif name == "metadata":
+                changes.append({name: ("a text",) * len(request.offsets)})
             elif name in OTHER_VALUES:
                 changes.append({name: OTHER_VALUES[name]})
             elif name == "producer" and value[1] >= 0:
                 changes.append({name: (value[0], max(value[1] + pick(-1, 1), 0))})
-        return structs.replace(request, **pick(*changes))
+        forms, kind = self.run.check(Eavesdropper).forms, type(request).__name__
+        unheard = [it for it in changes if any(f"{kind} with {name}" in FORMS - forms for name in it)]
+        return structs.replace(request, **pick(*changes, *unheard * len(changes)))
 
     def take_part(self):
         """Returns what is wrong."""
         run, heard = self.run, self.run.check(Eavesdropper).heard
+        groups = [it.group_id for it in run.cluster.settings.all_groups]
         for _ in range(ROUNDS):
             run.run_events(EVENTS_BETWEEN)
             broker = self.pick(*run.cluster.brokers)
@@ -129,13 +205,27 @@ class Stranger:
                 self.send(broker.number, request)
             if self.choices.happens("a stranger administers", once_in=3):
                 self.send(broker.number, self.administer())
+            if broker.replicas and self.choices.happens("a stranger writes", once_in=4):
+                self.send(broker.number, *self.write(self.pick(*broker.replicas)))
+            for name in (self.pick(*groups), GROUP) if groups else ():
+                if (log := run.cluster.offsets_partition(name)) and log.state.leader is not None:
+                    self.send(log.state.leader, self.visit(name))
+            self.pester(heard)
             if heard:
                 number, request = self.pick(*self.pick(*heard.values()))
                 self.send(number, self.twist(request))
         about_brokers = DECIDED.name, LOADED.name
         unanswered = self.wait_for_responses()
         found = [it for it in run.violations if it.check != "rule" or it.property in about_brokers]
-        return [*map(run.explain, found), *unanswered]
+        return [*map(run.explain, found), *unanswered, *self.find_accepted()]
+
+    def find_accepted(self):
+        """A topic's own limit may make any batch too large."""
+        for answer in self.run.deployment.answers:
+            right = self.errors[answer.request_id.correlation_id]
+            for result in answer.response.partitions if right else ():
+                if result.error not in (right, Error.MESSAGE_TOO_LARGE, *NOT_NOW):
+                    yield REFUSED.violated(f"a batch has got {result.error.name} in place of {right.name}")
 
     def wait_for_responses(self):
         run = self.run

@@ -8,7 +8,7 @@ from logproof.specs.guarantees import GUARANTEES
 from tests.command_line import logproof
 from tests.guarantees.cases import BY_DEFAULT, CHECKS, checks_of, guarantees_of, is_default
 from tests.guarantees.mutants import find_mutant
-from tests.guarantees.plugin import BROKEN, SUPPORTS, summary_lines
+from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, never_reached, summary_lines
 
 
 @pytest.mark.parametrize("check", checks_of(None))
@@ -57,6 +57,13 @@ def test_the_summary_blames_only_the_guarantee_that_a_violation_names():
     failed.user_properties.append((BROKEN, "CLI-3"))
     (line,) = summary_lines([failed, report("CLI-1 b", "passed")])
     assert line.endswith("0 of  3 hold,   2 tests; FAILED: CLI-3; unknown: CLI-1 CLI-2")
+
+
+def test_a_goal_is_missed_only_if_all_tests_have_run_and_missed_it():
+    reports = [report("a", "passed"), report("b", "passed")]
+    reports[0].user_properties.append((MISSED, (2, ["x", "y"])))
+    reports[1].user_properties.append((MISSED, (2, ["y", "z"])))
+    assert (never_reached(reports), never_reached(reports[:1])) == (["y"], [])
 
 
 def test_an_unknown_mutant_is_refused_with_near_names():

@@ -4,12 +4,18 @@ pytest tests/guarantees/test_runs.py
 pytest tests/guarantees/test_runs.py --hypothesis-profile long    # twenty times as many, from fresh seeds
 """
 
+from collections import defaultdict
+from dataclasses import fields, is_dataclass
+
 import pytest
 
 from logproof.checkers.simulator.options import RunOptions
-from logproof.checkers.simulator.profiles import simulate
-from tests.guarantees.plugin import BROKEN, SUPPORTS, is_long
-from tests.guarantees.stranger import Stranger
+from logproof.checkers.simulator.profiles import draw_scenario, simulate
+from logproof.checkers.simulator.rare_states import RareState
+from logproof.checkers.simulator.result import Result
+from logproof.model.group.assignors.catalogue import CATALOGUE
+from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, is_long
+from tests.guarantees.stranger import FORMS, Eavesdropper, Stranger
 
 OF_BROKERS = "REP-1 REP-2 REP-3 REP-4 REP-5 REP-6 REP-7 REP-8"
 PROFILES = {
@@ -29,6 +35,17 @@ WITH_A_STRANGER = {
 }
 RUNS_OF_A_TEST, LONGER = 2, 20
 FOLLOWED_SHARE_MIN = 0.95
+TESTS = sum(runs for runs, _ in (*PROFILES.values(), *WITH_A_STRANGER.values())) // RUNS_OF_A_TEST
+GOALS = sorted({state.value for state in RareState} | FORMS)
+"""What these tests must reach between them."""
+FIXED = {
+    "cluster.Settings.fetch_size": "each value takes a spec that must be compiled",
+    "quorum.Settings.entries_max": "the same",
+    "cluster.Settings.one_step_per_event": "it is for the schedules that follow a spec",
+    "client.ProducerSettings.is_transactional": "processors set it for their own producers",
+    "transactions.TransactionSettings.checks_id_mapping": "it is for the runs that an earlier release has saved",
+}
+"""The settings that are not drawn, and why."""
 
 
 def cases_of(profiles):
@@ -47,23 +64,51 @@ def seeds_of(config, first):
     return range(first, first + LONGER * RUNS_OF_A_TEST)
 
 
+def note_success(request, states, forms=()):
+    """Tell the plugin what a test has not reached."""
+    missed = set(GOALS) - {state.value for state in states} - set(forms)
+    request.node.user_properties += (SUPPORTS, True), (MISSED, (TESTS, sorted(missed)))
+
+
 @pytest.mark.parametrize(("profile", "first"), cases_of(PROFILES))
 def test_seeded_runs(profile, first, request, fail_with_run):
-    followed = watched = 0
+    total = Result()
     for seed in seeds_of(request.config, first):
         print(f"to repeat, in Python: simulate({seed}, RunOptions({profile!r}))")
         result = simulate(seed, RunOptions(profile)).result
         if result.violation is not None:
             fail_with_run(result)
-        followed, watched = followed + result.followed, watched + result.watched
-    assert followed >= FOLLOWED_SHARE_MIN * watched
-    request.node.user_properties.append((SUPPORTS, True))
+        total += result
+    assert total.followed_share >= FOLLOWED_SHARE_MIN
+    note_success(request, total.coverage.states)
 
 
 @pytest.mark.parametrize(("profile", "first"), cases_of(WITH_A_STRANGER))
 def test_brokers_serve_a_stranger(profile, first, request):
+    states, forms = set(), set()
     for seed in seeds_of(request.config, first):
-        if violations := Stranger(seed, profile).take_part():
+        stranger = Stranger(seed, profile)
+        if violations := stranger.take_part():
             request.node.user_properties.append((BROKEN, violations[0].guarantee))
             pytest.fail(f"{violations[0]}\nto repeat: Stranger({seed}, {profile!r}).take_part()", pytrace=False)
-    request.node.user_properties.append((SUPPORTS, True))
+        states.update(stranger.run.state.rare_states.counts)
+        forms |= stranger.run.check(Eavesdropper).forms
+    note_success(request, states, forms)
+
+
+def collect_settings(value, found):
+    """Add the values in some settings to those of each field."""
+    for item in value if isinstance(value, tuple) else ():
+        collect_settings(item, found)
+    for name in (it.name for it in fields(value) if "switches" not in it.name) if is_dataclass(value) else ():
+        found[f"{type(value).__module__.split('.')[2]}.{type(value).__name__}.{name}"].add(getattr(value, name))
+        collect_settings(getattr(value, name), found)
+
+
+def test_the_seeded_runs_draw_every_setting():
+    found = defaultdict(set)
+    for profile, (runs, _) in PROFILES.items():
+        for seed in range(runs):
+            collect_settings(draw_scenario(seed, RunOptions(profile)).system, found)
+    assert {name for name, values in found.items() if len(values) == 1} == set(FIXED)
+    assert found["group.Settings.assignor"] == set(CATALOGUE)

@@ -15,6 +15,8 @@ from tests.mutation.runner import CAUGHT, CRASH, NOT_REACHED, SURVIVES, TIME_OUT
 
 GATE = Path(__file__).parents[1] / "guarantees"
 VERDICTS = CAUGHT, CRASH, TIME_OUT, SURVIVES, NOT_REACHED
+REACHED_SHARE_MIN = 0.95
+"""The tests must run this share of the model's statements."""
 
 
 def harmless_mutants():
@@ -59,11 +61,12 @@ def print_summary(runner, harmless):
     for area, *cells in head, *score_rows(runner.results, harmless):
         print(f"{area:<13}", *(f"{cell:>{len(title)}}" for cell, title in zip(cells, head[1:], strict=True)), sep="  ")
     reached, seconds = len(runner.tests_at), sum(runner.seconds.values())
-    print(f"\nThe tests run {reached:,} of {len(runner.statements):,} statements, in {seconds:.0f} s of CPU time.")
+    statements = f"{reached:,} of {len(runner.statements):,} statements ({reached / len(runner.statements):.1%})"
+    print(f"\nThe tests run {statements}, in {seconds:.0f} s of CPU time.")
 
 
 def main(arguments):
-    """Returns 1 if a mutant survives that is not known to be harmless, and 2 if there is no score."""
+    """Returns 1 if a mutant survives that is not known to be harmless or too few statements run, and 2 for no score."""
     parser = argparse.ArgumentParser(prog="python -m tests.mutation", description=__doc__.partition(":")[0])
     parser.add_argument("words", nargs="*", metavar="WORD", help="only mutants with one of these in their names")
     parser.add_argument("--sample", type=int, default=40, metavar="N", help="how many mutants (default: 40)")
@@ -86,7 +89,8 @@ def main(arguments):
             print(f"model/{file}:{line}: not reached")
     print_summary(runner, harmless)
     survivors = (mutant for mutant, result in runner.results.items() if result.verdict in (SURVIVES, NOT_REACHED))
-    return int(any(mutant.name not in harmless for mutant in survivors))
+    is_thin = len(runner.tests_at) < REACHED_SHARE_MIN * len(runner.statements)
+    return int(is_thin or any(mutant.name not in harmless for mutant in survivors))
 
 
 if __name__ == "__main__":

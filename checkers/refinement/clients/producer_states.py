@@ -1,4 +1,4 @@
-"""What an idempotent producer does, as a journal of steps and writes in the state of `specs.clients.producer`."""
+"""What a producer does, as a journal of steps and writes in the state of `specs.clients.producer`."""
 
 from __future__ import annotations
 
@@ -25,6 +25,8 @@ ERRORS: Final = {
 }
 """After all other errors, a batch may be in the log."""
 BATCH_FIELDS: Final = 5
+UNUSED: Final = 0, 0, NONE, NONE, 0, 0, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT)
+"""A partition to which nothing was sent."""
 
 
 @cache
@@ -61,10 +63,10 @@ class ProducerStates(ProducerObserver, Journal):
             len(sequences.unfinished), *batches, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT - len(batches)),
         ]  # fmt: skip
 
-    def write(self, action: str, arguments: tuple[int, ...], partitions: Iterable[int]) -> None:
-        """Append a step that changes some partitions, and maybe the epoch."""
-        parts = [self.part(partition) for partition in partitions]
-        step = [self.oracle.numbers[action], *arguments, 1 + len(parts), 0, 1, self.producer.epoch]
+    def write(self, action: str, arguments: tuple[int, ...], partitions: Iterable[int], *others: list[int]) -> None:
+        """Append a step that changes some partitions and other parts, and maybe the epoch."""
+        parts = [*map(self.part, partitions), *others]
+        step = [self.oracle.numbers[action], *arguments, 1 + len(parts), 0, 1, max(self.producer.epoch, 0)]
         for part in parts:
             step += part
         self.add(step)
@@ -77,16 +79,29 @@ class ProducerStates(ProducerObserver, Journal):
 
     def reopen(self, producer: Producer) -> None:
         """Another producer takes the place."""
-        self.producer = producer
-        self.write("reopen", (), self.numbers)
+        self.write("reopen", (), (), *self.follow(producer))
+
+    def take_epoch(self, producer: Producer) -> None:
+        """A transactional producer has another sender of records."""
+        given = producer.producer_id, producer.epoch
+        self.write("take_epoch", given, (), [self.oracle.places["given_id",], 2, *given], *self.follow(producer))
+
+    def follow(self, producer: Producer) -> list[list[int]]:
+        """Go on with a producer that has sent nothing. Returns the parts that say so."""
+        self.producer, used = producer, self.columns[: len(self.numbers)]
         self.numbers.clear()
+        self.in_flight.clear()
+        return [[column, len(UNUSED), *UNUSED] for column in used]
 
     def send(self, batch: ProducerBatch) -> None:
         """A batch is sent, for the first time or again."""
+        is_first, first = batch.partition not in self.numbers, self.producer.settings.first_sequence
         if batch in self.in_flight[batch.partition]:
             self.write_batch("send_again", batch)
-        elif self.numbers.setdefault(batch.partition, len(self.numbers)) < PARTITIONS:
-            self.write("send", (self.numbers[batch.partition], len(batch.records)), (batch.partition,))
+        elif (number := self.numbers.setdefault(batch.partition, len(self.numbers))) < PARTITIONS:
+            if is_first and first and not self.producer.epoch:
+                self.write("skip_to", (number, first), (), [self.columns[number] + 1, 2, first, first - 1])
+            self.write("send", (number, len(batch.records)), (batch.partition,))
         else:
             self.stopped, self.producer.observer = (
                 "a producer writes to more partitions than its spec",

@@ -1,7 +1,7 @@
 """A producer or a consumer alone, against brokers that answer anything in any order. Its spec judges each step.
 
-Runs of a cluster reach some states of a client only rarely: sequence numbers near their end, a batch that is refused
-just after another one was given up, a response that an election has overtaken. These walks reach them all the time.
+Runs of a cluster reach some states of a client only rarely: a batch that is refused just after another one was given
+up, a response that an election has overtaken. These walks reach them all the time.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class ProducerWalk:
     """The methods without parameters are steps."""
 
     def __init__(self, choices: Choices) -> None:
-        """The producer knows all leaders. It may have sent nearly 2^31 records to the first partition."""
+        """The producer knows all leaders. It may have sent nearly 2^31 records to each partition."""
         settings = ProducerSettings(
             batch_size=choices.pick((1, 130), "batch size"),
             linger_ms=choices.pick((0, 5), "linger in ms"),
@@ -58,14 +58,10 @@ class ProducerWalk:
             retries=choices.pick((2, 1000), "retries"),
             retry_backoff_ms=2,
             retry_backoff_max_ms=10,
+            first_sequence=(SEQUENCES - choices.between(1, 9, "numbers left")) * choices.flag("numbers near their end"),
         )
         self.choices, self.producer, self.now, self.tickets = choices, Producer(0, settings), 0, 0
-        self.journal = journal = ProducerStates(self.producer)
-        if choices.flag("sequence numbers near their end"):
-            sequences, first = self.producer.sequences[0], SEQUENCES - choices.between(1, 9, "numbers left")
-            sequences.next_sequence, sequences.last_acked_sequence, journal.numbers[0] = first, first - 1, 0
-            journal.initial = journal.initial.copy()
-            journal.initial[journal.columns[0] + 1 : journal.columns[0] + 3] = first, first - 1
+        self.journal = ProducerStates(self.producer)
         self.leaders = [Leader(0, -1)] * PARTITIONS
         self.under_way: list[Sending] = []
         self.offsets: dict[int, int] = {}

@@ -125,13 +125,14 @@ class ClassicGroupStates(GroupStates):
         self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *answers)
 
     def assign_partitions(self, group: Generations) -> None:
-        """The leader has assigned the partitions of the topics that it knows, one after the other."""
+        """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
         assigned, leaders = (
             dict.fromkeys(group.members, 0),
             (it for it in self.consumers_now() if id_of(it) == group.leader),
         )
         topics = next((it.assigned[1] for it in leaders if isinstance(it, ClassicMember) and it.assigned), {})
-        known = set_of(partition for partitions in topics.values() for partition in partitions)
+        names = {name for member in group.members.values() for name in member.topics or topics}
+        known = set_of(partition for name in names for partition in topics.get(name, ()))
         if known != self.all:
             self.coordinate("leader_omit", (self.all & ~known,), (self.unassigned, 1, known))
         for partition in partitions_of(known):

@@ -3,8 +3,7 @@
 Each step is judged by itself: the spec takes it from the group as it was before, and must come to the same group and
 the same answers. Whoever carries requests to the coordinator tells the judge of them.
 
-Left out: the first step that a timer causes after another broker has taken over the group; commits in transactions;
-a JoinGroup of a member whose id a late first JoinGroup has handed out again, which Apache Kafka would never do.
+Left out: the first step that a timer causes after another broker has taken over the group; commits in transactions.
 """
 
 # ruff: noqa: ARG002 - the observer is told more than the specs need
@@ -62,15 +61,11 @@ class CoordinatorJudge(GroupObserver):
         self.was_too_large = False
         """Whether steps were not judged, because the group had more members or partitions than the specs."""
         self._request: Request | None = None
-        self._is_left_out = False
         self._last: tuple[Group, Snapshot] | None = None
 
     def see(self, group: Group | None, request: Request | None) -> None:
         """A request is about to reach a coordinator, or (None) has done so. It has this group, or none yet."""
-        self._is_left_out = False
         self._request, self._last = request, None if group is None else (group, snapshot_of(group))
-        if isinstance(group, Generations) and isinstance(request, JoinGroupRequest):
-            self._is_left_out = request.member_id in group.members and request.member_id in group.expected
 
     def undo(self) -> None:
         """The group is what it was at some time before."""
@@ -88,9 +83,7 @@ class CoordinatorJudge(GroupObserver):
     def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
         last, self._last = self._last, (group, after := snapshot_of(group))
         is_known = last is not None and last[0] is group
-        if self._is_left_out:
-            self._is_left_out = False
-        elif is_known or self._request is not None:  # then the request has made the group
+        if is_known or self._request is not None:  # then the request has made the group
             judge = consumer_step.judge_step if isinstance(group, ConsumerGroup) else classic_step.judge_step
             self._judge(judge, last[1] if last and is_known else type(after)(), step, after)
 

@@ -104,8 +104,8 @@ def is_in_log(group: Group, values: Values) -> bool:
     return (
         (group.generation, group.leader) == (stored.generation, stored.leader)
         and (group.state is State.STABLE or group.empty_ms == stored.empty_ms)
-        and {n: (it.instance, it.assignment) for n, it in group.members.items()}
-        == {it.member: (it.instance, it.assignment) for it in stored.members}
+        and {n: (it.instance, it.assignment, it.topics) for n, it in group.members.items()}
+        == {it.member: (it.instance, it.assignment, it.topics) for it in stored.members}
     )
 
 

@@ -24,6 +24,7 @@ from logproof.model.protocol import ACKS_ALL, NO_EPOCH, OFFSETS_TOPIC, Error, Fe
 
 SEQUENCES: Final = 1 << 31
 REMEMBERED: Final = 5
+MESSAGE_BYTES_MAX: Final = (1 << 20) + 12
 CRC_AT: Final = 17
 """From this byte on, a batch is in the log as its producer has sent it."""
 
@@ -53,7 +54,7 @@ class Producers(NamedTuple):
             begun = {**begun, producer: header.base_offset}
         return Producers(latest, begun, aborted)
 
-    def verdict_on(self, header: BatchHeader) -> Error:
+    def verdict_on(self, header: BatchHeader, first_sequence: int) -> Error:
         """Whether a batch is the next one of its producer, a retry, or neither."""
         latest = self.latest.get(header.producer_id, ())
         if latest and header.producer_epoch < latest[-1].producer_epoch:
@@ -61,7 +62,8 @@ class Producers(NamedTuple):
         sent = [it for it in latest if it.producer_epoch == header.producer_epoch and not it.is_control]
         if any((it.base_sequence, it.record_count) == (header.base_sequence, header.record_count) for it in sent):
             return Error.DUPLICATE_SEQUENCE_NUMBER
-        following = (sent[-1].base_sequence + sent[-1].record_count) % SEQUENCES if sent else 0
+        first = 0 if header.producer_epoch or header.is_transactional else first_sequence
+        following = (sent[-1].base_sequence + sent[-1].record_count) % SEQUENCES if sent else first
         return Error.NONE if header.base_sequence == following else Error.OUT_OF_ORDER_SEQUENCE_NUMBER
 
     def is_aborted(self, header: BatchHeader) -> bool:
@@ -82,6 +84,13 @@ class RecordRules:
         """Nothing has happened yet."""
         self.logs, self.complain = logs, complain
         self.producers = Fold(Producers(), Producers.after)
+        self.partition: int | None = None
+        """That of the response which is being judged."""
+
+    def log_at(self, broker: int, partition: int) -> ReplicaLog | None:
+        """The log that the next part of a response is about."""
+        self.partition = partition
+        return self.logs.at(broker, partition)
 
     # -- producers
 
@@ -91,7 +100,11 @@ class RecordRules:
         log = self.logs.of_leader(partition, batch) if header.producer_id >= 0 else None
         if log is None or log.whole.has_missed_batches:
             return
-        verdict = self.producers.at(log, header.base_offset).verdict_on(header)
+        if len(batch.data) > self.bytes_max(log.replica) and not header.is_control:
+            self.complain("LOG-1", "batches_keep_their_limit", "a leader has appended more than max.message.bytes")
+        verdict = self.producers.at(log, header.base_offset).verdict_on(
+            header, self.logs.cluster.settings.first_sequence
+        )
         if verdict is Error.INVALID_PRODUCER_EPOCH:
             self.complain(
                 "TXN-2", "fenced_producers_write_nothing", "a leader has appended a batch of a fenced producer"
@@ -100,10 +113,15 @@ class RecordRules:
             what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
             self.complain("TXN-1", "batches_are_appended_in_sequence", f"a leader has appended {what}")
 
+    def bytes_max(self, leader: Replica) -> int:
+        """The size of the largest batch, as far as a leader has read of its topic."""
+        configs = self.logs.cluster.brokers[leader.number].metadata.configs.get(leader.state.topic.name, {})
+        return min(int(configs.get("max.message.bytes") or MESSAGE_BYTES_MAX), MESSAGE_BYTES_MAX)
+
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
         """The result for one of several partitions may be old by now. It is judged if the broker still leads."""
         for (partition, data), result in zip(call.request.batches, response.partitions, strict=True):
-            log = self.logs.at(call.broker, partition)
+            log = self.log_at(call.broker, partition)
             if log is not None and (len(response.partitions) == 1 or (log.replica.leads and not result.error)):
                 self.check_result(log, data, result, is_replicated=call.request.acks == ACKS_ALL)
 
@@ -111,13 +129,13 @@ class RecordRules:
         self, call: Call[protocol.TransactionalProduceRequest], response: protocol.ProduceResponse
     ) -> None:
         """As any other batch with acks=all."""
-        if (log := self.logs.at(call.broker, call.request.partition)) is not None:
+        if (log := self.log_at(call.broker, call.request.partition)) is not None:
             self.check_result(log, call.request.batch, response.partitions[0], is_replicated=True)
 
     def write_marker(self, call: Call[protocol.WriteTxnMarkerRequest], response: protocol.ProduceResponse) -> None:
         """A marker that is confirmed must be the one that was asked for, and be committed."""
         request, result = call.request, response.partitions[0]
-        if not result.error and (log := self.logs.at(call.broker, request.partition)) is not None:
+        if not result.error and (log := self.log_at(call.broker, request.partition)) is not None:
             batch = log.batch_at(result.base_offset)
             found = batch and batch.header.is_control and (batch.header.producer_id, batch.header.producer_epoch)
             if batch is None or (found, commits(batch)) != (request.producer, request.committed):
@@ -129,7 +147,8 @@ class RecordRules:
         """A batch that is acknowledged must be where the response says. The next batch of a producer is not refused."""
         replica = log.replica
         if result.error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and not log.whole.has_missed_batches:
-            verdict = self.producers.at(log, replica.log.end_offset).verdict_on(EncodedBatch.of(data).header)
+            producers = self.producers.at(log, replica.log.end_offset)
+            verdict = producers.verdict_on(EncodedBatch.of(data).header, self.logs.cluster.settings.first_sequence)
             if verdict is not result.error:
                 what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
                 self.complain("TXN-1", "only_gaps_are_refused", f"a leader refuses {what} that leaves no gap")
@@ -137,6 +156,10 @@ class RecordRules:
             found = (it.header for it in replica.log.batches if it.data[CRC_AT:] == data[CRC_AT:])
             if any(header.next_offset > replica.high_watermark for header in found):
                 self.complain("REP-1", "responses_follow_commits", "a retry is confirmed before its batch is committed")
+        if result.error is Error.MESSAGE_TOO_LARGE and len(data) <= self.bytes_max(replica):
+            self.complain(
+                "LOG-9", "refusals_have_causes", f"a leader refuses a batch of {len(data)} bytes as too large"
+            )
         if result.error:
             return
         batch = log.batch_at(result.base_offset)
@@ -151,7 +174,7 @@ class RecordRules:
 
     def log_for(self, broker: int, partition: int, leader_epoch: int, error: Error) -> ReplicaLog | None:
         """The log that a request without an error has read. The client must know the broker's leader epoch, or none."""
-        if (log := self.logs.at(broker, partition)) is None:
+        if (log := self.log_at(broker, partition)) is None:
             return None
         known = log.replica.state.leader_epoch
         if leader_epoch not in (NO_EPOCH, known):
@@ -211,13 +234,11 @@ class RecordRules:
         ):
             self.complain("OFF-4", "fetches_use_their_limit", "a fetch leaves out a batch for which it has room")
         elif last > first and (is_read_committed or result.aborted_transactions):
-            self.check_aborted(producers, [it.header for it in held[first:last]], result.aborted_transactions)
+            self.check_aborted(producers, [it.header for it in held[first:last]], result)
 
-    def check_aborted(
-        self, producers: Producers, headers: Sequence[BatchHeader], told: Sequence[tuple[int, int]]
-    ) -> None:
+    def check_aborted(self, producers: Producers, headers: Sequence[BatchHeader], result: Fetched) -> None:
         """Each aborted batch must have its entry, and each entry be of an aborted transaction that has not ended."""
-        due = [it for it in producers.aborted if it[2] >= headers[0].base_offset]
+        told, due = result.aborted_transactions, [it for it in producers.aborted if it[2] >= headers[0].base_offset]
         named = {it: at for it in due for p, at in told if p == it[0] and it[1] <= at < it[2]}
         hidden = (
             named.get(it, header.next_offset) <= header.base_offset
@@ -226,7 +247,12 @@ class RecordRules:
             if header.record_count and header.producer_id == it[0] and it[1] <= header.base_offset < it[2]
         )
         if len(named) != len(told) or not all(hidden):
-            self.complain("TXN-3", "fetches_name_aborted_transactions", "a fetch names other aborted transactions")
+            right = [it[:2] for it in due if it[1] < headers[-1].next_offset]
+            span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
+            problem = (
+                f"a fetch of {span} names the aborted (producer id, first offset) {list(told)}; its log has {right}"
+            )
+            self.complain("TXN-3", "fetches_name_aborted_transactions", problem)
 
     def find_offsets(
         self,
@@ -239,8 +265,12 @@ class RecordRules:
             if (log := self.log_for(call.broker, query.partition, query.current_leader_epoch, found.error)) is None:
                 continue
             if isinstance(query, protocol.OffsetQuery):
-                if not log.replica.leads or found.offset != offset_for_time(log.replica, query.timestamp):
-                    self.complain("LOG-9", "offsets_are_current", "a broker lists another offset than its log has")
+                right = offset_for_time(log.replica, query.timestamp) if log.replica.leads else None
+                if (found.offset, found.leader_epoch) != right:
+                    problem = (
+                        f"a broker lists offset {found.offset} of epoch {found.leader_epoch} for time {query.timestamp}"
+                    )
+                    self.complain("LOG-9", "offsets_are_current", f"{problem}; its log has {right}")
             elif not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, found):
                 self.complain("OFF-4", "epochs_end_where_told", "a broker misstates where a leader epoch ends")
 
@@ -284,18 +314,20 @@ def is_short(result: Fetched, following: Sequence[EncodedBatch], end: int, bytes
     return any(it.header.next_offset <= end and len(result.records) + len(it.data) <= bytes_max for it in following)
 
 
-def offset_for_time(leader: Replica, timestamp: int) -> int | None:
-    """The right answer to ListOffsets. None while a new leader does not know what is committed."""
+def offset_for_time(leader: Replica, timestamp: int) -> tuple[int, int] | None:
+    """The right offset for ListOffsets, and its epoch. None while a new leader does not know what is committed."""
     log = leader.log
     if timestamp == protocol.EARLIEST:
-        return log.start_offset
+        return log.start_offset, NO_EPOCH
     if leader.high_watermark < leader.epoch_start_offset:
         return None
     if timestamp == protocol.LATEST:
-        return leader.high_watermark
-    stored = (record for batch in log.batches for record in records(batch.data) if record.timestamp >= timestamp)
+        return leader.high_watermark, NO_EPOCH
+    stored = (
+        (r.offset, it.header.leader_epoch) for it in log.batches for r in records(it.data) if r.timestamp >= timestamp
+    )
     return next(
-        (it.offset for it in stored if log.start_offset <= it.offset < leader.high_watermark), protocol.NO_OFFSET
+        (it for it in stored if log.start_offset <= it[0] < leader.high_watermark), (protocol.NO_OFFSET, NO_EPOCH)
     )
 
 

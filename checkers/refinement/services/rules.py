@@ -64,7 +64,6 @@ class ServiceRules:
             protocol.InitProducerIdRequest: Service(topics.give_producer_id),
             **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, topics.begin)),
             protocol.ShareFetchRequest: Service(shares.acquire),
-            protocol.ShareAcknowledgeRequest: Service(shares.acknowledge, shares.begin_acknowledgement),
             protocol.ShareGroupStateRequest: Service(shares.tell_state, None, shares.store, SHARE_STATE_TOPIC, key_of),
             **dict.fromkeys((*protocol.GROUP_RESPONSES, protocol.TxnOffsetCommitRequest), of_groups),
             **dict.fromkeys(protocol.TransactionRequest.__subclasses__(), of_ids),

@@ -1,8 +1,9 @@
 """What producers, and consumers without a group, can rely on.
 
 The history checkers find most of it. Besides, each record is followed from end to end: every consumer and every group
-must have got it, in the order of its key. Exceptions are retention, compaction, and the deletion of its topic.
-A consumer without a group must even read the records with which an unclean election has replaced others.
+must have got it, in the order of its key. Exceptions are retention, compaction, the deletion of its topic, and
+auto.offset.reset=latest. A consumer without a group must even read the records with which an unclean election has
+replaced others.
 
 There is one more exception, as Apache Kafka's consumer misses these records, too. After a change of the leader, it asks
 for the end of the epoch of the last record that it has read (KIP-320). If an unclean leader has no record of this
@@ -41,7 +42,7 @@ from logproof.model.client.fetcher import ConsumedRecord, Position
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import ACKS_ALL
+from logproof.model.protocol import ACKS_ALL, LATEST, ListOffsetsRequest, OffsetsResponse, Request, RequestId, Response
 
 COMMITTED = Property(
     "REP-1", "acknowledged_records_are_committed", "acks=all confirms only what is committed", "clients"
@@ -59,6 +60,28 @@ ALLOWED_WITHOUT_GUARANTEES: Final = frozenset(
     }
 )  # fmt: skip
 """What clients may see if producers are not idempotent. The order of polls is that of messages, which are repeated."""
+
+
+class Resets(Check):
+    """Notes in the ledger up to where consumers with auto.offset.reset=latest may have skipped records."""
+
+    request: ListOffsetsRequest | None = None
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and any(it.auto_offset_reset == "latest" for it in run.system.consumers)
+
+    def receive_request(self, _broker: int, _request_id: RequestId, request: Request, _now: int) -> None:
+        """ListOffsets is answered at once."""
+        self.request = request if isinstance(request, ListOffsetsRequest) else None
+
+    def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
+        """The specs of consumers judge when they ask, and what they do with the answer."""
+        if self.request is not None and isinstance(response, OffsetsResponse):
+            for query, found in zip(self.request.partitions, response.partitions, strict=True):
+                if query.timestamp == LATEST and not found.error:
+                    self.run.ledger.resets[query.partition].append((request_id.client, found.offset))
 
 
 class Clients(Check):
@@ -86,7 +109,9 @@ class Clients(Check):
         """The history of the topics that remove no records. Unless consumers have read them all, another one does."""
         system, ledger = self.run.deployment, self.run.ledger
         keys = {p: ledger.keys[p] for p, topic in ledger.topics.items() if not topic.removes_records}
-        read = {name for reader in self.readers for name in reader.settings.topics}
+        read = {
+            name for it in self.readers if it.settings.auto_offset_reset == "earliest" for name in it.settings.topics
+        }
         is_read = self.is_drained and all(topic.name in read for topic in ledger.topics.values())
         seen = system.seen if is_read else [*system.seen, *read_all(system, ledger, self.run.now)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
@@ -188,6 +213,8 @@ def find_missed(
     def place_of(partition: int) -> Place:
         return replace(ledger.places[partition], group=who.group, member=who.member)
 
+    members = (it.number for it in run.deployment.consumers if it.settings.group_id == who.group)
+    clients = {*members} if reader is None else {reader.number}
     values, offsets = {record.value for _, record in got}, {(p, record.offset) for p, record in got}
     for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ())):
         due = ledger.due(partition) if partition not in ledger.unclean else ()
@@ -195,7 +222,8 @@ def find_missed(
             position = reader.fetcher.positions[partition]
             there = (it for it in read_log(cluster.partitions[partition]) if it.offset >= ledger.expired[partition])
             due = [it for it in there if (partition, it.offset) not in offsets or not is_overlooked(it, position)]
-        if missed := [record.offset for record in due if record.value not in values]:
+        start = max((offset for client, offset in ledger.resets[partition] if client in clients), default=0)
+        if missed := [record.offset for record in due if record.value not in values and record.offset >= start]:
             broken = COMPLETE if reader is not None else replace(COMPLETE, guarantee="OFF-2")
             yield broken.violated(
                 f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}", place_of(partition)

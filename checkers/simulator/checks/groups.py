@@ -18,6 +18,7 @@ from logproof.model.client.group_member import GroupMember
 from logproof.model.client.network_client import IDS_PER_MS
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Asked, Generations
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import (
@@ -26,6 +27,7 @@ from logproof.model.protocol import (
     Error,
     HeartbeatRequest,
     OffsetCommitRequest,
+    OffsetFetchResponse,
     Request,
     RequestId,
     Response,
@@ -39,11 +41,15 @@ FORMER_OWNER = Property("OFF-1", "former_owners_commit_nothing", "a commit is re
 OWNER = Property("OFF-1", "owners_may_commit", "a member may commit the offsets of the partitions that it owns")
 MAX_SIZE = Property("GRP-4", "group_keeps_its_size", "no more members join than group.max.size")
 SELF_FENCED = Property("GRP-3", "static_members_keep_their_place", "only another process fences a static member")
+SUBSCRIBED = Property("GRP-1", "members_own_what_they_subscribe_to", "a member gets only partitions of its own topics")
+RESUMES = Property("OFF-2", "members_resume_at_committed_offsets", "a member begins where its coordinator says")
 POLLED = Property("OFF-2", "unseen", "a group polls every record", "clients")
 CLOCK_ERROR_MS = 500
 """So much wrong is a clock after a jump."""
 ABOUT_OFFSETS = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
 """The properties that expired offsets break."""
+ABOUT_SKIPS = frozenset({"lost_write", "unseen"})
+"""Those that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
 
 
 class GroupRules(GroupObserver):
@@ -54,10 +60,19 @@ class GroupRules(GroupObserver):
         instances = [it.group_instance_id for it in run.system.consumers if it.group_id == self.group_id]
         self.has_rivals = len(set(instances)) < len(instances)
         """Whether two consumers have the same instance id."""
+        self.skips = any(
+            it.auto_offset_reset == "latest" for it in run.system.consumers if it.group_id == self.group_id
+        )
+        self.without_position = set[tuple[int, int]]()
+        """The clients that have yet to begin reading a partition, each with that."""
         self.has_lost_offsets = False
         """Whether an operator has deleted offsets or their partitions."""
         self.void = ""
         """Why two members may own a partition from now on, if they may."""
+        self.late_event = -1
+        """The last one in which a request has arrived that its member had given up."""
+        self.held: dict[int, tuple[ConsumerGroup, PartitionSet]] = {}
+        """The coordinator that has last heard each member, and the partitions that it has kept for it."""
         self.sent: dict[tuple[int, int], int] = {}
         """The last offset that each client has tried to commit for each partition that it owns."""
         self.turns: dict[int, tuple[int, int, int]] = {}
@@ -79,6 +94,10 @@ class GroupRules(GroupObserver):
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
+            topic = self.run.ledger.topics[partition].name
+            if topic not in (consumer.subscription or consumer.settings.topics):
+                self.report(SUBSCRIBED, f"it has not subscribed to {topic}", consumer.client, partition)
+            self.without_position.add((consumer.client, partition))
             self.sent.pop((consumer.client, partition), None)
             generation, owner, turn = self.turns.get(partition, (0, consumer.client, 0))
             if consumer.generation >= generation:
@@ -114,7 +133,9 @@ class GroupRules(GroupObserver):
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """Some errors need a cause."""
         error, client = None if response is None else response.error, consumer.client
-        if error is Error.NONE and is_use(consumer, request) and (client, number) not in self.history.former:
+        if isinstance(response, OffsetFetchResponse):
+            self.begin_reading(consumer, response)
+        elif error is Error.NONE and is_use(consumer, request) and (client, number) not in self.history.former:
             self.used_ms = max(self.used_ms, number // IDS_PER_MS)
         elif error is Error.FENCED_INSTANCE_ID and consumer.is_closed and not (self.has_rivals or consumer.is_closing):
             if not isinstance(request, ConsumerGroupHeartbeatRequest):
@@ -125,6 +146,18 @@ class GroupRules(GroupObserver):
             if all(consumer.owned >> it & 1 and since[client, it] <= request.generation for it in partitions):
                 self.report(OWNER, "its commit was refused with STALE_MEMBER_EPOCH", client, *partitions[:1])
 
+    def begin_reading(self, consumer: GroupMember, response: OffsetFetchResponse) -> None:
+        """A new position is what a response says. Without an offset, it is at 0 or waits for a reset."""
+        told = {it.partition: (max(it.offset, 0), it.leader_epoch) for it in response.offsets}
+        for partition, position in consumer.positions.items():
+            if (consumer.client, partition) in self.without_position:
+                self.without_position.remove((consumer.client, partition))
+                if (begun := position.reached[1:]) != told.get(partition):
+                    found = (
+                        f"it begins at (offset, epoch) {begun}, and was told {told.get(partition, response.error.name)}"
+                    )
+                    self.report(RESUMES, found, consumer.client, partition)
+
     def expire(self, before_ms: int) -> None:
         """Offsets may expire if nobody has used the group since then."""
         self.spare_ms = max(self.spare_ms, before_ms - self.used_ms)
@@ -133,10 +166,37 @@ class GroupRules(GroupObserver):
         """The group begins anew."""
         self.has_lost_offsets = True
 
-    def ask_in_vain(self, request: Request) -> None:
+    def remove_group(self) -> None:
+        """A member that has not heard of its removal may be of the same generation as a new one."""
+        self.void = self.void or "the group was removed, and its generations began anew"
+
+    def ask_in_vain(self, _request: Request) -> None:
+        """Note the event."""
+        self.late_event = len(self.run.events)
+
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A coordinator takes an old heartbeat of KIP-848 for news of what the member owns, as Apache Kafka's does."""
-        if isinstance(request, ConsumerGroupHeartbeatRequest):
-            self.void = "a heartbeat of KIP-848 was delivered after a later one"
+        if not error:
+            known, held = self.held.get(member, (None, 0))
+            self.held[member] = group, group.members[member].assigned | group.members[member].pending_revocation
+            is_late = self.late_event == len(self.run.events) and bool(group.outbox.records)
+            if is_late and (known is not group or held & ~self.held[member][1]):
+                self.void = "a heartbeat of KIP-848 was delivered after a later one, and has released partitions"
+
+    def undo(self) -> None:
+        """The group is what it was at some time before."""
+        self.held.clear()
+
+    def excuses(self, anomaly: str) -> bool:
+        """Whether a setting or a fault explains an anomaly.
+
+        After a reset, a position has no epoch. If a former leader lacks its offset, the next owner resets it again.
+        """
+        if self.skips and anomaly == "committed_offset_regression":
+            ends = ([offset for _, offset in answers] for answers in self.run.ledger.resets.values())
+            if any(it != sorted(it) for it in ends):
+                return True
+        return self.may_lack_offsets() if anomaly in ABOUT_OFFSETS else self.skips and anomaly in ABOUT_SKIPS
 
     def may_lack_offsets(self) -> bool:
         """Whether offsets were deleted, or have expired that nobody had needed for long enough, as the clocks tell."""
@@ -191,9 +251,9 @@ class Groups(Check):
                 self.run.excuses[f"the history of group {name}"] = rules.void
             else:
                 found = find_anomalies(recorder.build(), HistorySettings(drained=is_whole), name)
-                yield from (it for it in found if it.property not in ABOUT_OFFSETS or not rules.may_lack_offsets())
+                yield from (it for it in found if not rules.excuses(it.property))
                 done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
-                if is_whole and "send" in done and "poll" not in done:  # the checkers need a poll to say this
+                if is_whole and "send" in done and "poll" not in done and not rules.skips:  # checkers need a poll
                     yield POLLED.violated("no member has polled anything", Place(group=name))
             if is_drained:
                 yield from find_missed(self.run, history.settings.topics, history.processed, Place(group=name))

@@ -30,6 +30,7 @@ class Services(Check):
     def complain(self, guarantee: str, rule: str, problem: str) -> None:
         """The name of a rule says what is expected."""
         run, (node, partition) = self.run, self.where
+        partition = self.rules.records.partition if partition is None else partition
         place = NOWHERE if partition is None else run.ledger.places[partition]
         place = replace(place, member=None if node is None else run.name_of(node))
         run.report(Property(guarantee, rule, rule.replace("_", " "), "service").violated(problem, place))
@@ -78,6 +79,7 @@ class Services(Check):
         """Judge a response."""
         self.where = broker, None
         self.rules.send_response(broker, request_id, response)
+        self.rules.records.partition = None
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """A controller is judged whenever it checks the sessions."""

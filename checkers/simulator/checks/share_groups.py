@@ -2,6 +2,7 @@
 
 A leader that was replaced and does not know it may still give out a record that its successor has confirmed. So a
 record counts as delivered again only if it comes from the leader that has confirmed it, or from a later one.
+Which outputs of transactions a member must get is left to the rules of the services.
 """
 
 from __future__ import annotations
@@ -74,12 +75,13 @@ def find_violations(told: Sequence[Shared], ledger: Ledger, *, is_drained: bool)
                 accepted.add((key, record.offset))
             elif what == "confirmed":
                 confirmed.setdefault((key, record.offset), []).append((place, epoch))
-            elif values.get((request.partition, record.offset)) != record.value:
+            elif request.partition in ledger.topics and values.get((request.partition, record.offset)) != record.value:
                 yield violated(COMMITTED, key, record.offset, "was delivered with a record that is not committed there")
             elif any(at < since and by <= epoch for at, by in confirmed.get((key, record.offset), ())):
                 yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
     for key, start in starts_of(told).items() if is_drained else ():
-        end, due = ledger.ends[key[1]], (record.offset for record in ledger.due(key[1]) if record.offset >= start)
+        records = ledger.due(key[1]) if key[1] in ledger.topics else ()
+        end, due = ledger.ends[key[1]], (record.offset for record in records if record.offset >= start)
         skipped = [end] * (start > end) + [offset for offset in due if (key, offset) not in accepted]
         if skipped and not ledger.is_lost(key[1]):
             yield violated(COMPLETE, key, skipped[0], "was skipped")

@@ -1,29 +1,36 @@
-"""Lets an instance of its compiled spec follow each partition, group, producer and consumer, and the controllers."""
+"""Lets an instance of its compiled spec follow each partition, group of any kind, client, and the controllers."""
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 from logproof.checkers.refinement.clients.consumer_states import ConsumerStates
 from logproof.checkers.refinement.clients.producer_states import ProducerStates
 from logproof.checkers.refinement.cluster_states import PartitionStates
 from logproof.checkers.refinement.groups.follower import PARTITIONS, GroupFollower
+from logproof.checkers.refinement.groups.share_states import ShareStates
 from logproof.checkers.refinement.quorum_oracle import NODES, oracle_for
 from logproof.checkers.refinement.quorum_states import QuorumStates
-from logproof.checkers.refinement.spec_judge import Journal, SpecJudge
+from logproof.checkers.refinement.spec_judge import SpecJudge
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.violation import Place, Property
 from logproof.model.client.applications import Consumer, Sender
+from logproof.model.client.processor import Processor
 from logproof.model.cluster.controller_quorum import ControllerQuorum
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.deployment import System
 from logproof.model.events import CONTROLLER, Message
+from logproof.model.log.records.batch import records
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import OFFSETS_TOPIC, GroupRequest, Request, RequestId
+from logproof.model.protocol import OFFSETS_TOPIC, SHARE_STATE_TOPIC, GroupRequest, Request, RequestId
 from logproof.model.quorum.events import RefuseFetch
 from logproof.model.quorum.messages import Fetch
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.quorum.observer import Observer as QuorumObserver
+from logproof.model.share.coordinator import SNAPSHOTS
+from logproof.model.share.share_partition import ShareObserver
 
 ANSWERED = Property("QUO-6", "held_fetches_are_answered", "a deposed controller refuses the fetches that it holds back")
 COORDINATOR = Property(
@@ -176,11 +183,56 @@ class GroupSpecs(Check):
                 self.run.report(COORDINATOR.violated(problem, place))
 
 
+class ShareSpecs(Check):
+    """`specs.groups.share_partition` for each share group in each partition that it reads."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.journals: dict[bytes | None, ShareStates] = {}
+        """By the keys of their records in `__share_group_state`."""
+        self.stopped = ""
+        run.ledger.on_commit.append(self.commit_first)
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """See `Check`."""
+        return run.has_cluster and run.system.cluster.share is not None
+
+    def observe_share(self, group_id: str, partition: int) -> ShareObserver:
+        """Another journal."""
+        run = self.run
+        states = self.journals[f"{group_id}:{partition}".encode()] = ShareStates(
+            run.cluster.partitions[partition], run.events
+        )
+        states.stopped = self.stopped
+        self.judges.append(
+            SpecJudge("share group", states, place=replace(run.ledger.places[partition], group=group_id))
+        )
+        self.judges[-1].ids = {"replica": states.brokers}
+        return states
+
+    def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Tell the journals of the states that are committed."""
+        for record in records(batch.data) if partition.state.topic.name == SHARE_STATE_TOPIC else ():
+            self.journals[record.key].commit(SNAPSHOTS.decode(record.value or b""))
+
+    def delete_partition(self, partition: Partition) -> None:
+        """Groups may lose their states."""
+        if partition.state.topic.name == SHARE_STATE_TOPIC:
+            self.stopped = "the log of share groups was deleted, or had an unclean election"
+            for states in self.journals.values():
+                states.stopped = self.stopped
+
+    def elect_uncleanly(self, partition: Partition) -> None:
+        """Groups may lose their last states."""
+        self.delete_partition(partition)
+
+
 # -------------------------------------------------------------------------------------------------------------- clients
 
 
 class ClientSpecs(Check):
-    """`specs.clients.producer` for each idempotent producer, and `specs.clients.consumer` for each consumer.
+    """`specs.clients.producer` for each producer with sequence numbers, and `specs.clients.consumer` for consumers.
 
     It must begin before `GroupSpecs`.
     """
@@ -189,12 +241,13 @@ class ClientSpecs(Check):
         """See `Check`."""
         run = self.run
         for number, client in run.deployment.clients.items():
-            states: Journal
+            place = Place(member=run.name_of(number))
             if isinstance(client, Sender) and client.producer.settings.enable_idempotence:
-                system, states = "producer", ProducerStates(client.producer, run.events)
-            elif isinstance(client, Consumer):
-                system = "consumer"
+                self.judges.append(SpecJudge("producer", ProducerStates(client.producer, run.events), place=place))
+            if isinstance(client, Processor):
+                self.judges.append(
+                    SpecJudge("producer", ProducerStates(client.producer.records, run.events), place=place)
+                )
+            if isinstance(client, Consumer):
                 client.fetcher.observer = states = ConsumerStates(run.events)
-            else:
-                continue
-            self.judges.append(SpecJudge(system, states, place=Place(member=run.name_of(number))))
+                self.judges.append(SpecJudge("consumer", states, place=place))

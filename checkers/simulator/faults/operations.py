@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from logproof.checkers.simulator.actions import (
     ANY_LEADER,
     Action,
+    Affected,
     Coordinator,
     Leader,
     Target,
@@ -28,7 +29,7 @@ class ElectLeader(Action):
     elected again.
     """
 
-    target: Leader | Coordinator = ANY_LEADER
+    target: Leader | Coordinator | Affected = ANY_LEADER
     broker: int | None = None
     unnoticed_ms: Amount | None = None
     back_ms: Amount | None = None

@@ -9,14 +9,23 @@ from logproof.checkers.simulation.choices import Choices
 from logproof.checkers.simulator.actions import (
     Action,
     ActiveController,
+    Affected,
     AnyOf,
     Every,
     Leader,
     OnRequest,
+    OnState,
 )
 from logproof.checkers.simulator.fault_recipes import FaultRecipe
 from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, DeliverLate, Stall, TakeOver
-from logproof.checkers.simulator.faults.network import DelayResponse, Isolate, LoseRequest, Network, SplitNetwork
+from logproof.checkers.simulator.faults.network import (
+    DelayRequest,
+    DelayResponse,
+    Isolate,
+    LoseRequest,
+    Network,
+    SplitNetwork,
+)
 from logproof.checkers.simulator.faults.nodes import FailDisk, JumpClock, Kill, Pause, Stop
 from logproof.checkers.simulator.faults.operations import (
     ChangeVoters,
@@ -29,12 +38,13 @@ from logproof.checkers.simulator.faults.operations import (
     TakeSnapshot,
 )
 from logproof.checkers.simulator.links import SHAPES
+from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scheduler import FATES
 from logproof.model.client.transactional_producer import Phase
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT
-from logproof.model.protocol import SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
+from logproof.model.protocol import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logproof.model.quorum.node import Settings as QuorumSettings
 
 Nodes = tuple[Role | int, ...]
@@ -42,6 +52,8 @@ SHORT, USUAL, LONG = range(1, 51), range(1, 301), range(1, 2001)
 """Durations in ms."""
 LATE_APIS: Final = "Produce", "TxnOffsetCommit", "EndTxn", "WriteTxnMarkers", "InitProducerId"
 """The requests of transactions that are worth delivering long after they were lost."""
+AIMED_MAX: Final = 4
+"""So many rare states of each part of a system may have a fault of their own."""
 
 
 class Swarm:
@@ -120,12 +132,15 @@ def draw_faults(choices: Choices, system: System, brokers: tuple[int, ...]) -> t
             Pause(AnyOf(Role.CLIENTS), range(1, choices.between(300, 2000, "pause")), when=swarm.every(20, 200))
         )
         faults.append(Stop(AnyOf(*brokers), SHORT, when=swarm.every(50, 300)))
+    if system.producers and choices.happens("batches that arrive after they were given up", once_in=3):
+        faults.append(DelayRequest(range(300, 1501), when=OnRequest("Produce", 20, times=6)))
     if system.cluster.groups:
         faults += draw_group_faults(swarm, system)
     if system.processors:
         faults += draw_transaction_faults(choices)
-    if system.share_members:
-        faults += draw_share_faults(choices)
+    if system.cluster.share is not None:
+        faults += draw_share_faults(choices, system.cluster.share.topics[0])
+    faults += draw_aimed_faults(choices, system)
     return tuple(faults)
 
 
@@ -147,9 +162,8 @@ def draw_crashes(swarm: Swarm, system: System, brokers: tuple[int, ...]) -> Iter
     ]
     count = min((topic.min_insync_replicas - 1 for topic in clean), default=len(brokers))
     first = choices.choose(len(brokers), "first broker that may lose data")
-    fragile = (brokers * 2)[
-        first : first + (len(brokers) if choices.happens("any may lose data", once_in=8) else count)
-    ]
+    is_reckless = choices.happens("any may lose data", once_in=40 if system.producers or system.consumers else 8)
+    fragile = (brokers * 2)[first : first + (len(brokers) if is_reckless else count)]
     yield from swarm.some(Stop(AnyOf(*mortals), USUAL, when=swarm.every(100, 1000)))
     if choices.happens("all nodes stop at once", once_in=8):
         yield Stop(mortals, USUAL, when=swarm.every(500, 4000))
@@ -198,16 +212,44 @@ def draw_transaction_faults(choices: Choices) -> Iterator[Action]:
     yield ElectLeader(Leader(TRANSACTIONS_TOPIC, None), None, unnoticed_ms, when=OnRequest("Produce", every(10).ms))
     yield from (LoseRequest(when=one_in(api)) for api in LATE_APIS)
     yield DelayResponse(range(100, 601), when=one_in("AddPartitionsToTxn"))
+    if choices.flag("markers meet coordinators that load"):
+        yield ElectLeader(Leader(OFFSETS_TOPIC), when=OnRequest("EndTxn", 3, times=3))
 
 
-def draw_share_faults(choices: Choices) -> Iterator[Action]:
+def draw_share_faults(choices: Choices, topic: str) -> Iterator[Action]:
     """Members hang beyond their locks, and leaders are replaced, and elected again, before they hear of it."""
     yield Stall(AnyOf(Role.MEMBERS), range(1, 401), when=Every(choices.pick((120, 500, 2500), "interval of stalls")))
-    elections, leader = Every(choices.pick((200, 600, 4000), "interval of elections")), Leader("t", None)
+    elections, leader = Every(choices.pick((200, 600, 4000), "interval of elections")), Leader(topic, None)
     back_ms = choices.between(20, 300, "time until the next election in ms")
     yield ElectLeader(leader, None, range(back_ms + 1, back_ms + 21), back_ms, (Role.MEMBERS,), when=elections)
     yield ElectLeader(leader, None, range(20, 800), when=elections)
     yield ElectLeader(Leader(SHARE_STATE_TOPIC, None), when=elections)
+    if choices.flag("acknowledgements are overtaken"):
+        yield DelayRequest(USUAL, when=OnRequest("ShareAcknowledge", 10, times=3))
+        yield DelayRequest(USUAL, when=OnRequest("WriteShareGroupState", 10, times=3))
+        yield ElectLeader(Leader(SHARE_STATE_TOPIC, None), when=OnRequest("ShareAcknowledge", 10, times=3))
+
+
+def draw_aimed_faults(choices: Choices, system: System) -> Iterator[Action]:
+    """In each part of a system, a few rare states are followed at once by a fault of their broker."""
+    parts = {
+        "RECORDS": system.producers,
+        "GROUPS": system.cluster.all_groups,
+        "TRANSACTIONS": system.processors,
+        "SHARES": system.share_members,
+    }
+    for part in (name for name, there in parts.items() if there):
+        for _ in range(choices.choose(AIMED_MAX + 1, "aimed faults")):
+            state = choices.pick([it for it in RareState if it.name.startswith(part)], "rare state")
+            when = OnState(state, choices.pick((1, 3), "times from one fault to the next"), times=2)
+            faults = (
+                ElectLeader(Affected(), when=when),
+                ElectLeader(Affected(), None, USUAL, when=when),
+                ElectLeader(Affected(), back_ms=SHORT, when=when),
+                Stop(Affected(), SHORT, when=when),
+                Isolate(Affected(), USUAL, when=when),
+            )
+            yield choices.pick(faults, "aimed fault")
 
 
 def faults_of_recipe(recipe: FaultRecipe, system: System, brokers: tuple[int, ...]) -> tuple[Action, ...]:

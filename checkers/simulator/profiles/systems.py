@@ -39,6 +39,8 @@ ODDS: Final = {"groups": 2, "transactions": 4, "share_groups": 4}
 """Of so many large systems of the profile `cluster`, one has each feature."""
 MANY: Final = 60
 """More members than any group here has."""
+SEQUENCES: Final = 1 << 31
+ISOLATION_LEVELS: Final = "read_uncommitted", "read_committed"
 
 
 def names_of(count: int, first: str = "t") -> list[str]:
@@ -58,7 +60,7 @@ def draw_quorum(choices: Choices, bugs: Bugs, patience: int = 1) -> QuorumSettin
         election_backoff_max_ms=election_timeout_ms,
         fetch_timeout_ms=fetch_timeout_ms,
         fetch_wait_max_ms=choices.between(5, fetch_timeout_ms // 4, "fetch wait in ms"),
-        retry_backoff_ms=5,
+        retry_backoff_ms=choices.pick((5, 5, 15), "backoff in ms"),
         entries_max=FETCH_SIZE,
         seed=choices.choose(1 << 32, "random timeouts"),
         switches=bugs.quorum,
@@ -68,6 +70,13 @@ def draw_quorum(choices: Choices, bugs: Bugs, patience: int = 1) -> QuorumSettin
 def topic_of(name: str, partitions: int, replicas: int) -> Topic:
     """A topic. Its min.insync.replicas is not drawn, since each pair of numbers takes a spec that must be compiled."""
     return Topic(name, partitions, replicas, (replicas + 1) // 2)
+
+
+def draw_compacted(choices: Choices, topic: Topic) -> Topic:
+    """The same topic with compaction, which may remove tombstones and markers, too."""
+    return replace(
+        topic, is_compacted=True, delete_retention_ms=choices.pick((None, 0, 100), "life of tombstones in ms")
+    )
 
 
 def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: bool = True) -> Settings:
@@ -89,6 +98,10 @@ def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: boo
         broker_session_timeout_ms=session_timeout_ms,
         broker_heartbeat_interval_ms=session_timeout_ms // 2,
         load_batches=choices.pick((1, 3, 50), "batches read at a time"),
+        replica_fetch_backoff_ms=choices.pick((10, 10, 30), "backoff of followers in ms"),
+        repair_ms=choices.pick((300, 50), "time to repair a disk in ms"),
+        first_sequence=(SEQUENCES - choices.between(1, 20, "numbers left"))
+        * choices.happens("old producers", once_in=3),
         switches=bugs.cluster,
         producer_switches=bugs.state,
     )
@@ -99,13 +112,12 @@ def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profi
     topic = topic_of(name, partitions, min(choices.pick((3, 3, 2), "replication factor"), brokers))
     whole = ["whole"] * (3 if profile == "cluster" else 9)
     kind = choices.pick((*whole, "retention", "compaction", "unclean"), "kind of topic")
-    retention_ms = choices.between(20, 400, "retention in ms") if kind == "retention" else None
-    return replace(
-        topic,
-        retention_ms=retention_ms,
-        is_compacted=kind == "compaction",
-        unclean_leader_election_enable=kind == "unclean",
-    )
+    if kind == "retention" or (kind == "compaction" and choices.happens("retention, too", once_in=4)):
+        topic = replace(topic, retention_ms=choices.between(20, 400, "retention in ms"))
+    if name != OUTPUT_TOPIC and choices.happens("large batches are refused", once_in=3):
+        topic = replace(topic, configs=(("max.message.bytes", str(choices.between(75, 100, "bytes of a batch"))),))
+    topic = replace(topic, unclean_leader_election_enable=kind == "unclean")
+    return draw_compacted(choices, topic) if kind == "compaction" else topic
 
 
 def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> ProducerSettings:
@@ -118,34 +130,38 @@ def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> Prod
     return ProducerSettings(
         acks=acks if acks is not None else choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL,
         enable_idempotence=not is_weak,
-        batch_size=choices.pick((1, 1, 1, 1, 100, 300), "batch size"),
+        batch_size=choices.pick((1, 1, 1, 1, 100, 300, 300), "batch size"),
         linger_ms=linger_ms,
         buffer_memory=choices.pick((4000, 4000, 1000, 400), "buffer memory"),
         max_block_ms=choices.between(50, 1000, "longest block in ms"),
         max_in_flight_requests=choices.pick((5, 5, 5, 5, 5, 5, 2, 1), "requests in flight"),
         request_timeout_ms=timeout_ms,
         delivery_timeout_ms=timeout_ms * choices.between(1, 8, "request timeouts until delivery") + linger_ms,
+        retries=choices.pick((SEQUENCES - 1,) * 6 + (0, 2), "retries"),
         retry_backoff_ms=choices.between(1, 20, "backoff in ms"),
-        retry_backoff_max_ms=100,
+        retry_backoff_max_ms=choices.pick((100, 100, 20), "longest backoff in ms"),
         metadata_max_age_ms=choices.between(50, 1000, "age of metadata in ms"),
         switches=bugs.producer,
     )
 
 
 def draw_clients(choices: Choices, cluster: Settings, bugs: Bugs, acks: int | None = None) -> System:
-    """A cluster with producers, and with consumers that read all topics."""
-    producer = draw_producer(choices, bugs, acks)
+    """A cluster with producers and consumers. The first consumer reads all records, and another one may read fewer."""
+    producer = replace(draw_producer(choices, bugs, acks), first_sequence=cluster.first_sequence)
+    names = tuple(topic.name for topic in cluster.topics)
     consumers = [
         ConsumerSettings(
-            "earliest",
+            "latest" if number and choices.flag("begins at the end") else "earliest",
             client_rack=choices.choose(cluster.brokers, "rack") if choices.flag("reads from followers") else None,
             request_timeout_ms=producer.request_timeout_ms,
             retry_backoff_ms=producer.retry_backoff_ms,
             metadata_max_age_ms=producer.metadata_max_age_ms,
-            topics=tuple(topic.name for topic in cluster.topics),
+            fetch_max_wait_ms=choices.pick((50, 50, 20, 100), "fetch wait in ms"),
+            topics=names[-1:] if number and choices.flag("reads one topic") else names,
+            isolation_level=choices.pick(ISOLATION_LEVELS, "isolation level"),
             switches=bugs.consumer,
         )
-        for _ in range(choices.between(1, 2, "consumers"))
+        for number in range(choices.between(1, 2, "consumers"))
     ]
     return System(cluster, (producer,) * choices.between(2, 5, "producers"), tuple(consumers))
 
@@ -178,7 +194,10 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: B
 
 
 def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) -> System:
-    """The same system with another group, which reads all topics. Only large groups may be full."""
+    """The same system with another group, which reads all topics. Only large groups may be full.
+
+    If the first member always gets a place, the others may read fewer topics.
+    """
     cluster = system.cluster
     name = f"g{len(cluster.groups) + 1}" if cluster.groups else "g"
     group, members = (
@@ -189,10 +208,16 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
     least = int(is_modern and choices.flag("two consumers with the same instance id"))
     if members_max > 3 and choices.flag("no room for more members"):
         group = replace(group, group_max_size=members if is_modern else max(2, members - 1))
+    if choices.happens("an empty group is removed", once_in=8):
+        group = replace(group, is_removed_when_empty=True, offsets_retention_ms=choices.between(20, 200, "retention"))
+    reset = choices.pick(("earliest", "earliest", "earliest", "latest"), "auto.offset.reset")
     consumer = ConsumerSettings(
-        "earliest", None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
+        reset, None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
     )
-    consumers = (replace(consumer, group_instance_id=max(n, least) if is_static else None) for n in range(members))
+    consumers = [replace(consumer, group_instance_id=max(n, least) if is_static else None) for n in range(members)]
+    if len(group.topics) > 1 and group.group_max_size >= members and not (is_static and least):
+        subscriptions = None, None, *((topic,) for topic in group.topics)
+        consumers[1:] = (replace(it, subscription=choices.pick(subscriptions, "subscription")) for it in consumers[1:])
     return replace(
         system, cluster=replace(cluster, groups=(*cluster.groups, group)), consumers=(*system.consumers, *consumers)
     )
@@ -214,13 +239,13 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
     log = topic_of(TRANSACTIONS_TOPIC, choices.between(1, 2, "partitions of the transaction log"), replicas)
     transactions = TransactionSettings(
         version=fixed_version or choices.between(1, 2, "version of transactions"),
-        topic=replace(log, is_compacted=True),
+        topic=draw_compacted(choices, log),
         output_topic=draw_topic(choices, OUTPUT_TOPIC, options.size.partitions or 2, cluster.brokers, options.profile),
         group=group,
         transaction_timeout_ms=choices.pick((400, 800, 2500), "transaction timeout in ms"),
         transactional_id_expiration_ms=choices.pick((NEVER // 2, 500), "expiration of transactional ids in ms"),
         request_timeout_ms=choices.between(60, 200, "request timeout in ms"),
-        retry_backoff_ms=10,
+        retry_backoff_ms=choices.pick((10, 10, 3), "backoff in ms"),
         max_epoch=choices.pick((32_767, 3, 5), "last producer epoch"),
         switches=bugs.transactions,
     )
@@ -235,8 +260,13 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
 
 
 def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -> System:
-    """The same system with share groups of two or three members. They read the first topic."""
+    """The same system with share groups of two or three members. They read the first topic, or the outputs."""
     cluster = system.cluster
+    read = (
+        OUTPUT_TOPIC
+        if cluster.transactions and not choices.happens("inputs are shared", once_in=4)
+        else cluster.topics[0].name
+    )
     log = topic_of(SHARE_STATE_TOPIC, choices.between(1, 2, "partitions of the groups' state"), min(cluster.brokers, 3))
     share = ShareSettings(
         topic=replace(log, is_compacted=True),
@@ -247,7 +277,8 @@ def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -
         request_timeout_ms=choices.between(40, 120, "request timeout in ms"),
         metadata_max_age_ms=choices.pick((100, 300, 1000), "age of metadata in ms"),
         switches=bugs.share,
-        topics=(cluster.topics[0].name,),
+        topics=(read,),
+        isolation_level=choices.pick(ISOLATION_LEVELS, "isolation level"),
     )
     members = tuple(name for name in names_of(count, "s") for _ in range(choices.between(2, 3, "members")))
     return replace(
@@ -259,6 +290,8 @@ def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members
     """The same system with groups. In some runs, their requests arrive after they were given up."""
     for _ in range(count):
         system = add_group(choices, system, bugs, members_max)
+    others = replace(draw_group(choices, "", (), bugs), protocol=Protocol.EAGER, assignor="range")
+    system = replace(system, cluster=replace(system.cluster, group_defaults=others))
     return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=6))
 
 
@@ -286,7 +319,7 @@ def draw_group_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     topics = (
         replace(topic_of(it, size.partitions or max(4 // count, 1), 1), replicas=(brokers,)) for it in names_of(count)
     )
-    log = replace(topic_of(OFFSETS_TOPIC, 1, brokers), is_compacted=True, replicas=tuple(range(brokers)))
+    log = draw_compacted(choices, replace(topic_of(OFFSETS_TOPIC, 1, brokers), replicas=tuple(range(brokers))))
     system = System(replace(cluster, brokers=brokers + 1, topics=tuple(topics), offsets_topic=log))
     return add_groups(choices, system, options.bugs, 1 if size.groups is None else size.groups, 5)
 
@@ -311,7 +344,7 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     cluster = replace(
         draw_cluster(choices, bugs, brokers),
         topics=tuple(draw_topic(choices, name, partitions, brokers, profile) for name in names_of(count)),
-        offsets_topic=replace(topic_of(OFFSETS_TOPIC, 1 if transactions else 2, min(brokers, 3)), is_compacted=True),
+        offsets_topic=draw_compacted(choices, topic_of(OFFSETS_TOPIC, 1 if transactions else 2, min(brokers, 3))),
         log_cleanup_interval_ms=choices.between(50, 500, "cleanup interval in ms"),
     )
     acks = ACKS_ALL if transactions or shares else None

@@ -20,7 +20,7 @@ from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.refinement import quorum_oracle
 from logproof.checkers.refinement.clients import consumer_states, producer_states
 from logproof.checkers.refinement.cluster_states import bounds_of
-from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower
+from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower, share_states
 from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED
 from logproof.checkers.refinement.spec_judge import FOUND, SpecJudge
@@ -32,7 +32,7 @@ from logproof.checkers.verdict import Trace, TraceStep, UserError, Violated
 from logproof.checkers.violation import Violation
 from logproof.model.cluster.settings import Settings
 from logproof.specs.clients import consumer, producer
-from logproof.specs.groups import changing_topics
+from logproof.specs.groups import changing_topics, share_partition
 from logproof.specs.kraft_replication import whole_protocol
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.instance import FIXED, Instance, Step, variants
@@ -64,6 +64,7 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
         Subject(quorum.SPEC, (), quorum_oracle.bounds_of()),
         Subject(producer.SPEC, (), {"partitions": producer_states.PARTITIONS}),
         Subject(consumer.SPEC, (), {"positions": consumer_states.POSITIONS}),
+        Subject(share_partition.SPEC, share_partition.HISTORY, {"offsets": share_states.OFFSETS}),
         Subject(changing_topics.CLASSIC, ("disturbances",), OF_GROUPS | {"max_generation": classic_oracle.GENERATIONS}),
         Subject(changing_topics.CONSUMER, ("disturbances",), OF_GROUPS | {"max_epoch": consumer_oracle.EPOCHS}),
     )

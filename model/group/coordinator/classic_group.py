@@ -5,7 +5,7 @@ SyncGroup has the assignment, which the coordinator writes to the log before it 
 
 Source: GroupMetadataManager.classicGroupJoin, classicGroupSync, classicGroupHeartbeat and classicGroupLeave, and
 ClassicGroup of Apache Kafka; KIP-62, KIP-345, KIP-389, KIP-394.
-Left out: protocols to vote for; groups without subscriptions.
+Left out: protocols to vote for; groups without subscriptions; members that change theirs.
 """
 
 from __future__ import annotations
@@ -63,6 +63,8 @@ class ClassicGroup(Generations):
         elif member_id == NO_MEMBER:
             if instance is not None:
                 self.join_static(request_id, request, now)
+            elif request.spare in self.members:  # a later request has overtaken it, and no id is given out twice
+                self.answer_join(request_id, Error.UNKNOWN_MEMBER_ID)
             else:
                 self.expected[request.spare] = now + (request.timeouts_ms or self.settings.timeouts_ms)[0]
                 self.answer_join(request_id, Error.MEMBER_ID_REQUIRED, request.spare)
@@ -128,7 +130,7 @@ class ClassicGroup(Generations):
         if is_stable or is_unnoticed:
             # The new process gets the old assignment, and nobody else notices.
             member.generation, member.owned, member.must_sync = request.generation, request.owned, is_unnoticed
-            member.user_data = request.user_data
+            member.user_data, member.topics = request.user_data, request.topics
             if is_stable and not switches.replacement_not_logged:
                 self.write()
             self.answer_with_generation(request_id, request.spare)
@@ -181,7 +183,7 @@ class ClassicGroup(Generations):
         member = self.members[member_id]
         was_waiting = member.join is not None
         member.generation, member.owned, member.join = request.generation, request.owned, request_id
-        member.user_data = request.user_data
+        member.user_data, member.topics = request.user_data, request.topics
         if not was_waiting:
             self.observer.handle_join(self, member_id)
         self.complete_if_all_joined(now)

@@ -128,8 +128,9 @@ class ConsumerGroup:
 
     def subscriptions(self) -> Topics:
         """The topics that members read."""
-        own = (name for member in self.members.values() for name in member.topics or ())
-        return subscribed(self.topics, (*self.settings.topics, *own))
+        usual = self.settings.topics
+        names = (name for it in self.members.values() for name in (usual if it.topics is None else it.topics))
+        return subscribed(self.topics, names)
 
     def epoch_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Why a heartbeat is refused. One of the previous epoch is not, since the last answer may have been lost."""

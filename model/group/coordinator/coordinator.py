@@ -58,6 +58,8 @@ RETRY_MS: Final = 500
 """After so long, a coordinator tries again what the log has refused. Nobody else may ask for it."""
 IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
 """The requests that tell the protocol of a group."""
+TOMBSTONES: Final = tuple(Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
+"""Those of a group without members, of either protocol."""
 
 Group = ClassicGroup | ConsumerGroup
 
@@ -177,7 +179,7 @@ class HostedGroup:
         """Write the tombstones of the group, if the log has anything of it."""
         self.is_removed = True
         if not self.group.is_unknown:
-            self.outbox.records += (Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
+            self.outbox.records += TOMBSTONES
 
     def next_deadline(self) -> int:
         """When there is something to do next."""
@@ -289,7 +291,9 @@ class Coordinator:
         if not (self.is_active or (is_too_early and isinstance(request, OffsetFetchRequest))):
             self.sent.append((request_id, kind(Error.COORDINATOR_LOAD_IN_PROGRESS)))
             return
-        hosted = self.group_of(request.group_id, is_consumer_group=IS_OF_CONSUMER_GROUP.get(type(request)))
+        old, hosted = hosted, self.group_of(request.group_id, is_consumer_group=IS_OF_CONSUMER_GROUP.get(type(request)))
+        if old is not None and old is not hosted and not old.group.is_unknown:  # it changes its protocol
+            hosted.outbox.records += TOMBSTONES
         if isinstance(request, OffsetFetchRequest):
             refusal = hosted.group.fetch_error(request)
             is_unstable = self.staged.is_unstable(request.group_id, request.partitions, self.high_watermark)
@@ -304,6 +308,7 @@ class Coordinator:
         before = self.copy_group(hosted)
         hosted.handle(request_id, request, self.staged, now)
         if not self.flush(hosted, now, before):
+            self.groups[request.group_id] = old or hosted
             self.sent.append((request_id, kind(Error.COORDINATOR_NOT_AVAILABLE)))
 
     def stage_offsets(

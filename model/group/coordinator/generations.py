@@ -64,6 +64,8 @@ class Member:
     """Its SyncGroup, which is answered when the leader has assigned the partitions."""
     timeouts_ms: tuple[int, int] | None = None
     """Those of its session and of rebalances, if they are not those of the group's settings."""
+    topics: tuple[str, ...] | None = None
+    """The same for its subscription."""
 
 
 class ClassicGroupObserver:
@@ -199,7 +201,7 @@ class Generations:
         members = None
         if member_id == self.leader:
             members = tuple(
-                ClaimingMember(number, m.instance, m.generation, m.owned, m.user_data)
+                ClaimingMember(number, m.instance, m.generation, m.owned, m.user_data, m.topics)
                 for number, m in sorted(self.members.items())
             )
         answer = JoinGroupResponse(Error.NONE, member_id, self.generation, members)
@@ -219,7 +221,7 @@ class Generations:
     def write(self) -> None:
         """Write the group to the log."""
         members = tuple(
-            ClassicMemberMetadata(number, m.instance, m.generation, m.owned, m.assignment, m.timeouts_ms)
+            ClassicMemberMetadata(number, m.instance, m.generation, m.owned, m.assignment, m.timeouts_ms, m.topics)
             for number, m in sorted(self.members.items())
         )
         value = ClassicGroupMetadata(self.generation, self.leader, members, self.empty_ms)
@@ -280,7 +282,9 @@ class Generations:
         self.last_generation = max(self.last_generation, self.generation)
         self.empty_ms = 0 if self.settings.switches.empty_since_lost_on_load else value.empty_ms
         for m in value.members:
-            self.members[m.member] = Member(m.instance, m.generation, m.owned, m.assignment, timeouts_ms=m.timeouts_ms)
+            self.members[m.member] = Member(
+                m.instance, m.generation, m.owned, m.assignment, timeouts_ms=m.timeouts_ms, topics=m.topics
+            )
         self.state = State.STABLE if self.members else State.EMPTY
 
     def start(self, now: int) -> None:

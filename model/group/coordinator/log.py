@@ -48,13 +48,15 @@ class GroupBatch(NamedTuple):
 
 
 def trim(value: object) -> object:
-    """A value without the metadata and timeouts that it does not have.
+    """A value without the metadata, timeouts and subscriptions that it does not have.
 
     So its size is the same in all releases, and a saved run has the same segments.
     """
     if isinstance(value, ClassicGroupMetadata):
         return value.generation, value.leader, [trim(member) for member in value.members], value.empty_ms
-    if isinstance(value, CommittedOffset | ClassicMemberMetadata | MemberMetadata) and not value[-1]:
+    if isinstance(value, ClassicMemberMetadata) and value.topics is None:
+        return value[:-1] if value.timeouts_ms else value[:-2]
+    if isinstance(value, CommittedOffset | MemberMetadata) and not value[-1]:
         return value[:-1]
     return value
 

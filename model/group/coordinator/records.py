@@ -67,6 +67,7 @@ class ClassicMemberMetadata(NamedTuple):
     owned: PartitionSet
     assignment: PartitionSet
     timeouts_ms: tuple[int, int] | None = None
+    topics: tuple[str, ...] | None = None
 
 
 class ClassicGroupMetadata(NamedTuple):

@@ -5,6 +5,7 @@ import pytest
 from logproof.model.client.applications import Applications
 from logproof.model.client.network_client import NetworkClient
 from logproof.model.client.processor import Attempt, Processor, Supervisor
+from logproof.model.client.producer import ProducerObserver
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.cluster.observer import GroupObserver, TransactionObserver
@@ -37,7 +38,7 @@ class Conversation:
     def __init__(self):
         self.client, self.now = NetworkClient(200, 1, [], 100, NEVER), 0
         self.client.metadata.leaders[0] = Leader(0, 0)
-        self.producer = TransactionalProducer("a", SETTINGS, self.client)
+        self.producer = TransactionalProducer("a", SETTINGS, self.client, ProducerObserver())
         self.transaction = Transaction(((0, b"v"),), OffsetCommitRequest(0, None, 1, ()))
         self.answer(DONE)
         self.producer.begin(self.transaction, self.now)

@@ -65,7 +65,7 @@ class GroupLogWriter:
         if kind is Kind.CLASSIC_GROUP:
             return self.classic_group(value)
         if kind is Kind.MEMBER:
-            topics = sorted(self.names.topic_ids.values())
+            topics = sorted(value.topics or self.names.topic_ids.values())
             timeout_ms = value.rebalance_timeout_ms or self.settings.max_poll_interval_ms
             timeout = {"rebalance_timeout_ms": timeout_ms, "classic_member_metadata": None}
             return {"instance_id": self.instance(value.instance), "subscribed_topic_names": topics} | CLIENT | timeout
@@ -84,7 +84,7 @@ class GroupLogWriter:
         members, names = [], self.names
         for member in value.members:
             subscription = {
-                "topics": sorted(names.topic_ids.values()),
+                "topics": sorted(member.topics or names.topic_ids.values()),
                 "owned_partitions": self.named(member.owned),
                 "generation_id": member.generation,
             }

@@ -1,0 +1,151 @@
+"""What a share group does in a partition, as a journal of steps and writes in `specs.groups.share_partition`.
+
+The writes of a step are the records in which a leader's memory differs from what it was after its last step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence, Sized
+from functools import cache
+from typing import Final
+
+from logproof.checkers.refinement.oracle import Array, Oracle
+from logproof.checkers.refinement.spec_judge import Journal
+from logproof.model.cluster.partition import Partition
+from logproof.model.events import NEVER
+from logproof.model.protocol import Error, ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupStateResponse
+from logproof.model.share.coordinator import Snapshot
+from logproof.model.share.share_partition import Lock, ShareObserver, SharePartition
+from logproof.specs.groups import share_partition as spec
+from logproof.specs.language import NONE
+
+OFFSETS: Final = 1024
+"""So many records a partition may have."""
+EARLIEST_MS: Final = -(1 << 29)
+"""The spec counts time from here, since clocks may jump back."""
+FIELDS: Final = 4
+"""Those of a record in a leader's memory."""
+
+
+@cache
+def share_oracle(replicas: int) -> Oracle:
+    """The spec for partitions with so many replicas. Only the memory of leaders is compared."""
+    return Oracle(spec.SPEC, {"replicas": replicas, "offsets": OFFSETS}, spec.HISTORY)
+
+
+class ShareStates(ShareObserver, Journal):
+    """Writes the journal of a group in a partition."""
+
+    def __init__(self, partition: Partition, events: Sized = ()) -> None:
+        """No leader has heard of the group yet."""
+        Journal.__init__(self, share_oracle(max(len(partition.replicas), 3)), events)
+        assert partition.settings.share is not None
+        self.partition, self.settings, self.brokers = partition, partition.settings.share, list(partition.replicas)
+        self.shares: dict[int, SharePartition] = {}
+        self.told: dict[int, tuple[dict[int, Lock], set[int]]] = {}
+        """For each broker, its last memory of the group, and the locks and acknowledgements that the journal has."""
+        self.versions: dict[tuple[int, tuple[int, ...]], int] = {}
+        """The last version of the group's state with each start offset and acknowledgements."""
+        self.version = self.removed_before = 0
+
+    def has_room(self, offset: int) -> bool:
+        """Stop unless the spec has an offset. Returns whether the journal goes on."""
+        if offset >= OFFSETS:
+            self.stopped = self.stopped or "a share group reads more records of a partition than its spec has"
+        return not self.stopped
+
+    def name(self, offsets: Iterable[int], name: int) -> None:
+        """Append the steps that name some offsets, one for each stretch."""
+        left = set(offsets)
+        firsts, lasts = (sorted(it for it in left if it + step not in left) for step in (-1, 1))
+        for first, last in zip(firsts, lasts, strict=True):
+            if self.has_room(last):
+                self.add((self.oracle.numbers["name_offsets"], first, last + 1, name, 0))
+
+    def write(self, action: str, broker: int, *arguments: int) -> None:
+        """Append a step of a leader."""
+        share, replica, (locks, acknowledged) = (
+            self.shares[broker],
+            self.brokers.index(broker),
+            self.told.get(broker, ({}, set())),
+        )
+        changed = {offset for offset, _ in locks.items() ^ share.locks.items()} | (acknowledged ^ share.acknowledged)
+        if not self.has_room(max((share.start_offset, *changed))):
+            return
+        column = self.oracle.places["leaders", replica, "leader_epoch"]
+        step = [self.oracle.numbers[action], replica, *arguments, 1 + len(changed)]
+        step += column, 2, share.leader_epoch, share.start_offset
+        for offset in sorted(changed):
+            member, end_ms = lock = share.locks.get(offset, (0, 0))
+            kind = spec.HELD if end_ms == NEVER else spec.ACQUIRED if isinstance(lock, Lock) else spec.AVAILABLE
+            step += (
+                column + 2 + FIELDS * offset,
+                FIELDS,
+                kind,
+                member,
+                (end_ms - EARLIEST_MS) * (kind == spec.ACQUIRED),
+                offset in share.acknowledged,
+            )
+        self.told[broker] = dict(share.locks), set(share.acknowledged)
+        self.add(step)
+
+    def view(self, broker: int) -> tuple[int, int, int]:
+        """The epoch in which a broker leads, if it does, where its log starts, and up to where members may read."""
+        replica = self.partition.replicas[broker]
+        end = (
+            replica.last_stable_offset if self.settings.isolation_level == "read_committed" else replica.high_watermark
+        )
+        self.has_room(end)
+        return replica.state.leader_epoch if replica.leads else NONE, replica.log.start_offset, end
+
+    def commit(self, stored: Snapshot) -> None:
+        """The next record of the group's state is committed."""
+        self.version += 1
+        self.versions[stored.start_offset, stored.acknowledged] = self.version
+        self.name(stored.acknowledged, spec.ACCEPTED)
+        if self.has_room(stored.start_offset):
+            self.add(
+                (
+                    self.oracle.numbers["coordinator_commit"],
+                    stored.leader_epoch,
+                    stored.start_offset,
+                    self.removed_before,
+                    0,
+                )
+            )
+
+    def begin(self, broker: int, share: SharePartition) -> None:
+        """A leader has another memory of the group."""
+        self.shares[broker], (epoch, _, end) = share, self.view(broker)
+        self.write("leader_begin", broker, epoch, end)
+
+    def learn(self, broker: int, _share: SharePartition, response: ShareGroupStateResponse) -> None:
+        """An error must change nothing. If it does, the next step tells."""
+        if not response.error:
+            self.write("leader_learn", broker, self.versions.get((response.start_offset, response.acknowledged), NONE))
+
+    def acquire(
+        self, broker: int, share: SharePartition, request: ShareFetchRequest, offsets: Sequence[int], now: int
+    ) -> None:
+        """The records of the response count only if they are those that the leader has locked."""
+        epoch, log_start, end = self.view(broker)
+        locked = sorted(offset for offset, _ in share.locks.items() - self.told.get(broker, ({}, set()))[0].items())
+        got = len(offsets) if list(offsets) == locked else NONE
+        times = now - EARLIEST_MS, now - EARLIEST_MS + self.settings.record_lock_duration_ms
+        self.write("leader_acquire", broker, epoch, request.member_id, request.max_records, got, log_start, end, *times)
+
+    def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
+        """With the acknowledgement, a leader tells its coordinator what retention has removed."""
+        self.removed_before = max(self.removed_before, self.view(broker)[1])
+        self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
+        self.name(request.released, spec.RELEASED)
+        self.write("leader_hold", broker, request.member_id, bool(error))
+
+    def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
+        """A leader that has begun anew holds none of the records, so the spec lets it confirm none."""
+        if share is self.shares[broker] or not error:
+            self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
+            self.write("leader_confirm", broker, not error)
+
+    def full_row(self, _told: Array) -> None:
+        """Each step writes all that has changed."""
