@@ -132,7 +132,7 @@ def states_of_group(broker: Broker, request: protocol.GroupRequest) -> Iterator[
         member = group.members.get(request.member_id)
         if member is not None and protocol.JOINS < request.member_epoch == member.previous_epoch < member.epoch:
             yield RareState.GROUPS_EARLIER_EPOCH
-    elif isinstance(request, protocol.SyncGroupRequest) and request.assignments is not None:
+    elif isinstance(request, protocol.SyncGroupRequest) and request.assignments:
         yield RareState.GROUPS_ASSIGNMENT_WRITTEN
     elif isinstance(request, protocol.JoinGroupRequest):
         is_first = request.member_id == protocol.NO_MEMBER and request.instance_id is None

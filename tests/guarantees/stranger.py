@@ -177,9 +177,9 @@ class Stranger:
     def twist(self, request):
         """A request as it was, or with one field that is a little different."""
         changes, pick = [{}], self.pick
+        if isinstance(request, protocol.SyncGroupRequest):  # it may be the leader's now, who always brings assignments
+            request = structs.replace(request, assignments=request.assignments or {})
         for name, value in structs.asdict(request).items():
-            if name == "member_id" and isinstance(request, protocol.SyncGroupRequest):
-                continue  # a leader always brings assignments
             if name in NUMBERS and value >= 0:
                 changes.append({name: max(value + pick(-1, 1), int(name == "generation"))})  # there is no generation 0
             elif name in FLAGS:

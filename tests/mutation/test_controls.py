@@ -61,7 +61,23 @@ IN_RUNS = {
         "share_groups", "memory_is_the_log",
     ),
     "a leader gives out records that another member has locked": (
-        "share/share_partition.py", " and n not in self.locks", "", "share_groups", "members_get_available_records",
+        "share/share_partition.py", " and n not in self.locks", "", "share_groups", "leader_acquire",
+    ),
+    "a leader forgets what is acknowledged beyond the start offset": (
+        "share/share_partition.py", "(*self.acknowledged, *acknowledged)", "self.acknowledged", "share_groups",
+        "leader_learn",
+    ),
+    "a transactional producer skips a sequence number": (
+        "client/sequences.py", "self.next_sequence + len(batch.records)) &", "self.next_sequence + 9) &",
+        "transactions", "at processor",
+    ),
+    "a member begins before its committed offset": (
+        "client/group_member.py", "add(partition, offset, epoch)", "add(partition, min(offset, 0), epoch)", "groups",
+        "members_resume_at_committed_offsets",
+    ),
+    "a member does not tell its subscription": (
+        "client/group_member.py", "self.subscription = fetcher.settings.subscription", "self.subscription = None",
+        "groups", "members_own_what_they_subscribe_to",
     ),
     "a classic heartbeat renews no session": (
         "group/coordinator/classic_group.py",

@@ -33,6 +33,15 @@ def share_oracle(replicas: int) -> Oracle:
     return Oracle(spec.SPEC, {"replicas": replicas, "offsets": OFFSETS}, spec.HISTORY)
 
 
+def fields_of(lock: Lock | None) -> tuple[int, int, int]:
+    """A lock as the spec has it."""
+    if lock is None:
+        return spec.AVAILABLE, 0, 0
+    return (
+        (spec.HELD, lock.member, 0) if lock.end_ms == NEVER else (spec.ACQUIRED, lock.member, lock.end_ms - EARLIEST_MS)
+    )
+
+
 class ShareStates(ShareObserver, Journal):
     """Writes the journal of a group in a partition."""
 
@@ -42,7 +51,7 @@ class ShareStates(ShareObserver, Journal):
         assert partition.settings.share is not None
         self.partition, self.settings, self.brokers = partition, partition.settings.share, list(partition.replicas)
         self.shares: dict[int, SharePartition] = {}
-        self.told: dict[int, tuple[dict[int, Lock], set[int]]] = {}
+        self.told = {broker: (dict[int, Lock](), set[int]()) for broker in self.brokers}
         """For each broker, its last memory of the group, and the locks and acknowledgements that the journal has."""
         self.versions: dict[tuple[int, tuple[int, ...]], int] = {}
         """The last version of the group's state with each start offset and acknowledgements."""
@@ -64,11 +73,8 @@ class ShareStates(ShareObserver, Journal):
 
     def write(self, action: str, broker: int, *arguments: int) -> None:
         """Append a step of a leader."""
-        share, replica, (locks, acknowledged) = (
-            self.shares[broker],
-            self.brokers.index(broker),
-            self.told.get(broker, ({}, set())),
-        )
+        share, replica = self.shares[broker], self.brokers.index(broker)
+        locks, acknowledged = self.told[broker]
         changed = {offset for offset, _ in locks.items() ^ share.locks.items()} | (acknowledged ^ share.acknowledged)
         if not self.has_room(max((share.start_offset, *changed))):
             return
@@ -76,25 +82,16 @@ class ShareStates(ShareObserver, Journal):
         step = [self.oracle.numbers[action], replica, *arguments, 1 + len(changed)]
         step += column, 2, share.leader_epoch, share.start_offset
         for offset in sorted(changed):
-            member, end_ms = lock = share.locks.get(offset, (0, 0))
-            kind = spec.HELD if end_ms == NEVER else spec.ACQUIRED if isinstance(lock, Lock) else spec.AVAILABLE
-            step += (
-                column + 2 + FIELDS * offset,
-                FIELDS,
-                kind,
-                member,
-                (end_ms - EARLIEST_MS) * (kind == spec.ACQUIRED),
-                offset in share.acknowledged,
-            )
+            step += column + 2 + FIELDS * offset, FIELDS, *fields_of(share.locks.get(offset))
+            step.append(offset in share.acknowledged)
         self.told[broker] = dict(share.locks), set(share.acknowledged)
         self.add(step)
 
     def view(self, broker: int) -> tuple[int, int, int]:
         """The epoch in which a broker leads, if it does, where its log starts, and up to where members may read."""
         replica = self.partition.replicas[broker]
-        end = (
-            replica.last_stable_offset if self.settings.isolation_level == "read_committed" else replica.high_watermark
-        )
+        is_read_committed = self.settings.isolation_level == "read_committed"
+        end = replica.last_stable_offset if is_read_committed else replica.high_watermark
         self.has_room(end)
         return replica.state.leader_epoch if replica.leads else NONE, replica.log.start_offset, end
 
@@ -104,15 +101,8 @@ class ShareStates(ShareObserver, Journal):
         self.versions[stored.start_offset, stored.acknowledged] = self.version
         self.name(stored.acknowledged, spec.ACCEPTED)
         if self.has_room(stored.start_offset):
-            self.add(
-                (
-                    self.oracle.numbers["coordinator_commit"],
-                    stored.leader_epoch,
-                    stored.start_offset,
-                    self.removed_before,
-                    0,
-                )
-            )
+            arguments = stored.leader_epoch, stored.start_offset, self.removed_before
+            self.add((self.oracle.numbers["coordinator_commit"], *arguments, 0))
 
     def begin(self, broker: int, share: SharePartition) -> None:
         """A leader has another memory of the group."""
@@ -129,7 +119,7 @@ class ShareStates(ShareObserver, Journal):
     ) -> None:
         """The records of the response count only if they are those that the leader has locked."""
         epoch, log_start, end = self.view(broker)
-        locked = sorted(offset for offset, _ in share.locks.items() - self.told.get(broker, ({}, set()))[0].items())
+        locked = sorted(offset for offset, _ in share.locks.items() - self.told[broker][0].items())
         got = len(offsets) if list(offsets) == locked else NONE
         times = now - EARLIEST_MS, now - EARLIEST_MS + self.settings.record_lock_duration_ms
         self.write("leader_acquire", broker, epoch, request.member_id, request.max_records, got, log_start, end, *times)

@@ -77,10 +77,10 @@ class TransactionRules:
         log, request = call.log, call.request
         if log is None or response.error:
             return
-        has_written = any(
-            name == request.transactional_id for it in call.written for name, _ in decode_records(it.data)
+        own = (
+            it.header.next_offset for it in call.written if request.transactional_id in dict(decode_records(it.data))
         )
-        states = self.transactions.committed_since(log, call.end if has_written else log.replica.epoch_start_offset)
+        states = self.transactions.committed_since(log, next(own, log.replica.epoch_start_offset))
         if not any(confirms(it.get(request.transactional_id, DEAD), request, response) for it in states):
             problem = f"a coordinator confirms a {type(request).__name__} that its log has not committed"
             self.complain("TXN-3", "responses_follow_commits", problem)

@@ -95,7 +95,7 @@ class GroupRules(GroupObserver):
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
             topic = self.run.ledger.topics[partition].name
-            if topic not in (consumer.subscription or consumer.settings.topics):
+            if topic not in (consumer.fetcher.settings.subscription or consumer.settings.topics):
                 self.report(SUBSCRIBED, f"it has not subscribed to {topic}", consumer.client, partition)
             self.without_position.add((consumer.client, partition))
             self.sent.pop((consumer.client, partition), None)
@@ -153,9 +153,8 @@ class GroupRules(GroupObserver):
             if (consumer.client, partition) in self.without_position:
                 self.without_position.remove((consumer.client, partition))
                 if (begun := position.reached[1:]) != told.get(partition):
-                    found = (
-                        f"it begins at (offset, epoch) {begun}, and was told {told.get(partition, response.error.name)}"
-                    )
+                    right = told.get(partition, response.error.name)
+                    found = f"it begins at (offset, epoch) {begun}, and was told {right}"
                     self.report(RESUMES, found, consumer.client, partition)
 
     def expire(self, before_ms: int) -> None:

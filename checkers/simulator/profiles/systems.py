@@ -74,9 +74,8 @@ def topic_of(name: str, partitions: int, replicas: int) -> Topic:
 
 def draw_compacted(choices: Choices, topic: Topic) -> Topic:
     """The same topic with compaction, which may remove tombstones and markers, too."""
-    return replace(
-        topic, is_compacted=True, delete_retention_ms=choices.pick((None, 0, 100), "life of tombstones in ms")
-    )
+    life_ms = choices.pick((None, 0, 100), "life of tombstones in ms")
+    return replace(topic, is_compacted=True, delete_retention_ms=life_ms)
 
 
 def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: bool = True) -> Settings:
@@ -262,11 +261,7 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
 def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -> System:
     """The same system with share groups of two or three members. They read the first topic, or the outputs."""
     cluster = system.cluster
-    read = (
-        OUTPUT_TOPIC
-        if cluster.transactions and not choices.happens("inputs are shared", once_in=4)
-        else cluster.topics[0].name
-    )
+    reads_outputs = cluster.transactions is not None and not choices.happens("inputs are shared", once_in=4)
     log = topic_of(SHARE_STATE_TOPIC, choices.between(1, 2, "partitions of the groups' state"), min(cluster.brokers, 3))
     share = ShareSettings(
         topic=replace(log, is_compacted=True),
@@ -277,7 +272,7 @@ def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -
         request_timeout_ms=choices.between(40, 120, "request timeout in ms"),
         metadata_max_age_ms=choices.pick((100, 300, 1000), "age of metadata in ms"),
         switches=bugs.share,
-        topics=(read,),
+        topics=(OUTPUT_TOPIC if reads_outputs else cluster.topics[0].name,),
         isolation_level=choices.pick(ISOLATION_LEVELS, "isolation level"),
     )
     members = tuple(name for name in names_of(count, "s") for _ in range(choices.between(2, 3, "members")))
