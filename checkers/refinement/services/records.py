@@ -116,7 +116,7 @@ class RecordRules:
     def bytes_max(self, leader: Replica) -> int:
         """The size of the largest batch, as far as a leader has read of its topic."""
         configs = self.logs.cluster.brokers[leader.number].metadata.configs.get(leader.state.topic.name, {})
-        return min(int(configs.get("max.message.bytes") or MESSAGE_BYTES_MAX), MESSAGE_BYTES_MAX)
+        return int(configs.get("max.message.bytes", MESSAGE_BYTES_MAX))
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
         """The result for one of several partitions may be old by now. It is judged if the broker still leads."""
@@ -288,6 +288,10 @@ class RecordRules:
             self.complain("LOG-7", "only_committed_records_are_removed", "an uncommitted record was removed")
         elif any(topic.retention_ms is None or now - it.max_timestamp <= topic.retention_ms for it in expired):
             self.complain("LOG-7", "only_old_records_expire", "retention has removed a record too early")
+        elif topic.min_compaction_lag_ms and any(
+            now - it.header.max_timestamp < topic.min_compaction_lag_ms for it in changed[len(expired) :]
+        ):
+            self.complain("LOG-6", "young_records_stay", "compaction has changed a batch within min.compaction.lag.ms")
         elif len(changed) > len(expired):
             self.compact(log, changed[len(expired) :], left)
 

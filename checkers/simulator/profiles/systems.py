@@ -74,8 +74,8 @@ def topic_of(name: str, partitions: int, replicas: int) -> Topic:
 
 def draw_compacted(choices: Choices, topic: Topic) -> Topic:
     """The same topic with compaction, which may remove tombstones and markers, too."""
-    life_ms = choices.pick((None, 0, 100), "life of tombstones in ms")
-    return replace(topic, is_compacted=True, delete_retention_ms=life_ms)
+    life_ms, lag_ms = choices.pick(((None, 0), (0, 0), (100, 50)), "life of tombstones, and lag of compaction, in ms")
+    return replace(topic, is_compacted=True, delete_retention_ms=life_ms, min_compaction_lag_ms=lag_ms)
 
 
 def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: bool = True) -> Settings:
