@@ -85,7 +85,12 @@ class Stranger:
 
     def __init__(self, seed, profile):
         checks = PartitionSpecs, GroupSpecs, ShareSpecs, Transactions, Services, Eavesdropper
-        self.run = Simulation(draw_scenario(seed, RunOptions(profile), checks), seed)
+        scenario = draw_scenario(seed, RunOptions(profile), checks)
+        if profile == "share_groups" and seed % 2:  # too few of these runs draw retention
+            cluster = scenario.system.cluster
+            topics = replace(cluster.topics[0], retention_ms=50), *cluster.topics[1:]
+            scenario = replace(scenario, system=replace(scenario.system, cluster=replace(cluster, topics=topics)))
+        self.run = Simulation(scenario, seed)
         self.choices, self.sent = choices_from_seed(seed), []
         self.errors = {}
         """Those that a leader must give to some requests, by their numbers."""
