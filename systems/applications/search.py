@@ -185,8 +185,10 @@ class Searcher:
         """A trial, when there is room for it."""
         arguments, keep = (self.application, self.search.task, self.habits), self.options.keep
         async with self.slots, open_trial(*arguments, transaction_version=transaction_version, keep=keep) as trial:
-            yield trial
-            self.search.notes |= trial.notes
+            try:
+                yield trial
+            finally:
+                self.search.notes |= trial.notes
 
     async def run(self) -> Search:
         """Search. What was found stays, whatever ends the search."""

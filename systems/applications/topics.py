@@ -7,11 +7,13 @@ import json
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from itertools import count
 from pathlib import Path
 from typing import Final
 
 from logproof.checkers.verdict import UserError
 from logproof.model.client.partitioner import partition_of
+from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.record import Record
 from logproof.systems.applications.application import Message, Task
 from logproof.systems.applications.instances import Place
@@ -21,6 +23,8 @@ from logproof.systems.wire.control import Control, StoredRecord
 
 BATCH_RECORDS: Final = 2
 """A fetch gets so many records of a partition, so that there are moments between them."""
+FIRST_PRODUCER_ID: Final = 1 << 30
+"""Far above those that the brokers give out."""
 ATTEMPTS, RETRY_SECONDS = 100, 0.1
 
 
@@ -34,6 +38,7 @@ class Topics:
         self.offsets: dict[Message, tuple[Place, int]] = {}
         self.ends, self.committed = Counter[Place](), Counter[Place]()
         """The offset after the last message, and the highest one that a group has committed."""
+        self._producer_ids = count(FIRST_PRODUCER_ID)
         self._read = defaultdict[Place, list[StoredRecord]](list)
 
     async def create(self) -> None:
@@ -63,11 +68,15 @@ class Topics:
                 self.ends[place] = offset + len(batch)
 
     async def _write(self, place: Place, records: Sequence[Record], *, commits: bool | None) -> int:
-        for _ in range(ATTEMPTS):  # the brokers may still recover from the last fault
+        """A fault may strike meanwhile. Each batch has a producer id of its own, so a retry does not write it twice."""
+        if commits is not None:
+            return await self.control.write_transaction(*place, records, commits=commits)
+        batch = encode(Batch(0, records, producer=Producer(next(self._producer_ids), 0, 0)))
+        for _ in range(ATTEMPTS):
             with suppress(UserError):
-                return await self.control.write_records(*place, records, commits=commits)
+                return await self.control.write(*place, batch)
             await asyncio.sleep(RETRY_SECONDS)
-        return await self.control.write_records(*place, records, commits=commits)
+        return await self.control.write(*place, batch)
 
     def read(self, topics: Iterable[str]) -> list[Output]:
         """All that a consumer with read_committed can read of some topics."""

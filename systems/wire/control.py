@@ -136,12 +136,8 @@ class Control:
             raise UserError(f"{topic}-{index}: the leader answers {result.error.name}")
         return int(result.base_offset)
 
-    async def write_records(
-        self, topic: str, index: int, found: Sequence[Record], *, commits: bool | None = None
-    ) -> int:
-        """Append records, in a transaction of their own if it is said whether that commits. Returns their offset."""
-        if commits is None:
-            return await self.write(topic, index, encode(Batch(0, found)))
+    async def write_transaction(self, topic: str, index: int, found: Sequence[Record], *, commits: bool) -> int:
+        """Append records in a transaction of their own. Returns their offset."""
 
         async def ask(broker: int, request: Request) -> Any:
             response = await self.cluster.ask(broker, request)

@@ -6,6 +6,7 @@ Left out: fetch sessions, fetch.min.bytes, fetching from followers, hints at the
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -41,6 +42,8 @@ from logproof.systems.wire.codec import Fields
 
 MAX_TIMESTAMP, EARLIEST_LOCAL = -3, -4
 FETCH_WAIT_MAX_MS: Final = 30_000
+CONCURRENT_RETRIES, CONCURRENT_BACKOFF_SECONDS = 5, 0.02
+"""With transactions of version 2, the broker itself waits a little for the end of the last transaction."""
 READ_COMMITTED: Final = 1
 OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
     Error.PRODUCER_FENCED: (1 << 15, Error.INVALID_PRODUCER_EPOCH),
@@ -79,6 +82,10 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
         call.body["transactional_id"], call.body["timeout"], partition, batch, version=call.transaction_version
     )
     result: Produced = (await call.ask(request)).partitions[0]
+    for _ in range(CONCURRENT_RETRIES if call.transaction_version == 2 and not call.refusal else 0):
+        if result.error == Error.CONCURRENT_TRANSACTIONS:
+            await asyncio.sleep(CONCURRENT_BACKOFF_SECONDS)
+            result = (await call.ask(request)).partitions[0]
     since, old = OLD_ERRORS.get(result.error, (0, result.error))
     return Produced(old) if call.version < since else result
 

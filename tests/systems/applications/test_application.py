@@ -1,16 +1,20 @@
 """What counts as a broken promise, how records and scenarios are read, and which faults are planned."""
 
+import asyncio
 import json
 from itertools import pairwise, product
 
 import pytest
 
+from logproof.checkers.verdict import UserError
 from logproof.cli.main import main
 from logproof.systems.applications.application import Message, Task, identity_of
 from logproof.systems.applications.faults import Fault, Planner, Point, Script, in_the_order_of
 from logproof.systems.applications.ledger import Due, Ledger, Output, due_like_input
 from logproof.systems.applications.records import read_lines, with_input
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario
+from logproof.systems.applications.topics import Topics
+from logproof.systems.wire.control import Control
 
 MESSAGES = tuple(Message("in", key.encode(), name.encode()) for key, name in zip("kkjk", "abcd", strict=True))
 REQUESTS = [Point("Fetch", 1), *(Point(api, n) for n in range(1, 7) for api in ("Produce", "OffsetCommit"))]
@@ -120,6 +124,26 @@ def test_binary_records_and_headers_are_read_and_saved(tmp_path):
     )
     save_scenario(tmp_path / "saved.json", task, script := Script(((), (Fault("expel", Point("Fetch", 1)),)), 1))
     assert load_scenario(tmp_path / "saved.json") == (task, script)
+
+
+def test_the_input_is_written_once_if_an_answer_is_lost():
+    async def feed():
+        topics = Topics(task_with(), control := Control(is_judged=False))
+        await topics.create()
+        write, failures = control.write, [UserError("the leader has changed")]
+
+        async def write_and_fail_once(*arguments):
+            offset = await write(*arguments)
+            if failures:
+                raise failures.pop()
+            return offset
+
+        control.write = write_and_fail_once
+        await topics.feed(MESSAGES)
+        control.cluster.close()
+        return sorted(it.value for it in topics.read(["in"])), topics.ends.total()
+
+    assert asyncio.run(feed()) == ([b"a", b"b", b"c", b"d"], 4)
 
 
 def test_a_kill_before_a_write_waits_for_the_commit_that_came_first():
