@@ -80,8 +80,8 @@ def find_violations(told: Sequence[Shared], ledger: Ledger, *, is_drained: bool)
             elif any(at < since and by <= epoch for at, by in confirmed.get((key, record.offset), ())):
                 yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
     for key, start in starts_of(told).items() if is_drained else ():
-        records = ledger.due(key[1]) if key[1] in ledger.topics else ()
-        end, due = ledger.ends[key[1]], (record.offset for record in records if record.offset >= start)
+        kept = ledger.due(key[1]) if key[1] in ledger.topics else ()
+        end, due = ledger.ends[key[1]], (record.offset for record in kept if record.offset >= start)
         skipped = [end] * (start > end) + [offset for offset in due if (key, offset) not in accepted]
         if skipped and not ledger.is_lost(key[1]):
             yield violated(COMPLETE, key, skipped[0], "was skipped")

@@ -6,7 +6,7 @@ Source: the configuration of Apache Kafka.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
+from typing import Final, Literal
 
 from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE
 from logproof.checkers.simulation.choices import Choices
@@ -40,6 +40,7 @@ ODDS: Final = {"groups": 2, "transactions": 4, "share_groups": 4}
 MANY: Final = 60
 """More members than any group here has."""
 SEQUENCES: Final = 1 << 31
+RESETS: Final[tuple[Literal["earliest", "latest"], ...]] = "earliest", "earliest", "earliest", "latest"
 ISOLATION_LEVELS: Final = "read_uncommitted", "read_committed"
 
 
@@ -209,7 +210,7 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
         group = replace(group, group_max_size=members if is_modern else max(2, members - 1))
     if choices.happens("an empty group is removed", once_in=8):
         group = replace(group, is_removed_when_empty=True, offsets_retention_ms=choices.between(20, 200, "retention"))
-    reset = choices.pick(("earliest", "earliest", "earliest", "latest"), "auto.offset.reset")
+    reset = choices.pick(RESETS, "auto.offset.reset")
     consumer = ConsumerSettings(
         reset, None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
     )
