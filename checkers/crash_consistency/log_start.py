@@ -1,10 +1,9 @@
 """LOG-7 with random programs: the log start offset never goes back, and never passes the high watermark.
 
-This also holds after crashes. Only retention and the deletion of records move the log start offset, and they move it to
-the correct offset.
+This also holds after crashes. Only retention, the deletion of records and a follower that begins anew move the log
+start offset, and they move it to the correct offset.
 
 Source: LOG-7 of `specs.guarantees`; KIP-107; KAFKA-5634, where it passed the high watermark.
-Left out: truncation of the whole log, after which a follower starts where its leader's log starts.
 """
 
 from __future__ import annotations
@@ -21,7 +20,10 @@ from logproof.model.log.records.record import Record
 
 DIRECTORY = "orders-0"
 CONFIG = LogConfig(segment_bytes=300, index_interval_bytes=0, retention_bytes=400, retention_ms=50)
-OPERATIONS = ("append", "advance high watermark", "delete records", "apply retention", "truncate", "flush", "crash")
+OPERATIONS = (
+    *("append", "advance high watermark", "delete records", "apply retention", "truncate", "flush", "crash") * 3,
+    "begin anew",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,10 +85,20 @@ class _LogWithClock:
             log.truncate_to(max(offset, log.high_watermark), self.now)
         elif name == "flush":
             log.flush()
+        elif name == "begin anew":
+            self.begin_anew()
         else:
             self.crash()
         self.replicated = max(self.replicated, self.log.high_watermark)
         return name
+
+    def begin_anew(self) -> None:
+        """Follow a leader whose log starts beyond the end of this one, at its first batch or within that."""
+        first = self.log.log_end_offset + self.choices.between(1, 3, "offsets to the leader's first batch")
+        self.expected = first + self.choices.choose(3, "deleted records of this batch")
+        self.log.truncate_fully_and_start_at(self.expected, self.now)
+        records = [Record(first + n, self.now, b"k", b"v") for n in range(3)]
+        self.log.append_as_follower(encode(Batch(first, records, leader_epoch=0)), self.now)
 
     def crash(self) -> None:
         """Let power fail, and open the log again."""
@@ -101,6 +113,10 @@ class _LogWithClock:
             return f"the log start offset goes back from {before} to {start}"
         if start > self.replicated:
             return f"the log start offset is {start}, and the high watermark never was above {self.replicated}"
+        if not start <= self.log.high_watermark <= self.log.log_end_offset:
+            return (
+                f"the log has {start} to {self.log.log_end_offset}, and its high watermark is {self.log.high_watermark}"
+            )
         if start != self.expected:
             return f"the log start offset is {start}, where {self.expected} would be right"
         return ""

@@ -33,6 +33,10 @@ IN_RUNS = {
     "a broker holds no fetch back": (
         "cluster/record_service.py", "request.max_wait_ms <= 0 or", "True or", "cluster", "requests_get_their_time",
     ),
+    "a follower deletes more than its leader": (
+        "cluster/replica.py", "min(response.log_start_offset, self.high_watermark)", "self.high_watermark",
+        "cluster", "retention_keeps_young_records",
+    ),
     "a producer skips a sequence number": (
         "client/producer.py", "sequences.number(batch)", "sequences.next_sequence += 1; sequences.number(batch)",
         "cluster", "at producer",

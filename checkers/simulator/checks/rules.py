@@ -30,10 +30,20 @@ class Rules(Check):
         """The first offset of each leader epoch of each partition."""
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
-        """Note the time."""
+        """Note the time, and look at the logs of the broker."""
         self.heard.setdefault((controller, epoch, None), now)
         if broker is not None:
             self.heard[controller, epoch, broker] = now
+            self.check_log_starts(broker)
+
+    def check_log_starts(self, broker: int) -> None:
+        """However a log has come to its start, what is before it was old for some replica. Compaction leaves gaps."""
+        ledger = self.run.ledger
+        for number, replica in self.run.cluster.brokers[broker].replicas.items():
+            start, expired = replica.log.start_offset, ledger.expired[number]
+            if start > expired and not replica.state.topic.is_compacted:
+                found = f"the log starts at {start}, and only the records before {expired} were ever too old"
+                self.run.report(RETENTION.violated(found, replace(ledger.places[number], member=f"broker {broker}")))
 
     def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
         """The broker must have been silent."""
