@@ -74,6 +74,8 @@ class Simulation:
         self.events_at_once = EVENTS_AT_ONCE
         self.wanted = ""
         """If this names a property, the violation of another one does not end the run."""
+        self._was_idle = False
+        """Whether the cluster had not even started when the faults ended."""
         self._checked: int | None = None
         """How many events the run had when it was checked as a whole."""
         for number, action in enumerate(self._actions):
@@ -168,7 +170,8 @@ class Simulation:
             is_done = times == self._counts and not self.state.lasting
             return is_done or self.healing.is_hopeless()
 
-        if self._advance(self.scenario.events, is_over) and not self._is_idle():
+        if self._advance(self.scenario.events, is_over):
+            self._was_idle = self._is_idle()  # it is healed all the same, since a cluster that never starts is wrong
             protected = self.scenario.heals_without
             self.heal(
                 () if protected is None else self.healing.draw_missing(protected), loses_members=self.scenario.is_drawn
@@ -226,7 +229,8 @@ class Simulation:
         return bool(self._refused or self.state.violations)
 
     def _is_idle(self) -> bool:
-        return self.state.has_cluster and not any(broker.metadata_offset for broker in self.cluster.brokers)
+        has_started = not self.state.has_cluster or any(broker.metadata_offset for broker in self.cluster.brokers)
+        return self._was_idle or not has_started
 
     def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
         """What is wrong with what the clients have seen so far. `is_drained`: they could read everything."""

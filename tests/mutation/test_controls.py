@@ -37,6 +37,10 @@ IN_RUNS = {
         "cluster/replica.py", "min(response.log_start_offset, self.high_watermark)", "self.high_watermark",
         "cluster", "retention_keeps_young_records",
     ),
+    "no controller of a quorum becomes active": (
+        "cluster/controller_quorum.py", "member.is_active = node.leads and has_caught_up", "member.is_active = False",
+        "replication", "a_controller_is_active",
+    ),
     "a producer skips a sequence number": (
         "client/producer.py", "sequences.number(batch)", "sequences.next_sequence += 1; sequences.number(batch)",
         "cluster", "at producer",
