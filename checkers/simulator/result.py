@@ -16,7 +16,7 @@ from logproof.checkers.violation import Violation
 UNCHECKED_SHARE_MAX: Final = 0.5
 """The verdict is unknown if the specs have not followed more than this share of the events, or if more than this share
 of the runs is idle or has an expected stall."""
-IDLE: Final = "no broker has heard of a leader yet"
+IDLE: Final = "no broker has heard of a leader yet, or nothing was committed"
 """Why a run is too short to say anything."""
 
 

@@ -232,6 +232,10 @@ class Simulation:
         has_started = not self.state.has_cluster or any(broker.metadata_offset for broker in self.cluster.brokers)
         return self._was_idle or not has_started
 
+    def _is_drawn_in_vain(self) -> bool:
+        """Whether a drawn run of a cluster has committed nothing. For a written one, `_find_unpromised` says so."""
+        return self.scenario.is_drawn and self.state.has_cluster and not self.state.ledger.batches
+
     def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
         """What is wrong with what the clients have seen so far. `is_drained`: they could read everything."""
         for check in self.checks:
@@ -286,7 +290,7 @@ class Simulation:
             followed=count * len(judges) - sum(count - max(states.earlier, default=0) for states in stopped),
             followed_in_part=sum(count - since for since, _ in in_part),
             narrowings=Counter(dict.fromkeys((why for _, why in in_part), 1)),
-            idle_runs=int(self._is_idle()),
+            idle_runs=int(self._is_idle() or self._is_drawn_in_vain()),
             stalled_runs=int(bool(self.state.excuses)),
             stopped_runs=int(bool(stopped)),
             stalls=Counter(dict.fromkeys(self.state.excuses.values(), 1)),

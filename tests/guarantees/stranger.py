@@ -1,7 +1,7 @@
 """A client that sends what no application of a run does: odd questions, and other clients' requests with a twist.
 
 It upsets the applications, so only the brokers are judged: by the specs of partitions and coordinators, and by the
-rules of the services. Each of its requests must get exactly one response.
+rules of the services. Each of its requests must get exactly one response. After the faults, it must be served.
 """
 
 from collections import Counter, defaultdict
@@ -31,6 +31,7 @@ from logproof.model.protocol import ACKS_ALL, EARLIEST, LATEST, NO_EPOCH, Error,
 
 ANSWERED = Property("REP-8", "requests_are_answered", "a broker that keeps running answers each request once")
 REFUSED = Property("LOG-1", "wrong_batches_are_refused", "a leader refuses what no producer may send, and says why")
+SERVED = Property("REP-8", "healthy_clusters_serve", "without faults, a topic can be created, written and read")
 ROUNDS, EVENTS_BETWEEN = 80, 25
 TWISTED = protocol.GroupRequest, protocol.TransactionRequest, protocol.ShareRequest, protocol.ProduceRequest
 MAY_WAIT = protocol.JoinGroupRequest, protocol.SyncGroupRequest
@@ -220,7 +221,7 @@ class Stranger:
                 number, request = self.pick(*self.pick(*heard.values()))
                 self.send(number, self.twist(request))
         about_brokers = DECIDED.name, LOADED.name
-        unanswered = self.wait_for_responses()
+        unanswered = self.wait_for_responses() or self.use_a_new_topic()
         found = [it for it in run.violations if it.check != "rule" or it.property in about_brokers]
         return [*map(run.explain, found), *unanswered, *self.find_accepted()]
 
@@ -243,6 +244,30 @@ class Stranger:
                 return []
             run.run_for(50)
         return [ANSWERED.violated(f"{request} has {count} responses") for request, count in due]
+
+    def use_a_new_topic(self):
+        """A cluster that refuses everything breaks no other rule."""
+        name, data = "last", batch.encode(batch.Batch(0, [Record(0, 0, b"k", b"0")]))
+        create = protocol.CreateTopicsRequest((Topic(name, 1, 1, 1, unclean_leader_election_enable=True),))
+        if not self.insist(create, lambda it: it.errors[0] in (Error.NONE, Error.TOPIC_ALREADY_EXISTS)):
+            return [SERVED.violated("no topic is created")]
+        self.run.run_until(lambda: name in self.run.cluster.metadata.topics)
+        (partition,) = self.run.cluster.metadata.topics[name]
+        write = protocol.ProduceRequest(ACKS_ALL, 100, ((partition, data),))
+        read = protocol.FetchRequest((protocol.FetchPartition(partition, 0, NO_EPOCH),), 0)
+        if not self.insist(write, lambda it: not it.partitions[0].error):
+            return [SERVED.violated("no record is written")]
+        return [] if self.insist(read, lambda it: it.partitions[0].records) else [SERVED.violated("no record is read")]
+
+    def insist(self, request, is_served):
+        """Whether some broker serves a request in time. They are asked in turn."""
+        run, first = self.run, len(self.sent)
+        for turn in range(200):
+            self.send(turn % len(run.cluster.brokers), request)
+            run.run_for(min(turn, 50))
+            if any(is_served(it.response) for it in run.deployment.answers if it.request_id.correlation_id >= first):
+                return True
+        return False
 
 
 def is_owed(broker, records, request):

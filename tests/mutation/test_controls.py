@@ -113,6 +113,13 @@ WITH_A_STRANGER = {
     "a broker drops the answer of the controller": (
         "cluster/broker.py", "forwarded is not None and client != NOBODY", "False", "cluster", "requests_are_answered",
     ),
+    "no request reaches a controller": (
+        "cluster/cluster.py", "forwarded is None or forwarded.has_arrived", "True", "cluster", "healthy_clusters_serve",
+    ),
+    "a leader refuses every batch": (
+        "cluster/record_service.py", "RECORD if header.is_control else", "RECORD if True else",
+        "cluster", "healthy_clusters_serve",
+    ),
     "a fetch stops one byte short": (
         "cluster/record_service.py", "> part.partition_max_bytes", ">= part.partition_max_bytes",
         "cluster", "fetches_use_their_limit",
