@@ -23,8 +23,9 @@ OWNERS = {
     ("checkers/clock.py", "time"),
     ("checkers/files/atomic_write.py", "secrets"),
     ("systems/wire/codec.py", "datetime"),
+    ("logproof/reproductions/copying_workers.py", "datetime"),
 }
-"""The modules that own the clock and, for names of temporary files, chance. The codec only has durations."""
+"""The modules that own the clock and, for names of temporary files, chance. The last two only have durations."""
 LOADERS_OF_CODE = {"pickle", "marshal", "shelve", "dill"}
 RUNNERS_OF_CODE = {"eval", "exec", "compile", "__import__"}
 RUN_SPECS = {"checkers/explore/translation/source.py", "checkers/explore/translation/overflow.py"}

@@ -70,17 +70,12 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
         fetch_size=8, log_cleanup_interval_ms=200, switches=bugs.cluster, producer_switches=bugs.state,
         disk=DiskSettings() if disks else None,
     )  # fmt: skip
-    producer = ProducerSettings(
-        acks=ACKS_ALL if acks == "all" else acks, enable_idempotence=acks == "all", batch_size=1, linger_ms=0,
-        request_timeout_ms=REQUEST_TIMEOUT_MS, delivery_timeout_ms=10 * REQUEST_TIMEOUT_MS, retry_backoff_ms=10,
-        retry_backoff_max_ms=100, metadata_max_age_ms=500, switches=bugs.producer,
-    )  # fmt: skip
+    producer = replace(producer_with(acks), switches=bugs.producer)
     consumer = ConsumerSettings("earliest", None, REQUEST_TIMEOUT_MS, 10, 500, topics=names, switches=bugs.consumer)
     system = System(
         cluster, (producer,) * producers, (*[consumer] * consumers, *[replace(consumer, group_id="g")] * members)
     )
-    if transactions is not None:
-        system = with_processors(system, transactions, replace(group, topics=names[:1]), bug)
+    system = with_processors(system, transactions, replace(group, topics=names[:1]), bug) if transactions else system
     system = with_share_group(system, share_members, bug) if share_members else system
     if bug is not None and (needed := lacking_for(bug, system)):
         raise ValueError(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
@@ -109,6 +104,15 @@ def require(name: str, value: object, allowed: Sequence[object]) -> None:
     if value not in allowed:
         some = f"one of {', '.join(map(repr, allowed))}"
         raise ValueError(f"{name}={value!r}: must be {f'{allowed[0]} to {allowed[-1]}' if len(allowed) > 5 else some}")
+
+
+def producer_with(acks: Literal["all", 1, 0]) -> ProducerSettings:
+    """A producer that sends each record at once. With acks=all, it is idempotent."""
+    return ProducerSettings(
+        acks=ACKS_ALL if acks == "all" else acks, enable_idempotence=acks == "all", batch_size=1, linger_ms=0,
+        request_timeout_ms=REQUEST_TIMEOUT_MS, delivery_timeout_ms=10 * REQUEST_TIMEOUT_MS, retry_backoff_ms=10,
+        retry_backoff_max_ms=100, metadata_max_age_ms=500,
+    )  # fmt: skip
 
 
 def group_with(protocol: GroupProtocol, topics: Sequence[str]) -> GroupSettings:

@@ -51,13 +51,7 @@ def assert_app_holds(  # noqa: PLR0913 - those of the command
     from logproof.systems.applications.search import SearchOptions, search_application  # noqa: PLC0415
 
     __tracebackhide__ = True
-    lines = None
-    if records is not None:
-        data = (
-            it if isinstance(it, bytes) else (it if isinstance(it, str) else json.dumps(it)).encode() for it in records
-        )
-        if not (lines := [(f"records[{number}]", line) for number, line in enumerate(data)]):
-            raise UserError("assert_app_holds: records is empty; give six to ten payloads")
+    lines = None if records is None else lines_of_records(records)
     inputs, outputs, promises = (
         (it,) if isinstance(it, str) else tuple(dict.fromkeys(it)) for it in (input, output, promise)
     )
@@ -73,6 +67,14 @@ def assert_app_holds(  # noqa: PLR0913 - those of the command
     if search.verdict != "holds":
         raise AssertionError("\n".join(lines_of(search)))
     return search
+
+
+def lines_of_records(records: Iterable[object]) -> list[tuple[str, bytes]]:
+    """Each payload with its place. Raises UserError if there are none."""
+    data = (it if isinstance(it, bytes) else (it if isinstance(it, str) else json.dumps(it)).encode() for it in records)
+    if not (lines := [(f"records[{number}]", line) for number, line in enumerate(data)]):
+        raise UserError("assert_app_holds: records is empty; give six to ten payloads")
+    return lines
 
 
 def is_on_event_loop() -> bool:

@@ -69,7 +69,7 @@ def test_a_bug_that_no_spec_shows_is_found_by_random_runs() -> None:
     command = run_command("bugs", "K17")[1].splitlines()[-1]
     assert command == "  logproof simulate cluster --mutant unfenced_only_at_log_end --seeds 100"
     code, text = run_command(*command.split()[1:], "--events", "200")
-    assert (code, "after all faults had ended: the ISR is not full" in text) == (1, True)
+    assert (code, "violated: REP-8 (isr_grows_back)" in text) == (1, True)
 
 
 def test_a_bug_that_no_command_shows_says_why() -> None:

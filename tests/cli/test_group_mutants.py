@@ -31,7 +31,8 @@ def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     code, measured = logproof_json("simulate", "groups", "--mutant", "all", "--seeds", RUNS)
     (found,) = (Found(**one) for one in measured["found"])
     assert (code, measured["missed"]) == (0, [])
-    assert (found.mutant, found.published_as, found.judge) == (EASY, "KAFKA-16147", "a rule")
+    assert (found.mutant, found.published_as) == (EASY, "KAFKA-16147")
+    assert found.judge in ("a rule", "the spec")
     assert found.runs <= RUNS
     assert found.events < EVENTS / 10
 

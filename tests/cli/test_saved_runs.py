@@ -65,9 +65,12 @@ def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, c
 @pytest.mark.slow
 def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
-    del run["trace"]["steps"][-1]
-    other.write_text(json.dumps(run))
-    code, lines = logproof("replay", other, "--evidence")
+    code = 1
+    while code == 1:  # the event that has the wrong step may have further ones
+        last = run["trace"]["steps"].pop()
+        other.write_text(json.dumps(run))
+        code, lines = logproof("replay", other, "--evidence")
+    assert last["action"] == "follower_take_response"
     assert (code, "no longer applies: the evidence does not violate" in lines[0]) == (2, True)
     run["trace"]["steps"][0]["changed"] = {}
     other.write_text(json.dumps(run))

@@ -66,22 +66,17 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     def marks(rows: Ints, events: NDArray[Any]) -> Marks:
         return Marks(clients.of_event[events], history.key[rows], history.offset[rows], events.astype(np.int64))
 
-    def payloads(rows: Ints) -> Ints:
-        if settings.id is None:
-            return np.maximum(history.value[rows], NULL)
-        return np.full(len(rows), UNKNOWN) if settings.id == OFFSET else history.value[rows]  # a null has no id
-
     def successful(kind: Kind) -> Marks:
         rows, events = rows_at_outcomes(history, [kind])
         kept = (outcome[events] == EventType.OK) & (history.offset[rows] != NIL)
         return marks(rows, events).where(kept)
 
     sent, senders = rows_at_outcomes(history, [Kind.SEND])
-    sends = records_of(marks(sent, senders), payloads(sent), STATUS[outcome[senders]])
+    sends = records_of(marks(sent, senders), _payloads(history, settings, sent), STATUS[outcome[senders]])
     unsure = [event for event, fields in history.fields.items() if fields.get("isolation") == "read_uncommitted"]
     is_unsure = np.isin(polls, [*unsure, *history.partner[unsure]]) if settings.isolation == "read_committed" else False
     status = np.where(is_unsure, Status.UNCERTAIN, Status.CERTAIN)
-    deliveries = records_of(marks(given, polls), payloads(given), status, shares=shares)
+    deliveries = records_of(marks(given, polls), _payloads(history, settings, given), status, shares=shares)
     compacted = compacted_topics(history)
     if compacted or settings.compacted:
         sends, deliveries = _with_keys(history, sends, sent), _with_keys(history, deliveries, given)
@@ -104,6 +99,12 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         value_at=lambda _, payload: None if payload == NULL else history.decode_value(payload),
         has_polls=bool(np.any(history.type[history.event[history.kind == Kind.POLL]] == EventType.OK)),
     )
+
+
+def _payloads(history: History, settings: Settings, rows: Ints) -> Ints:
+    if settings.id is None:
+        return np.maximum(history.value[rows], NULL)
+    return np.full(len(rows), UNKNOWN) if settings.id == OFFSET else history.value[rows]  # a null has no id
 
 
 class _Clients:

@@ -95,7 +95,10 @@ class DeliverLate(Action):
     def apply(self, run: Run) -> bool:
         """See `Action`."""
         late = list(self.late_requests(run))
-        return bool(late) and run.scheduler.perform(run.choices.pick(late, "late request"))
+        if not late:
+            return False
+        arrival = run.choices.pick(late, "late request")
+        return run.scheduler.perform(arrival, arrival.broker)  # by the broker's clock
 
     def late_requests(self, run: Run) -> Iterator[events.HandleRequest]:
         """The arrivals from which one is drawn. Those of members go to their present coordinator."""

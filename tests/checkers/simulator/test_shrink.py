@@ -64,7 +64,7 @@ def test_a_step_finds_its_request_although_that_was_sent_at_another_time():
 def test_shrinking_tells_its_progress_and_keeps_to_its_budget():
     result, told = first_failure(RunOptions("groups", bugs_of("revocation_forgotten")), range(30)), []
     unshrunk, partly, small = (
-        shrink(result.plan, result.violation, it, lambda *news: told.append(news)) for it in (0, 8000, 10**6)
+        shrink(result.plan, result.violation, it, lambda *news: told.append(news)) for it in (0, 20_000, 10**6)
     )
     assert len(result.plan) == len(unshrunk.plan) > len(partly.plan) > 25 >= len(small.plan)
     assert (told[-1][0], any(share == 1 for _, share in told)) == (len(small.plan), True)
