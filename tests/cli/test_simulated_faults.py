@@ -56,6 +56,7 @@ def test_an_option_without_an_effect_is_refused(command: str, error: str, capsys
 
 
 @pytest.mark.parametrize("system", ["cluster", "groups"])
+@pytest.mark.slow
 def test_a_run_in_which_nothing_happens_has_no_verdict(system: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof("simulate", system, "--events", 1, "--seeds", 3) == (2, [])
     assert "--events 1: too few, since no broker has heard of a leader yet" in capsys.readouterr().err

@@ -84,6 +84,7 @@ def test_an_unrelated_file_changes_no_finding_of_a_wild_history(tmp_path, seeds)
 
 
 @pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 500), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.slow
 def test_neither_an_unrelated_file_nor_the_order_changes_a_finding_of_a_run(tmp_path, seeds):
     for seed in seeds:
         recording = record(World(seed, list(DEFECTS)[seed % len(DEFECTS)]), FORMS[seed % len(FORMS)], tmp_path)

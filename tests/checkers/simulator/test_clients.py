@@ -25,6 +25,7 @@ from tests.checkers.simulator.driving import shrunk
 
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 2000), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.slow
 def test_nobody_complains_of_a_cluster_without_bugs(seeds: range) -> None:
     wrong, records = {}, 0
     for seed in seeds:

@@ -17,6 +17,7 @@ from logproof.model.group.settings import Protocol
 GROUPS = RunOptions("groups")
 
 
+@pytest.mark.slow
 def test_groups_survive_faults() -> None:
     results = [simulate(seed, replace(GROUPS, events=300)) for seed in range(30)]
     assert [None] * 30 == [result.violation for result in results]

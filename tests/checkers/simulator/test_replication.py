@@ -55,6 +55,7 @@ ACTION_THAT_SHOWS = {
     "seeds",
     [pytest.param(range(12), id="12 seeds"), pytest.param(range(12, 2000), id="2,000 seeds", marks=pytest.mark.deep)],
 )
+@pytest.mark.slow
 def test_the_spec_allows_every_step_and_the_cluster_converges(seeds: range) -> None:
     results = [simulate(seed, RunOptions("replication")).result for seed in seeds]
     assert [result.violation for result in results if result.violation] == []

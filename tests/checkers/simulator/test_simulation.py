@@ -121,6 +121,7 @@ def test_the_sum_of_runs_keeps_only_counts():
     assert replace(total, followed=total.watched // 3, stops={"a reason": 2}).verdict == "unknown"
 
 
+@pytest.mark.slow
 def test_plain_runs_combine_every_feature_with_every_other():
     pairs = set()
     for seed in range(1000):

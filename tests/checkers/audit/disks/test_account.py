@@ -77,6 +77,7 @@ def may_be_healthy(path, before):
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.deep) for seed in range(1, 20))])
+@pytest.mark.slow
 def test_any_change_of_any_file_changes_the_verdict_or_is_named(brokers, seed):
     chance, healthy = np.random.default_rng(seed), audit(brokers.root)
     assert healthy.verdict == "holds"

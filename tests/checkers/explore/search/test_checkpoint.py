@@ -103,6 +103,7 @@ KILLED: dict[str, tuple[Any, str, Any]] = {
 
 @pytest.mark.parametrize("moment", KILLED)
 @pytest.mark.parametrize("variant", ["fixed", BREAKS_STRONG_ISR])
+@pytest.mark.slow
 def test_a_search_that_was_killed_ends_as_if_it_was_not(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, moment: str, variant: str
 ) -> None:

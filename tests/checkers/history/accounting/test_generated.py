@@ -188,6 +188,7 @@ def goes_past_after_reading(recording, message):
 
 
 @pytest.mark.parametrize("seeds", [pytest.param(range(96), id="quick"), *DEEP])
+@pytest.mark.slow
 def test_a_planted_defect_is_found_if_the_recording_shows_it(seeds, tmp_path):
     shown = Counter()
     for seed in seeds:

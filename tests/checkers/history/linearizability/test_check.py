@@ -59,6 +59,7 @@ def agree(name: str, seed: int, count: int, most: int) -> Counter[str]:
 
 
 @pytest.mark.parametrize("name", KINDS)
+@pytest.mark.slow
 def test_agrees_with_trying_all_orders(name: str) -> None:
     verdicts = agree(name, 1, HISTORIES, 6)
     if name == "queue that is filled first":
@@ -134,6 +135,7 @@ def held_to(operations: Operations, core: set[int]) -> Operations:
 
 
 @pytest.mark.parametrize("name", KINDS)
+@pytest.mark.slow
 def test_prefix_is_longest_and_core_minimal(name: str) -> None:
     assert check_explanations(name, 1, 30) > 0
 
