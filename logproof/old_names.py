@@ -129,7 +129,7 @@ MODULES: Final[Mapping[str, str]] = {
     "systems.outcomes": "kafka_client.errors",
     "systems.own_system": "custom_system",
     "systems.plan": "workload.schedule",
-    "systems.proxy": "faults.tcp_proxy",
+    "systems.proxy": "faults.proxy",
     "systems.recording_run": "workload.record",
     "systems.service": "faults.process",
     "systems.tansu": "brokers.tansu",

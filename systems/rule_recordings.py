@@ -11,7 +11,6 @@ Source: the protocol guide of Apache Kafka for Fetch (version 9), ListOffsets (4
 from __future__ import annotations
 
 import shutil
-import struct
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
@@ -172,21 +171,11 @@ def commit(topic: Topic, consumer: Any, process: str, record: Sequence[Any]) -> 
 
 def ask_in_epoch(broker: Broker, topic: str, request: int, epoch: int) -> int:
     """Send a request for partition 0 with a current leader epoch. Returns the error number."""
-    where = struct.pack(">ih", 1, len(topic)) + topic.encode() + struct.pack(">iii", 1, 0, epoch)
-    version, body = {
-        FETCH: (9, struct.pack(">iiiibii", -1, 0, 0, 1000, 0, 0, -1) + where + struct.pack(">qqii", 0, -1, 1000, 0)),
-        LIST_OFFSETS: (4, struct.pack(">ib", -1, 0) + where + struct.pack(">q", -1)),
-        OFFSET_FOR_LEADER_EPOCH: (2, where + struct.pack(">i", 0)),
-    }[request]
-    answer = requests.ask(broker.port, request, version, body)
-    for form in "ihi" if request == FETCH else "i":
-        answer.number(form)
-    answer.length()
-    answer.text()
-    answer.length()
-    if request != OFFSET_FOR_LEADER_EPOCH:
-        answer.number("i")
-    return answer.number("h")
+    versions = {FETCH: ("Fetch", 9), LIST_OFFSETS: ("ListOffsets", 4)}
+    api, version = versions.get(request, ("OffsetForLeaderEpoch", 2))
+    partition = {"current_leader_epoch": epoch, "partition_max_bytes": 1000, "timestamp": -1}
+    topics = [{"name": topic, "topic": topic, "partitions": [partition]}]
+    return next(requests.errors_in(requests.ask(broker.port, api, version, replica_id=-1, topics=topics)), 0)
 
 
 def leads(broker: Broker, topic: str, epoch: int) -> bool:

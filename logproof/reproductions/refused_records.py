@@ -17,7 +17,8 @@ from threading import Event
 
 from logproof.checkers.clock import now
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.applications.process import Process, last_lines
+from logproof.systems.applications.process import last_lines
+from logproof.systems.faults.process import Process
 from logproof.systems.findings.stage import NoVerdict
 
 VALUES = (1, 2, 3, 4, 5, 6)

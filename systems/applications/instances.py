@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.systems.applications.application import Application
-from logproof.systems.applications.process import Process
+from logproof.systems.faults.process import Process
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners
 

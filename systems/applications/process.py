@@ -1,4 +1,4 @@
-"""A process of an application, under a `supervisor`, and the command that prints its effects."""
+"""The command of an application, the end of its output, and the command that prints its effects."""
 
 from __future__ import annotations
 
@@ -6,15 +6,13 @@ import os
 import re
 import shutil
 import subprocess
-import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from logproof.checkers.verdict import UserError
 
-SUPERVISOR: Final = Path(__file__).with_name("supervisor.py")
 TAIL_BYTES, TAIL_LINES, LINE_MAX = 32 << 10, 12, 400
 STACK_FRAME: Final = re.compile(r"\s+(at \S|\.\.\. \d+ )")
 """A line of a stack trace of Java or Node.js. These would crowd out the error."""
@@ -31,43 +29,6 @@ def require_program(command: Sequence[str]) -> None:
         raise UserError("name the command that starts the application, as in: -- python worker.py")
     if shutil.which(command[0]) is None:
         raise UserError(f"{command[0]!r} is no program on the PATH; give the program and each argument by itself")
-
-
-class Process:
-    """It runs from its creation on, and appends what it prints to a file."""
-
-    def __init__(self, command: Sequence[str], environment: Mapping[str, str], output: Path) -> None:
-        output.touch()
-        self._supervisor = subprocess.Popen(  # noqa: S603 - the user's own command
-            [sys.executable, "-I", "-S", SUPERVISOR, output, *command],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
-            bufsize=0,
-            env={**os.environ, "PYTHONUNBUFFERED": "1", **environment},
-            start_new_session=True,
-        )
-
-    @property
-    def exit_code(self) -> int | None:
-        """None while it runs."""
-        return self._supervisor.poll()
-
-    def terminate(self) -> None:
-        """Send SIGTERM."""
-        assert self._supervisor.stdin is not None
-        with suppress(BrokenPipeError):
-            self._supervisor.stdin.write(b"T")
-
-    def start_killing(self) -> None:
-        """Kill it and all that it has started. That is done when it has an exit code."""
-        assert self._supervisor.stdin is not None
-        self._supervisor.stdin.close()
-
-    def kill(self) -> None:
-        """The same, and wait for it."""
-        self.start_killing()
-        self._supervisor.wait()
 
 
 def last_lines(output: Path) -> str:

@@ -12,34 +12,20 @@ Left out: cutting off nodes on machines whose loopback interface doesn't have th
 from __future__ import annotations
 
 import platform
-import shutil
 import socket
-import subprocess
-import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass
-from pathlib import Path
 from threading import Event
 
-from logproof.checkers.verdict import UserError
-from logproof.systems.brokers.kafka_install import installed_jars, java
-from logproof.systems.faults.process import LOOPBACK, Service, free_ports
-from logproof.systems.faults.tcp_proxy import Link, Switchboard
+from logproof.systems.brokers.kafka_cluster import START_SECONDS, KafkaCluster, Node
+from logproof.systems.brokers.kafka_install import VERSION
+from logproof.systems.faults.process import LOOPBACK, free_ports
+from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.client import connect
-from logproof.systems.kafka_client.library import (
-    Endpoint,
-    leader_of,
-    library,
-    make_topics,
-    wait_for_brokers,
-    wait_for_isr,
-)
+from logproof.systems.kafka_client.library import Endpoint, leader_of, make_topics, wait_for_isr
 from logproof.systems.system import Client, ClientSettings, Topics
 
 NODES = (1, 2, 3)
-HEAP = ("-Xms256m", "-Xmx512m")
-START_SECONDS = 240.0
-TOOL_SECONDS = 120
+OPTIONS = ("-Xms256m", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
 SETTINGS = """
 process.roles=broker,controller
 listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -67,29 +53,7 @@ num.io.threads=4
 background.threads=2
 """
 """The settings that all nodes share: failover within seconds, small thread pools, and no unclean leader elections."""
-
-
-@dataclass(frozen=True, slots=True)
-class Node:
-    """The ports of a node: for clients (through the proxy and directly), other brokers, and other controllers."""
-
-    number: int
-    proxied: int
-    client: int
-    internal: int
-    controller: int
-
-    @property
-    def client_link(self) -> Link:
-        """The proxy for clients."""
-        return Link(self.proxied, self.client)
-
-    def link_from(self, other: Node) -> tuple[Link, Link]:
-        """The proxies that carry what another node sends to this one."""
-        host = f"127.1.{other.number}.{self.number}"
-        return Link(self.internal, self.internal, host), Link(self.controller, self.controller, host)
-
-
+PEER_LISTENERS = ("INTERNAL", "CONTROLLER")
 CUTS_OF_PEERS = ("cut_peers", "pause_last_replica")
 """The faults that cut links between nodes."""
 ALONE_SECONDS = 2.0
@@ -103,92 +67,51 @@ class ApacheKafka:
     faults: Sequence[str] = ("kill", "pause", "cut_clients", *(CUTS_OF_PEERS if platform.system() == "Linux" else ()))
 
     def __init__(self) -> None:
-        self._folder: Path | None = None
-        self._nodes: tuple[Node, ...] = ()
-        self._services: dict[int, Service] = {}
-        self._switchboard: Switchboard | None = None
+        self._cluster = KafkaCluster(VERSION)
+        self._clients: dict[int, Proxy] = {}
+        """The proxy for the clients of each node."""
+        self._peers: dict[tuple[int, int, str], Proxy] = {}
+        """Those that carry what one node sends to a listener of another."""
 
     @property
     def endpoint(self) -> Endpoint:
         """The address for clients, which may connect to any node."""
-        return Endpoint(",".join(f"{LOOPBACK}:{node.proxied}" for node in self._nodes))
+        return Endpoint(",".join(f"{LOOPBACK}:{proxy.port}" for proxy in self._clients.values()))
 
     def start(self) -> None:
         """Format and start the nodes and their proxies, and wait for all of them."""
-        library()
-        jars, program = installed_jars(), java()
-        self._folder = folder = Path(tempfile.mkdtemp(prefix="logproof-kafka-"))
-        ports = free_ports(4 * len(NODES))
-        self._nodes = tuple(Node(number, *ports[4 * i : 4 * i + 4]) for i, number in enumerate(NODES))
-        tool = [program, "-cp", f"{jars}/*", "kafka.tools.StorageTool"]
-        cluster = run_tool([*tool, "random-uuid"]).split()[-1]
-        for node in self._nodes:
-            settings = self._configure(folder, node)
-            run_tool([*tool, "format", "--cluster-id", cluster, "--config", str(settings)])
-            command = [program, *HEAP, f"-Djdk.net.hosts.file={folder}/hosts-{node.number}"]
-            command += [
-                "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-                "-cp",
-                f"{jars}/*",
-                "kafka.Kafka",
-                str(settings),
-            ]
-            own = (node.client, node.internal, node.controller)
-            log = folder / f"node-{node.number}.log"
-            self._services[node.number] = Service(f"node {node.number}", command, own, log)
-        links = [node.client_link for node in self._nodes]
-        links += [
-            link for node in self._nodes for other in self._nodes if other != node for link in node.link_from(other)
-        ]
-        self._switchboard = Switchboard(tuple(links if "cut_peers" in self.faults else links[: len(NODES)]))
-        self._start_nodes()
+        self._cluster.start(self._plan)
 
-    def _configure(self, folder: Path, node: Node) -> Path:
-        """Write the settings and the hosts file of a node. Returns the path of the settings."""
-        host = {other.number: f"127.1.{node.number}.{other.number}" for other in self._nodes}
-        host[node.number] = LOOPBACK
-        if "cut_peers" not in self.faults:
-            host = dict.fromkeys(host, LOOPBACK)
-        names = [f"{address} node-{number}" for number, address in host.items()]
-        names += [f"{LOOPBACK} localhost", f"{LOOPBACK} {socket.gethostname()}"]
-        (folder / f"hosts-{node.number}").write_text("\n".join(names) + "\n", encoding="utf-8")
-        voters = ",".join(f"{other.number}@node-{other.number}:{other.controller}" for other in self._nodes)
-        own = {
-            "node.id": node.number,
-            "controller.quorum.voters": voters,
-            "listeners": f"CLIENT://{LOOPBACK}:{node.client},INTERNAL://{LOOPBACK}:{node.internal},"
-            f"CONTROLLER://{LOOPBACK}:{node.controller}",
-            "advertised.listeners": f"CLIENT://{LOOPBACK}:{node.proxied},"
-            f"INTERNAL://node-{node.number}:{node.internal},CONTROLLER://node-{node.number}:{node.controller}",
-            "log.dirs": folder / f"data-{node.number}",
-        }
-        path = folder / f"node-{node.number}.properties"
-        path.write_text(SETTINGS + "".join(f"{name}={value}\n" for name, value in own.items()), encoding="utf-8")
-        return path
-
-    def _start_nodes(self) -> None:
-        """Start all nodes that are not running, and wait until every node answers and knows all others."""
-        for service in self._services.values():
-            service.start()
-        try:
-            for node in self._nodes:
-                address = Endpoint(f"{LOOPBACK}:{node.proxied}")
-                wait_for_brokers(
-                    address, len(NODES), START_SECONDS, lambda: all(s.is_running for s in self._services.values())
-                )
-        except UserError as error:
-            words = [service.log.tail() for service in self._services.values() if not service.is_running]
-            raise UserError("; ".join([str(error), *words])) from error
+    def _plan(self) -> list[Node]:
+        """Start the proxies, and write the hosts file of each node."""
+        free, nodes = iter(free_ports(4 * len(NODES))), list[Node]()
+        ports = {n: {name: next(free) for name in ("CLIENT", *PEER_LISTENERS)} for n in NODES}
+        for number, own in ports.items():
+            self._clients[number] = Proxy(next(free), own["CLIENT"])
+            hosts = {f"node-{other}": LOOPBACK for other in NODES}
+            for other in NODES:
+                if other != number and "cut_peers" in self.faults:
+                    host = hosts[f"node-{other}"] = f"127.1.{number}.{other}"
+                    for name in PEER_LISTENERS:
+                        self._peers[number, other, name] = Proxy(ports[other][name], ports[other][name], host)
+            hosts |= dict.fromkeys(("localhost", socket.gethostname()), LOOPBACK)
+            path = self._cluster.folder / f"hosts-{number}"
+            path.write_text("".join(f"{address} {name}\n" for name, address in hosts.items()), encoding="utf-8")
+            advertised = (f"{name}://node-{number}:{own[name]}" for name in PEER_LISTENERS)
+            settings = dict(line.split("=") for line in SETTINGS.split()) | {
+                "controller.quorum.voters": ",".join(f"{n}@node-{n}:{ports[n]['CONTROLLER']}" for n in NODES),
+                "listeners": ",".join(f"{name}://{LOOPBACK}:{port}" for name, port in own.items()),
+                "advertised.listeners": ",".join((f"CLIENT://{LOOPBACK}:{self._clients[number].port}", *advertised)),
+            }
+            nodes.append(Node(number, own["CLIENT"], settings, (*OPTIONS, f"-Djdk.net.hosts.file={path}")))
+        return nodes
 
     def stop(self) -> None:
         """Stop the nodes and the proxies, and remove their data."""
-        for service in self._services.values():
-            service.kill()
-        if self._switchboard is not None:
-            self._switchboard.close()
-        if self._folder is not None:
-            shutil.rmtree(self._folder, ignore_errors=True)
-        self._services, self._switchboard, self._folder = {}, None, None
+        self._cluster.stop()
+        for proxy in (*self._clients.values(), *self._peers.values()):
+            proxy.close()
+        self._clients, self._peers = {}, {}
 
     def prepare(self, topics: Topics) -> None:
         """Create the topics."""
@@ -201,55 +124,32 @@ class ApacheKafka:
     def inject(self, fault: str, key: str) -> str:
         """Kill, pause or cut off the node that leads a key."""
         leader = leader_of(self.endpoint, key)
-        node = self._nodes[NODES.index(leader)]
-        assert self._switchboard is not None
+        node = self._cluster.brokers[NODES.index(leader)]
         if fault == "kill":
-            self._services[leader].kill()
+            node.kill()
             return f"killed node {leader}, the leader of {key}"
         if fault == "pause":
-            self._services[leader].pause()
+            node.pause()
             return f"paused node {leader}, the leader of {key}"
         if fault == "cut_clients":
-            self._switchboard.cut(node.client_link)
+            self._clients[leader].cut()
             return f"cut node {leader}, the leader of {key}, off from clients"
-        if fault == "pause_last_replica":
-            return self._pause_last_replica(node, key)
-        for other in self._nodes:
-            if other != node:
-                for link in (*node.link_from(other), *other.link_from(node)):
-                    self._switchboard.cut(link)
-        return f"cut node {leader}, the leader of {key}, off from the other nodes"
-
-    def _pause_last_replica(self, node: Node, key: str) -> str:
-        """Stop the replication until only the leader is in sync. A little later, pause it, and connect the others."""
-        assert self._switchboard is not None
-        for other in self._nodes:
-            if other != node:
-                replication, _ = node.link_from(other)
-                self._switchboard.cut(replication)
-        wait_for_isr(self.endpoint, key, {node.number}, START_SECONDS)
+        for (sender, receiver, listener), proxy in self._peers.items():
+            if leader in (sender, receiver) if fault == "cut_peers" else (receiver, listener) == (leader, "INTERNAL"):
+                proxy.cut()
+        if fault == "cut_peers":
+            return f"cut node {leader}, the leader of {key}, off from the other nodes"
+        wait_for_isr(self.endpoint, key, {leader}, START_SECONDS)
         Event().wait(ALONE_SECONDS)
-        self._services[node.number].pause()
-        self._switchboard.heal_all()
-        return f"stopped replication until only node {node.number}, the leader of {key}, was in sync, and paused it"
+        node.pause()
+        self._reconnect()
+        return f"stopped replication until only node {leader}, the leader of {key}, was in sync, and paused it"
 
     def heal(self) -> None:
         """Restart killed nodes, resume paused ones, reconnect everything, and wait for all nodes."""
-        assert self._switchboard is not None
-        self._switchboard.heal_all()
-        for service in self._services.values():
-            service.resume()
-        self._start_nodes()
+        self._reconnect()
+        self._cluster.wait_until_up()
 
-
-def run_tool(command: list[str]) -> str:
-    """Run a command-line tool of Apache Kafka. Returns its output.
-
-    Raises UserError, with its error message, if it fails.
-    """
-    done = subprocess.run(  # noqa: S603 - fixed but for folders
-        command, capture_output=True, text=True, check=False, timeout=TOOL_SECONDS, stdin=subprocess.DEVNULL
-    )
-    if done.returncode != 0:
-        raise UserError(f"{command[3]} fails: {(done.stderr or done.stdout).strip()}")
-    return done.stdout
+    def _reconnect(self) -> None:
+        for proxy in (*self._clients.values(), *self._peers.values()):
+            proxy.heal()

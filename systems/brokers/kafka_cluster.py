@@ -1,28 +1,27 @@
-"""Apache Kafka as in production: one controller and the brokers 0, 1 and 2, each in its own process.
+"""Starts Apache Kafka: by default as in production, with one controller and the brokers 0, 1 and 2.
 
 The caller can pause, stop and start brokers, move leadership by requests, and wait for messages in the brokers' logs.
 
 Source: Apache Kafka's documentation, KRaft.
-Left out: more than one controller; proxies between the nodes, which `systems.brokers.apache_kafka` has.
 """
 
 from __future__ import annotations
 
 import shutil
+import subprocess
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from threading import Event
 from types import TracebackType
-from typing import Self
+from typing import NamedTuple, Self
 
 from logproof.checkers.clock import now
 from logproof.checkers.verdict import UserError
-from logproof.systems.brokers.apache_kafka import run_tool
 from logproof.systems.brokers.kafka_install import compile_java, installed_jars, java
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
-from logproof.systems.faults.request_proxy import RequestProxy
+from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import Endpoint, library
 from logproof.systems.kafka_client.requests import PartitionState
@@ -33,6 +32,7 @@ CLUSTER_ID = "AAAAAAAAAAAAAAAAAAAAAQ"
 HEAP = ("-Xms256m", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 START_SECONDS = 240.0
 STOP_SECONDS = 60.0
+TOOL_SECONDS = 120
 LOOK_SECONDS = 0.05
 LISTENERS: Mapping[str, str] = {
     "controller.listener.names": "CONTROLLER",
@@ -60,6 +60,15 @@ LOGGED: Mapping[str, str] = {
 }
 """The log levels of the nodes. The messages tell when an election, a truncation or the loading of a coordinator is
 done."""
+
+
+class Node(NamedTuple):
+    """How a node is started: the port for clients or, if it has none, for brokers; its settings; options of Java."""
+
+    number: int
+    port: int
+    settings: Mapping[str, object]
+    options: Sequence[str]
 
 
 class Broker(Service):
@@ -94,7 +103,7 @@ class KafkaCluster:
     ) -> None:
         self.version = version
         self.settings = {**SETTINGS, **(settings or {})}
-        self.proxies: tuple[RequestProxy, ...] = ()
+        self.proxies: tuple[Proxy, ...] = ()
         """The proxies in front of the brokers, in the order of the brokers' numbers."""
         self._with_proxies = with_proxies
         self._plugin = plugin
@@ -128,29 +137,25 @@ class KafkaCluster:
         return Endpoint(",".join(f"{LOOPBACK}:{port}" for port in ports))
 
     def __enter__(self) -> Self:
-        """Format and start all nodes. Raises UserError if that fails."""
+        return self.start(self._production_nodes)
+
+    def start(self, plan: Callable[[], Sequence[Node]]) -> Self:
+        """Format and start the nodes of a plan, which may use `folder`. Raises UserError if that fails."""
         jars, program = installed_jars(self.version), java()
         library()
         self._folder = folder = Path(tempfile.mkdtemp(prefix="logproof-kafka-"))
-        numbers = (CONTROLLER, *BROKERS)
-        free = free_ports(2 * len(numbers))
-        ports = dict(zip(numbers, free, strict=False))
-        advertised = dict(zip(numbers, free[len(numbers) :], strict=True)) if self._with_proxies else ports
-        tool = [program, "-cp", f"{jars}/*", "kafka.tools.StorageTool"]
-        options = [f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in LOGGED.items()]
-        classes = folder / "classes"
+        tool, classes = [program, "-cp", f"{jars}/*", "kafka.tools.StorageTool"], folder / "classes"
         try:
             if self._plugin is not None:
                 compile_java(self._plugin, jars, classes)
-            if self._with_proxies:
-                self.proxies = tuple(RequestProxy(advertised[number], ports[number]) for number in BROKERS)
-            for number, port in ports.items():
-                settings = self._configure(folder, number, ports, advertised[number])
-                run_tool([*tool, "format", "--cluster-id", CLUSTER_ID, "--config", str(settings)])
-                command = [program, *HEAP, *options, "-cp", f"{jars}/*:{classes}", "kafka.Kafka", str(settings)]
+            for number, port, own, options in plan():
+                settings = {**own, "node.id": number, "log.dirs": folder / f"data-{number}"}
+                text = "".join(f"{name}={value}\n" for name, value in settings.items())
+                path = folder / f"node-{number}.properties"
+                path.write_text(text.replace("{folder}", str(folder)), encoding="utf-8")
+                run_tool([*tool, "format", "--cluster-id", CLUSTER_ID, "--config", str(path)])
+                command = [program, *options, "-cp", f"{jars}/*:{classes}", "kafka.Kafka", str(path)]
                 self._nodes += (Broker(number, port, command, folder / f"node-{number}.log"),)
-            for node in self._nodes:
-                node.start()
             self.wait_until_up()
         except BaseException:
             self.stop()
@@ -172,22 +177,20 @@ class KafkaCluster:
             shutil.rmtree(self._folder, ignore_errors=True)
         self._nodes, self.proxies, self._folder = (), (), None
 
-    def _configure(self, folder: Path, number: int, ports: Mapping[int, int], advertised: int) -> Path:
-        """Write the settings of a node. Returns their path."""
-        role, listener = ("controller", "CONTROLLER") if number == CONTROLLER else ("broker", "PLAINTEXT")
-        own = {
-            "node.id": str(number),
-            "process.roles": role,
-            "listeners": f"{listener}://{LOOPBACK}:{ports[number]}",
-            "log.dirs": str(folder / f"data-{number}"),
-            "controller.quorum.voters": f"{CONTROLLER}@{LOOPBACK}:{ports[CONTROLLER]}",
-        }
-        if number != CONTROLLER:
-            own["advertised.listeners"] = f"{listener}://{LOOPBACK}:{advertised}"
-        path = folder / f"node-{number}.properties"
-        lines = [f"{name}={value}\n" for name, value in {**LISTENERS, **self.settings, **own}.items()]
-        path.write_text("".join(lines).replace("{folder}", str(folder)), encoding="utf-8")
-        return path
+    def _production_nodes(self) -> list[Node]:
+        controller, *free = free_ports(1 + 2 * len(BROKERS))
+        ports, advertised = free[: len(BROKERS)], free[len(BROKERS) :] if self._with_proxies else free
+        if self._with_proxies:
+            self.proxies = tuple(Proxy(advertised[number], ports[number]) for number in BROKERS)
+        shared = {**LISTENERS, **self.settings, "controller.quorum.voters": f"{CONTROLLER}@{LOOPBACK}:{controller}"}
+        options = (*HEAP, *(f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in LOGGED.items()))
+        own = {"process.roles": "controller", "listeners": f"CONTROLLER://{LOOPBACK}:{controller}"}
+        nodes = [Node(CONTROLLER, controller, shared | own, options)]
+        for number in BROKERS:
+            own = {"process.roles": "broker", "listeners": f"PLAINTEXT://{LOOPBACK}:{ports[number]}"}
+            own["advertised.listeners"] = f"PLAINTEXT://{LOOPBACK}:{advertised[number]}"
+            nodes.append(Node(number, ports[number], shared | own, options))
+        return nodes
 
     def wait_until_up(self) -> None:
         """Resume and start all nodes, and wait until every broker answers and knows all others."""
@@ -203,7 +206,7 @@ class KafkaCluster:
 
     def _is_up(self, broker: Broker) -> bool:
         with suppress(OSError):
-            return len(requests.describe_topic(broker.port, None)[0]) == len(BROKERS)
+            return len(requests.describe_topic(broker.port, None)[0]) == len(self.brokers)
         return False
 
     def move_leadership(self, key: tuple[str, int], replicas: Sequence[int], through: Broker) -> None:
@@ -245,3 +248,16 @@ class KafkaCluster:
         requests.delete_topic(through[0].port, topic)
         for broker in through:
             self.wait_for_metadata(topic, lambda found: not found, broker, f"the deletion of {topic}")
+
+
+def run_tool(command: list[str]) -> str:
+    """Run a command-line tool of Apache Kafka. Returns its output.
+
+    Raises UserError, with its error message, if it fails.
+    """
+    done = subprocess.run(  # noqa: S603 - fixed but for folders
+        command, capture_output=True, text=True, check=False, timeout=TOOL_SECONDS, stdin=subprocess.DEVNULL
+    )
+    if done.returncode != 0:
+        raise UserError(f"{command[3]} fails: {(done.stderr or done.stdout).strip()}")
+    return done.stdout

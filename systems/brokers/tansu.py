@@ -17,7 +17,7 @@ from pathlib import Path
 
 from logproof.checkers.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
-from logproof.systems.faults.tcp_proxy import Link, Switchboard
+from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.client import connect
 from logproof.systems.kafka_client.library import Endpoint, library, make_topics, wait_for_brokers
 from logproof.systems.system import Client, ClientSettings, Topics
@@ -51,13 +51,13 @@ class Tansu:
     def __init__(self) -> None:
         self._folder: Path | None = None
         self._service: Service | None = None
-        self._switchboard: Switchboard | None = None
-        self._link = Link(0, 0)
+        self._proxy: Proxy | None = None
+        self._port = 0
 
     @property
     def endpoint(self) -> Endpoint:
         """The address for clients."""
-        return Endpoint(f"{LOOPBACK}:{self._link.port}")
+        return Endpoint(f"{LOOPBACK}:{self._port}")
 
     def start(self) -> None:
         """Start the broker and its proxy, and wait until it answers."""
@@ -68,7 +68,7 @@ class Tansu:
             program = Path(shutil.copy(program, self._folder))
             program.chmod(0o700)
         port, own = free_ports(2)
-        self._link = Link(port, own)
+        self._port = port
         command = [str(program), "broker", "--storage-engine", "memory://tansu/"]
         command += [
             "--listener-url",
@@ -78,7 +78,7 @@ class Tansu:
         ]
         self._service = Service("tansu", command, (own,), self._folder / "tansu.log")
         self._service.start()
-        self._switchboard = Switchboard((self._link,))
+        self._proxy = Proxy(port, own)
         try:
             self._wait()
         except UserError as error:
@@ -93,11 +93,11 @@ class Tansu:
         """Stop the broker and the proxy."""
         if self._service is not None:
             self._service.stop()
-        if self._switchboard is not None:
-            self._switchboard.close()
+        if self._proxy is not None:
+            self._proxy.close()
         if self._folder is not None:
             shutil.rmtree(self._folder, ignore_errors=True)
-        self._service = self._switchboard = self._folder = None
+        self._service = self._proxy = self._folder = None
 
     def prepare(self, topics: Topics) -> None:
         """Create the topics."""
@@ -110,17 +110,17 @@ class Tansu:
     def inject(self, fault: str, key: str) -> str:  # noqa: ARG002 - one broker leads all keys
         """Pause the broker, or cut it off from its clients."""
         assert self._service is not None
-        assert self._switchboard is not None
+        assert self._proxy is not None
         if fault == "pause":
             self._service.pause()
             return "paused the broker"
-        self._switchboard.cut(self._link)
+        self._proxy.cut()
         return "cut the broker off from its clients"
 
     def heal(self) -> None:
         """Resume and reconnect the broker."""
         assert self._service is not None
-        assert self._switchboard is not None
+        assert self._proxy is not None
         self._service.resume()
-        self._switchboard.heal_all()
+        self._proxy.heal()
         self._wait()

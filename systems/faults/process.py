@@ -1,20 +1,21 @@
-"""A server process on this machine, which can be killed and paused, and is always stopped in the end.
+"""Processes on this machine, which can be killed and paused, and never outlive this program; see `supervisor`.
 
-It starts only if its ports are free. It has its own process group, so that an interrupt from the terminal reaches only
-this program, which then stops the server properly.
-
-Left out: servers that survive a kill -9 of this program. Their logs name their ports.
+Each has its own session, so that an interrupt from the terminal reaches only this program, which then stops it.
 """
 
 from __future__ import annotations
 
 import atexit
+import errno
 import os
+import shutil
 import signal
 import socket
 import subprocess
+import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 
 from logproof.checkers.verdict import UserError
@@ -22,10 +23,78 @@ from logproof.systems.faults.log_file import LogFile
 
 LOOPBACK = "127.0.0.1"
 STOP_SECONDS = 10.0
+KEPT_BYTES = 256 << 10
+SUPERVISOR = Path(__file__).with_name("supervisor.py")
+
+
+class Process:
+    """It runs from its creation on, and appends what it prints to a file. That keeps its last bytes, or (0) all."""
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        environment: Mapping[str, str],
+        output: Path,
+        kept_bytes: int = KEPT_BYTES,
+        *,
+        takes_input: bool = False,
+    ) -> None:
+        output.touch()
+        self._control, theirs = socket.socketpair()
+        with theirs:
+            self._supervisor = subprocess.Popen(  # noqa: S603 - the user's own command, or that of a system
+                [sys.executable, "-I", "-S", SUPERVISOR, str(theirs.fileno()), str(kept_bytes), output, *command],
+                stdin=subprocess.PIPE if takes_input else subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                bufsize=0,
+                pass_fds=(theirs.fileno(),),
+                env={**os.environ, "PYTHONUNBUFFERED": "1", **environment},
+                start_new_session=True,
+            )
+        self.input = self._supervisor.stdin
+
+    @property
+    def exit_code(self) -> int | None:
+        """None while it runs."""
+        return self._supervisor.poll()
+
+    @cached_property
+    def pid(self) -> int:
+        """Its id, which is also that of its group. Ask before it is killed. 0 if it could not be started."""
+        return int.from_bytes(self._control.recv(4))
+
+    def send_signal(self, number: int) -> None:
+        """Send a signal to its group at once, if it runs."""
+        if self.exit_code is None and self.pid:
+            with suppress(ProcessLookupError):
+                os.killpg(self.pid, number)
+
+    def terminate(self) -> None:
+        """Send SIGTERM. It has an exit code when all that it has started has ended."""
+        with suppress(OSError):
+            self._control.send(b"T")
+
+    def start_killing(self) -> None:
+        """Kill it and all that it has started. That is done when it has an exit code."""
+        with self._control, suppress(OSError):
+            self._control.send(b"K")  # a forked process may have the socket, too
+        if self.input is not None:
+            self.input.close()
+
+    def kill(self) -> None:
+        """The same, and wait for it."""
+        self.start_killing()
+        self.wait()
+
+    def wait(self, seconds: float | None = None) -> None:
+        """Wait until it has ended, or the time is up."""
+        with suppress(subprocess.TimeoutExpired):
+            self._supervisor.wait(seconds)
 
 
 class Service:
-    """The process of a server. It will listen on the local ports `ports`, and its output goes to the file `log`."""
+    """A server that can be started again. It will listen on the local `ports`, and its output goes to `log`."""
 
     def __init__(
         self, name: str, command: Sequence[str], ports: Sequence[int], log: Path, *, takes_input: bool = False
@@ -35,13 +104,13 @@ class Service:
         self._ports = tuple(ports)
         self.log = LogFile(log)
         self._takes_input = takes_input
-        self._child: subprocess.Popen[bytes] | None = None
+        self._child: Process | None = None
         self.environment: Mapping[str, str] = {}
 
     @property
     def is_running(self) -> bool:
         """Whether the process exists, even if it is paused."""
-        return self._child is not None and self._child.poll() is None
+        return self._child is not None and self._child.exit_code is None
 
     @property
     def pid(self) -> int | None:
@@ -54,31 +123,27 @@ class Service:
             return
         for port in self._ports:
             require_free_port(port, self.name)
-        with self.log.path.open("ab") as output:
-            try:
-                self._child = subprocess.Popen(  # noqa: S603 - the command of a system, not of a stranger
-                    self._command,
-                    stdin=subprocess.PIPE if self._takes_input else subprocess.DEVNULL,
-                    stdout=output,
-                    stderr=subprocess.STDOUT,
-                    start_new_session=True,
-                    env=os.environ | dict(self.environment),
-                )
-            except OSError as error:
-                raise UserError(f"{self.name}: {self._command[0]} can't be run: {error.strerror}") from error
+        program = self._command[0]
+        if shutil.which(program, path=self.environment.get("PATH")) is None:
+            reason = os.strerror(errno.EACCES if Path(program).exists() else errno.ENOENT)
+            raise UserError(f"{self.name}: {program} can't be run: {reason}")
+        self.kill()
+        self._child = Process(self._command, self.environment, self.log.path, 0, takes_input=self._takes_input)
+        if not self._child.pid:
+            raise UserError(f"{self.name}: {program} can't be run: no process can be started")
         atexit.register(self.kill)
 
     def write_line(self, line: str) -> None:
         """Write a line to the standard input of the process. It must have been created with `takes_input`."""
         assert self._child is not None
-        assert self._child.stdin is not None
-        self._child.stdin.write(f"{line}\n".encode())
-        self._child.stdin.flush()
+        assert self._child.input is not None
+        self._child.input.write(f"{line}\n".encode())
 
     def kill(self) -> None:
         """Kill the process at once, like a crash (SIGKILL), and wait until it has ended."""
         self._signal(signal.SIGKILL)
-        self.wait()
+        if self._child is not None:
+            self._child.kill()
         atexit.unregister(self.kill)
 
     def pause(self) -> None:
@@ -93,22 +158,19 @@ class Service:
         """Wait until the process ends by itself."""
         if self._child is not None:
             self._child.wait()
-            if self._child.stdin is not None:
-                self._child.stdin.close()
+        self.kill()
 
     def stop(self, seconds: float = STOP_SECONDS) -> None:
         """Ask the process to end (SIGTERM), and kill it after `seconds`."""
         self.resume()
-        self._signal(signal.SIGTERM)
         if self._child is not None:
-            with suppress(subprocess.TimeoutExpired):
-                self._child.wait(seconds)
+            self._child.terminate()
+            self._child.wait(seconds)
         self.kill()
 
     def _signal(self, number: signal.Signals) -> None:
-        if self._child is not None and self._child.poll() is None:
-            with suppress(ProcessLookupError):
-                os.killpg(self._child.pid, number)
+        if self._child is not None:
+            self._child.send_signal(number)
 
 
 def require_free_port(port: int, who: str, host: str = LOOPBACK) -> None:

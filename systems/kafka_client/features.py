@@ -10,55 +10,35 @@ from __future__ import annotations
 import os
 import socket
 import ssl
-import struct
 from collections.abc import Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
+from logproof.checkers.verdict import UserError
 from logproof.systems.kafka_client.key_stores import lock_key
-from logproof.systems.kafka_client.requests import CORRELATION_ID_BYTES, Answer
+from logproof.systems.kafka_client.requests import exchange
 from logproof.systems.kafka_client.security import HOST_CHECK, PROTOCOL
 
-API_VERSIONS, UNSUPPORTED_VERSION, FINALIZED_FEATURES = 18, 35, 2
 VERSIONS: Final = 4, 3
 """Brokers that know neither have no features."""
-CLIENT: Final = b"\x09logproof\x020\0"
-"""The name and the version of the client, as compact strings."""
-ANSWER_BYTES_MAX: Final = 1 << 20
+CLIENT: Final = {"client_software_name": "logproof", "client_software_version": "0"}
+UNSUPPORTED_VERSION: Final = 35
 
 
 def read_features(host: str, port: int, settings: Mapping[str, str], seconds: float) -> dict[str, int]:
     """The level of each feature. `settings` are those of `security_settings`. Raises OSError or ValueError."""
     for version in VERSIONS:
-        request = struct.pack(">hhihb", API_VERSIONS, version, 0, 0, 0) + CLIENT
-        with connect(host, port, settings, seconds) as connection, connection.makefile("rb") as stream:
-            connection.sendall(struct.pack(">i", len(request)) + request)
-            data = stream.read(min(int.from_bytes(stream.read(4)), ANSWER_BYTES_MAX))
-        try:
-            answer = Answer(data[CORRELATION_ID_BYTES:], flexible=True)
-            if (error := answer.number("h")) != UNSUPPORTED_VERSION:
-                if error:
-                    raise ValueError(f"ApiVersions is refused with error {error}")
-                return features_in(answer)
-        except (struct.error, IndexError):
-            raise ValueError("the answer to ApiVersions is cut off") from None
+        with connect(host, port, settings, seconds) as connection:
+            try:
+                response = exchange(connection, "ApiVersions", version, CLIENT)
+            except UserError as error:  # kio is missing
+                raise ValueError(str(error)) from error
+        if not response["error_code"]:
+            return {it["name"]: it["max_version_level"] for it in response.get("finalized_features", ())}
+        if response["error_code"] != UNSUPPORTED_VERSION:
+            raise ValueError(f"ApiVersions is refused with error {response['error_code']}")
     return {}
-
-
-def features_in(answer: Answer) -> dict[str, int]:
-    """Read a response after its error code."""
-    for _ in range(answer.length()):
-        _key, _lowest, _highest = (answer.number("h") for _ in range(3))
-        answer.tags()
-    answer.number("i")
-    listed = answer.tags().get(FINALIZED_FEATURES, Answer(b"\0", flexible=True))
-    found = dict[str, int]()
-    for _ in range(listed.length()):
-        name, level, _lowest = listed.text(), listed.number("h"), listed.number("h")
-        listed.tags()
-        found[name] = level
-    return found
 
 
 def connect(host: str, port: int, settings: Mapping[str, str], seconds: float) -> socket.socket:

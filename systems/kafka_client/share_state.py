@@ -9,15 +9,15 @@ Source: KIP-932; the schemas of InitializeShareGroupState and WriteShareGroupSta
 from __future__ import annotations
 
 import base64
-import struct
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from typing import Any
+from uuid import UUID
 
 from logproof.checkers.clock import now
 from logproof.systems.kafka_client.library import Endpoint, admin_client, library
-from logproof.systems.kafka_client.requests import FIND_COORDINATOR, Answer, ask, compact_length, require_success
+from logproof.systems.kafka_client.requests import ask, require_success
 
-INITIALIZE, WRITE = 83, 85
 KNOWN_SECONDS = 30.0
 SHARE_KEY = 2
 """The type of key with which FindCoordinator searches for a share coordinator."""
@@ -37,53 +37,24 @@ def topic_id(at: Endpoint, topic: str) -> str:
 
 def find_share_coordinator(port: int, key: str) -> int:
     """The broker that stores the state for GROUP:TOPIC_ID:PARTITION. Creates the internal topic if it doesn't exist."""
-    body = struct.pack(">b", SHARE_KEY) + compact_length(1) + _text(key) + b"\0"
-    answer = ask(port, FIND_COORDINATOR, 6, body, flexible=True)
-    answer.number("i")
-    assert answer.length() == 1
-    answer.text()
-    node = answer.number("i")
-    answer.text()
-    answer.number("i")
-    require_success(answer.number("h"), f"search for the share coordinator of {key}")
-    return node
+    response = ask(port, "FindCoordinator", 6, key_type=SHARE_KEY, coordinator_keys=[key])
+    return int(require_success(response, f"search for the share coordinator of {key}")["coordinators"][0]["node_id"])
 
 
 def initialize(port: int, group: str, topic: str, partitions: Iterable[int]) -> None:
     """Initialize the state of a group at offset 0 of these partitions. `topic` is the id of the topic."""
-    _send(port, INITIALIZE, (group, topic), [struct.pack(">iiq", partition, 0, 0) for partition in partitions])
+    _send(port, "InitializeShareGroupState", group, topic, [{"partition": partition} for partition in partitions])
 
 
 def write(port: int, group: str, topic: str, deliveries: dict[int, Deliveries]) -> None:
     """Write how often records were delivered, for each partition."""
     entries = []
     for partition, records in deliveries.items():
-        told = b"".join(struct.pack(">qqbhb", offset, offset, 0, times, 0) for offset, times in records)
-        entries.append(struct.pack(">iiiq", partition, 0, 0, 0) + compact_length(len(records)) + told)
-    _send(port, WRITE, (group, topic), entries)
+        batches = [{"first_offset": at, "last_offset": at, "delivery_count": times} for at, times in records]
+        entries.append({"partition": partition, "state_batches": batches})
+    _send(port, "WriteShareGroupState", group, topic, entries)
 
 
-def _send(port: int, key: int, of: tuple[str, str], entries: Sequence[bytes]) -> None:
-    answer = _ask(port, key, of, entries)
-    for _ in entries:
-        answer.number("i")
-        require_success(answer.number("h"), f"state of {of[0]}")
-        answer.text()
-        answer.tags()
-
-
-def _ask(port: int, key: int, of: tuple[str, str], entries: Sequence[bytes]) -> Answer:
-    """Send a request about partitions of one topic. Returns the response, positioned at the first partition."""
-    group, topic = of
-    body = _text(group) + compact_length(1) + base64.urlsafe_b64decode(f"{topic}==")
-    body += compact_length(len(entries)) + b"".join(entry + b"\0" for entry in entries) + b"\0\0"
-    answer = ask(port, key, 0, body, flexible=True)
-    assert answer.length() == 1
-    answer.number("q")
-    answer.number("q")
-    assert answer.length() == len(entries)
-    return answer
-
-
-def _text(text: str) -> bytes:
-    return compact_length(len(text)) + text.encode()
+def _send(port: int, api: str, group: str, topic: str, partitions: Sequence[dict[str, Any]]) -> None:
+    topics = [{"topic_id": UUID(bytes=base64.urlsafe_b64decode(f"{topic}==")), "partitions": partitions}]
+    require_success(ask(port, api, 0, group_id=group, topics=topics), f"state of {group}")

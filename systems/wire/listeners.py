@@ -17,6 +17,7 @@ from typing import Final
 
 from logproof.checkers.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
+from logproof.systems.faults.proxy import let_others_run
 from logproof.systems.wire.apis.call import Call, Disconnect, Site
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
 from logproof.systems.wire.codec import (
@@ -31,8 +32,6 @@ from logproof.systems.wire.codec import (
 
 FRAME_BYTES_MAX: Final = 100 << 20
 """Apache Kafka's default of socket.request.max.bytes."""
-ACCEPTING_TURNS: Final = 3
-"""So many turns of the event loop pass until a connection that was accepted has its task."""
 PORT_MAX: Final = 65_533
 OLD_OFFSET_COMMIT: Final = (8, 1)
 """Its API key and its version."""
@@ -92,8 +91,7 @@ class Listeners:
         for server in self._servers:
             for listener in server.sockets:
                 self.site.cluster.loop.remove_reader(listener.fileno())
-        for _ in range(ACCEPTING_TURNS):  # asyncio leaks a connection whose server is closed while it is being accepted
-            await asyncio.sleep(0)
+        await let_others_run()  # asyncio leaks a connection whose server is closed while it is being accepted
         for server in self._servers:
             server.close()
         self.drop_connections()

@@ -8,8 +8,7 @@ import pytest
 from confluent_kafka import admin as kafka_admin
 from cryptography.hazmat.primitives.serialization import pkcs12
 
-from logproof.systems.brokers.apache_kafka import run_tool
-from logproof.systems.brokers.kafka_cluster import CLUSTER_ID, HEAP
+from logproof.systems.brokers.kafka_cluster import CLUSTER_ID, HEAP, run_tool
 from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.faults.process import Service, free_ports
 from logproof.systems.kafka_client.key_stores import write_key

@@ -11,8 +11,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from logproof.systems.applications.application import default_payload
 from logproof.systems.applications.faults import Fault, Point, Script
-from logproof.systems.applications.process import Process
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
+from logproof.systems.faults.process import Process
 from logproof.systems.kafka_client.requests import describe_topic
 from tests.systems.applications.test_search import MISTAKES, command_of, search
 

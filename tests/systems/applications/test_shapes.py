@@ -14,10 +14,9 @@ from logproof.checkers.verdict import UserError
 from logproof.cli.main import main
 from logproof.systems.applications.application import Task
 from logproof.systems.applications.faults import Fault, Point, Script
-from logproof.systems.applications.process import Process
 from logproof.systems.applications.records import with_input
 from logproof.systems.applications.scenario_file import save_scenario
-from logproof.systems.applications.supervisor import KEPT_BYTES
+from logproof.systems.faults.process import KEPT_BYTES, Process
 from tests.command_line import heed_ctrl_c
 from tests.systems.applications.test_on_apache_kafka import wait_until
 from tests.systems.applications.test_search import WORKERS, command_of

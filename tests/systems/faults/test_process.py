@@ -97,3 +97,19 @@ def test_the_log_says_why_it_ended(tmp_path: Path) -> None:
     service.wait()
     assert f"{tmp_path / 'log'} ends with:\n  no disk" == service.log.tail()
     assert not service.is_running
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux hands orphans to the supervisor")
+def test_a_service_takes_input_and_its_children_end_with_it(tmp_path):
+    command = ["sh", "-c", "read word; setsid sh -c 'echo $0 $$; exec sleep 60' $word & sleep 60"]
+    service = Service("parent", command, (), tmp_path / "log", takes_input=True)
+    service.start()
+    service.write_line("child")
+    child = Path("/proc", service.log.wait_for("^child ").split()[1])
+    assert child.exists()
+    service.kill()
+    assert not child.exists()
+
+
+def test_free_ports_are_distinct():
+    assert 20 == len(set(free_ports(20)))

@@ -70,3 +70,21 @@ def test_settings_that_the_library_refuses_are_named(mock: Mock) -> None:
 @pytest.mark.parametrize("acks", [0, 1])
 def test_the_mock_is_recorded_with_any_acks(tmp_path: Path, acks: int) -> None:
     assert logproof("record", "mock", "--set", f"acks={acks}", "--operations", 30, "--out", tmp_path / "h")[0] == 0
+
+
+def test_a_consumer_without_group_metadata_still_tells_of_its_revocation(mock: Mock) -> None:
+    class Closing:
+        def subscribe(self, _topics, _assigned, revoked, _lost):
+            revoked(self, [kafka.TopicPartition("t", 0)])
+
+        def consumer_group_metadata(self):
+            raise RuntimeError("Consumer closed")
+
+    told = []
+    with (
+        closing(connect(mock[0], replace(PLAIN, on_rebalance=told.append))) as client,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        patch.setattr(client, "_consumer", Closing())
+        client.subscribe(["t"])
+    assert [(it.kind, it.keys, it.generation) for it in told] == [("revoked", (format_key("t", 0),), None)]

@@ -1,4 +1,4 @@
-"""Requests by hand are encoded as Kafka's protocol has them, and what a broker refuses is raised."""
+"""Requests are encoded as Kafka's protocol has them, and what a broker refuses is raised."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 
 from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.kafka_client import requests
-from logproof.systems.kafka_client.requests import PartitionState, compact_length
+from logproof.systems.kafka_client.requests import PartitionState
 from logproof.systems.system import Refused
 
 TIMEOUT = struct.pack(">i", requests.ANSWER_MILLISECONDS)
@@ -69,10 +69,6 @@ def test_an_election_that_is_not_needed_is_no_error(error: int, refused: bool) -
         broker.close()
 
 
-def test_lengths_of_flexible_versions_have_seven_bits_a_byte() -> None:
-    assert (b"\x01", b"\x7f", b"\x80\x01", b"\xd1\x0f") == tuple(map(compact_length, (0, 126, 127, 2000)))
-
-
 def test_a_topic_is_created_with_its_settings() -> None:
     broker = OneAnswer(struct.pack(">iiih1shh", 7, 0, 1, 1, b"t", 0, -1))
     requests.create_topic(broker.port, "t", [(2, 0)], {"segment.ms": "1"})
@@ -97,7 +93,7 @@ def test_a_broker_that_closes_the_connection_is_an_error() -> None:
 
 
 def test_offsets_of_many_groups_are_fetched_in_one_request() -> None:
-    broker = OneAnswer(struct.pack(">i", 7) + b"\0")
+    broker = OneAnswer(struct.pack(">ibibb", 7, 0, 0, 1, 0))
     requests.fetch_all_offsets(broker.port, ["a", "bc"])
     broker.close()
     # Two groups, each with all topics; offsets need not be stable.

@@ -5,11 +5,9 @@ Each takes a `Client`, which has topics and groups of its own, and returns what 
 """
 
 import asyncio
-import dataclasses
 import socket
 import threading
 from functools import partial
-from io import BytesIO
 
 import aiokafka
 import kafka
@@ -30,19 +28,16 @@ from confluent_kafka.admin import (
     NewTopic,
     OffsetSpec,
 )
-from kio.index import load_request_schema, load_response_schema
-from kio.serial import entity_reader, entity_writer
 
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.batch import Producer as Stamp
 from logproof.model.log.records.record import Record
-from logproof.systems.wire.apis.table import APIS
-from logproof.systems.wire.codec import MILLISECOND, entity_of
+from logproof.systems.kafka_client import requests
+from logproof.systems.wire.codec import API_KEYS, Header, encode_request
 
 SCRIPTS = {}
 SECONDS = 20
 COMMITTED = IsolationLevel.READ_COMMITTED
-KEYS = {api.name: key for key, api in APIS.items()}
 pause = threading.Event().wait
 
 
@@ -59,28 +54,12 @@ def scripts(**cases):
 
 
 def frame_of(api, version, fields):
-    schema, buffer = load_request_schema(KEYS[api], version), BytesIO()
-    head = {"request_api_key": KEYS[api], "request_api_version": version, "correlation_id": 7, "client_id": "raw"}
-    entity_writer(schema.__header_schema__)(buffer, entity_of(schema.__header_schema__, head))
-    entity_writer(schema)(buffer, entity_of(schema, fields))
-    return buffer.tell().to_bytes(4) + buffer.getvalue()
-
-
-def plain(value):
-    """An entity of kio as dicts, lists and numbers."""
-    if dataclasses.is_dataclass(value):
-        return {field.name: plain(getattr(value, field.name)) for field in dataclasses.fields(value)}
-    if isinstance(value, tuple):
-        return [plain(item) for item in value]
-    return value // MILLISECOND if isinstance(value, type(MILLISECOND)) else value
+    return encode_request(Header(API_KEYS[api], version, 7), "raw", fields)
 
 
 def exchange(address, api, version, **fields):
-    with socket.create_connection(address, SECONDS) as connection, connection.makefile("rb") as answers:
-        connection.sendall(frame_of(api, version, fields))
-        data = answers.read(int.from_bytes(answers.read(4)))
-    schema = load_response_schema(KEYS[api], version)
-    return plain(entity_reader(schema)(data, entity_reader(schema.__header_schema__)(data, 0)[1])[0])
+    with socket.create_connection(address, SECONDS) as connection:
+        return requests.exchange(connection, api, version, fields)
 
 
 def outcome(futures):

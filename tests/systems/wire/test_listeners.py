@@ -10,17 +10,15 @@ from contextlib import suppress
 
 import numpy as np
 import pytest
-from kio.serial import entity_reader
 
 from logproof.cli.main import main
 from logproof.model.log.records.record import Record
 from logproof.systems.wire.apis.table import APIS
-from logproof.systems.wire.codec import decode_request, read_header, request_schema
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners
 from logproof.systems.wire.recording import Recording
 from tests.command_line import heed_ctrl_c
-from tests.systems.wire.scripts import Client, batch, frame_of, plain
+from tests.systems.wire.scripts import Client, batch, frame_of
 
 PARTITION = {"records": batch(), "partition_max_bytes": 99, "committed_metadata": ""}
 TOPIC = {"name": "t", "topic": "t", "partitions": [PARTITION], "partition_data": [PARTITION], "num_partitions": 1}
@@ -78,21 +76,6 @@ def test_a_malformed_frame_closes_its_connection(frame, complaint):
     answers, (told,) = asyncio.run(answers_to([frame]))
     assert not any(answers)
     assert complaint in told
-
-
-@pytest.mark.parametrize("key", APIS)
-def test_requests_are_read_as_kio_reads_them(key):
-    def untagged(value):
-        if isinstance(value, dict):
-            tagged = "cluster_id", "replica_state", "high_watermark", "replica_directory_id"
-            return {name: untagged(it) for name, it in value.items() if name not in tagged}
-        return list(map(untagged, value)) if isinstance(value, list) else value
-
-    api = APIS[key]
-    for version in range(api.lowest, api.highest + 1):
-        frame, schema = frame_of(api.name, version, FIELDS | {"cluster_id": "c"})[4:], request_schema(key, version)
-        whole, _ = entity_reader(schema)(frame, entity_reader(schema.__header_schema__)(frame, 0)[1])
-        assert decode_request(read_header(frame), frame) == ("raw", untagged(plain(whole)))
 
 
 def test_a_newer_api_versions_request_is_refused_in_version_0():

@@ -10,8 +10,7 @@ import pytest
 
 from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks
 from logproof.reports.disk_audit import lines_of
-from logproof.systems.brokers.apache_kafka import run_tool
-from logproof.systems.brokers.kafka_cluster import CLUSTER_ID, HEAP
+from logproof.systems.brokers.kafka_cluster import CLUSTER_ID, HEAP, run_tool
 from logproof.systems.brokers.kafka_install import VERSION, compile_java, installed_jars, java
 from logproof.systems.faults.process import Service, free_ports
 from logproof.systems.findings import orphaned_remote_data

@@ -1,8 +1,9 @@
-"""Runs a command, keeps the end of its output, and lets nothing that it starts outlive it: `FILE OUTPUT COMMAND...`.
+"""Runs a command, and lets nothing that it starts outlive it: `FILE SOCKET KEPT_BYTES OUTPUT COMMAND...`.
 
-A byte on standard input sends SIGTERM to the command's process group. The end of standard input kills all, so nothing
-is left however logproof ends. On Linux, that includes children that have left the group, since orphans come back to
-this process. It imports nothing of logproof, so that it starts at once.
+It writes the command's process id to the socket with that descriptor. A `T` from there sends SIGTERM to the command's
+process group. Any other byte or the socket's end kills all, so nothing is left however logproof ends. On Linux, that
+includes children that have left the group, since orphans come back to this process. When the output has twice
+KEPT_BYTES, it is cut to the last ones, unless that is 0. It imports nothing of logproof, so that it starts at once.
 """
 
 # ruff: noqa: PTH123, PTH208 - pathlib would double the time that it takes to start
@@ -17,17 +18,15 @@ import sys
 from contextlib import suppress
 
 PR_SET_CHILD_SUBREAPER = 36
-KEPT_BYTES = 256 << 10
-"""When the output has twice as many bytes, it is cut to the last ones."""
 POLL_SECONDS = 0.05
 
 
-def keep(output: int, data: bytes) -> None:
+def keep(output: int, kept_bytes: int, data: bytes) -> None:
     """Append to a file, as far as the disk has room."""
     with suppress(OSError):
         os.write(output, data)
-        if (size := os.fstat(output).st_size) > 2 * KEPT_BYTES:
-            end = os.pread(output, KEPT_BYTES, size - KEPT_BYTES)
+        if (size := os.fstat(output).st_size) > 2 * kept_bytes:
+            end = os.pread(output, kept_bytes, size - kept_bytes)
             os.ftruncate(output, 0)
             os.write(output, end)
 
@@ -47,18 +46,18 @@ def send(group: int, number: int) -> None:
         os.killpg(group, number)
 
 
-def watch(child: int, pipe: int, output: int) -> int:
+def watch(child: int, control: int, pipe: int, output: int, kept_bytes: int) -> int:
     """Wait until it is time to kill what is left. After SIGTERM, a wrapper may end before its program."""
     code, is_terminating = None, False
     while code is None or is_terminating:
-        ready = select.select([0, pipe], [], [], POLL_SECONDS)[0]
-        if 0 in ready:
-            if not os.read(0, 1):
+        ready = select.select([control, pipe], [], [], POLL_SECONDS)[0]
+        if control in ready:
+            if os.read(control, 1) != b"T":
                 break
             is_terminating = True
             send(child, signal.SIGTERM)
         if pipe in ready:
-            keep(output, os.read(pipe, 1 << 16))
+            keep(output, kept_bytes, os.read(pipe, 1 << 16))
         try:
             pid, status = os.waitpid(-1, os.WNOHANG)
         except ChildProcessError:
@@ -67,20 +66,24 @@ def watch(child: int, pipe: int, output: int) -> int:
     return 128 + signal.SIGKILL if code is None else code if code >= 0 else 128 - code
 
 
-def supervise(path: str, command: list[str]) -> int:
+def supervise(control: int, kept_bytes: int, path: str, command: list[str]) -> int:
     """Return the exit code of the command, as a shell would."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     output, (pipe, end) = os.open(path, os.O_RDWR | os.O_APPEND), os.pipe()
+    os.set_inheritable(control, False)  # noqa: FBT003 - it takes no keyword
     child = os.posix_spawn(
         "/bin/sh",
-        ["sh", "-c", 'exec "$@" </dev/null', "logproof", *command],
+        ["sh", "-c", 'exec "$@"', "logproof", *command],
         os.environ,
-        file_actions=[(os.POSIX_SPAWN_DUP2, end, 1), (os.POSIX_SPAWN_DUP2, end, 2)],
+        file_actions=[(os.POSIX_SPAWN_DUP2, end if kept_bytes else output, stream) for stream in (1, 2)],
         setpgroup=0,
         setsigdef=(signal.SIGPIPE, signal.SIGXFSZ, signal.SIGINT, signal.SIGTERM),
     )
-    code = watch(child, pipe, output)
+    code = 128 + signal.SIGKILL
+    with suppress(OSError):  # the socket is closed
+        os.write(control, child.to_bytes(4))
+        code = watch(child, control, pipe, output, kept_bytes)
     send(child, signal.SIGKILL)
     with suppress(ChildProcessError, PermissionError):
         while True:
@@ -88,9 +91,9 @@ def supervise(path: str, command: list[str]) -> int:
                 os.kill(pid, signal.SIGKILL)
             os.wait()
     if select.select([pipe], [], [], 0)[0]:
-        keep(output, os.read(pipe, 1 << 20))
+        keep(output, kept_bytes, os.read(pipe, 1 << 20))
     return code
 
 
 if __name__ == "__main__":
-    sys.exit(supervise(sys.argv[1], sys.argv[2:]))
+    sys.exit(supervise(int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], sys.argv[4:]))

@@ -1,16 +1,20 @@
-"""A proxy delivers one request late, and everything else at once."""
+"""A proxy holds back one request, or everything while it is cut, and leaves no socket open."""
 
 from __future__ import annotations
 
+import gc
 import socket
 import struct
+import warnings
 from collections.abc import Iterator
+from contextlib import closing, suppress
 from threading import Thread
 
 import pytest
 
-from logproof.systems.faults.process import LOOPBACK, free_ports
-from logproof.systems.faults.request_proxy import RequestProxy
+from logproof.checkers.verdict import UserError
+from logproof.systems.faults.process import LOOPBACK, free_ports, require_free_port
+from logproof.systems.faults.proxy import Proxy
 
 PRODUCE, FETCH = 0, 1
 
@@ -33,7 +37,7 @@ class Broker:
             Thread(target=self._serve, args=(connection,), daemon=True).start()
 
     def _serve(self, connection: socket.socket) -> None:
-        with connection, connection.makefile("rb") as stream:
+        with connection, connection.makefile("rb") as stream, suppress(OSError):
             while head := stream.read(4):
                 (key,) = struct.unpack_from(">h", stream.read(*struct.unpack(">i", head)))
                 self.heard.append(key)
@@ -52,14 +56,14 @@ def broker() -> Iterator[Broker]:
 
 
 @pytest.fixture
-def proxy(broker: Broker) -> Iterator[RequestProxy]:
+def proxy(broker: Broker) -> Iterator[Proxy]:
     (port,) = free_ports(1)
-    proxy = RequestProxy(port, broker.port)
+    proxy = Proxy(port, broker.port)
     yield proxy
     proxy.close()
 
 
-def connect(proxy: RequestProxy) -> socket.socket:
+def connect(proxy: Proxy) -> socket.socket:
     return socket.create_connection((LOOPBACK, proxy.port), timeout=10)
 
 
@@ -67,7 +71,7 @@ def request(key: int) -> bytes:
     return struct.pack(">ihh", 4, key, 0)
 
 
-def test_one_request_is_held_back_and_arrives_later(proxy: RequestProxy, broker: Broker) -> None:
+def test_one_request_is_held_back_and_arrives_later(proxy: Proxy, broker: Broker) -> None:
     proxy.hold_next(PRODUCE)
     with connect(proxy) as first, connect(proxy) as second:
         first.sendall(request(PRODUCE))
@@ -82,7 +86,7 @@ def test_one_request_is_held_back_and_arrives_later(proxy: RequestProxy, broker:
     assert [PRODUCE, FETCH, PRODUCE] == broker.heard
 
 
-def test_a_request_arrives_although_its_sender_has_left(proxy: RequestProxy, broker: Broker) -> None:
+def test_a_request_arrives_although_its_sender_has_left(proxy: Proxy, broker: Broker) -> None:
     proxy.hold_next(PRODUCE)
     with connect(proxy) as sender:
         sender.sendall(request(PRODUCE))
@@ -99,15 +103,13 @@ def test_a_request_arrives_although_its_sender_has_left(proxy: RequestProxy, bro
     assert PRODUCE in broker.heard
 
 
-def test_a_request_that_never_comes_is_an_error(proxy: RequestProxy) -> None:
+def test_a_request_that_never_comes_is_an_error(proxy: Proxy) -> None:
     proxy.hold_next(PRODUCE)
     with pytest.raises(TimeoutError, match="no request with the API key 0"):
         proxy.wait_until_held(0.01)
 
 
-def test_a_proxy_that_refuses_cuts_all_connections_but_delivers_what_it_holds(
-    proxy: RequestProxy, broker: Broker
-) -> None:
+def test_a_proxy_that_refuses_cuts_all_connections_but_delivers_what_it_holds(proxy: Proxy, broker: Broker) -> None:
     proxy.hold_next(PRODUCE)
     with connect(proxy) as sender, connect(proxy) as other:
         sender.sendall(request(PRODUCE))
@@ -137,7 +139,7 @@ def is_closed(connection: socket.socket) -> bool:
         return True
 
 
-def test_answers_are_lost_and_requests_arrive(proxy: RequestProxy, broker: Broker) -> None:
+def test_answers_are_lost_and_requests_arrive(proxy: Proxy, broker: Broker) -> None:
     proxy.lose_answers(PRODUCE)
     with connect(proxy) as first, connect(proxy) as second:
         first.sendall(request(FETCH))
@@ -155,3 +157,61 @@ def test_answers_are_lost_and_requests_arrive(proxy: RequestProxy, broker: Broke
         proxy.lose_answers(None)
         second.sendall(request(PRODUCE))
         assert b"\0" == second.recv(1)
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+def test_a_cut_holds_back_and_a_heal_delivers(proxy, broker, is_new):
+    with connect(proxy) as old, closing(Proxy(free_ports(1)[0], broker.port)) as other, connect(other) as spared:
+        old.sendall(request(FETCH))
+        assert b"\1" == old.recv(1)
+        proxy.cut()
+        with connect(proxy) as new:
+            client = new if is_new else old
+            client.sendall(request(PRODUCE))
+            spared.sendall(request(FETCH))
+            assert b"\1" == spared.recv(1)
+            client.settimeout(0.1)
+            with pytest.raises(TimeoutError):
+                client.recv(1)
+            assert PRODUCE not in broker.heard
+            proxy.heal()
+            client.settimeout(10)
+            assert b"\0" == client.recv(1)
+
+
+def test_when_one_side_ends_so_does_the_connection(proxy):
+    with connect(proxy) as client:
+        client.shutdown(socket.SHUT_WR)
+        assert is_closed(client)
+
+
+def test_closing_ends_connections_also_cut_ones_and_frees_the_port(proxy):
+    with connect(proxy) as client:
+        client.sendall(request(FETCH))
+        assert b"\1" == client.recv(1)
+        proxy.cut()
+        proxy.close()
+        assert is_closed(client)
+    require_free_port(proxy.port, "the next")
+
+
+@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("sends", [False, True])
+def test_closing_leaves_no_socket_open(broker, count, sends):
+    with warnings.catch_warnings(record=True) as leaks:
+        warnings.simplefilter("always")
+        for _ in range(10):
+            with closing(Proxy(free_ports(1)[0], broker.port)) as proxy:
+                clients = [connect(proxy) for _ in range(count)]
+                if sends:
+                    clients[0].sendall(request(FETCH))
+                    clients[0].recv(1)
+            for client in clients:
+                client.close()
+        gc.collect()
+    assert [] == [str(leak.message) for leak in leaks]
+
+
+def test_a_port_in_use_is_refused(broker):
+    with pytest.raises(UserError, match=f"port {broker.port} of 127.0.0.1 is not free for a proxy .*in use"):
+        Proxy(broker.port, 1)

@@ -1,0 +1,176 @@
+"""A proxy in front of a broker or a controller, which causes the faults of a network without special privileges.
+
+A cut drops no data and closes no connection. What is sent meanwhile is held back and arrives after the heal, and new
+connections wait, as with a switch that loses packets for a while. So requests from before the cut may arrive late,
+which is what fencing must withstand.
+
+It can also hold back a single request, by its API key. That is delivered even if its connection was closed meanwhile,
+like a packet that was already under way.
+
+Source: the request header of Kafka's protocol.
+Left out: delays, loss of single packets.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from threading import Event, Thread
+from typing import Any, TypeVar
+
+from logproof.systems.faults.process import LOOPBACK, require_free_port
+
+T = TypeVar("T")
+CHUNK_BYTES = 1 << 16
+
+
+class Proxy:
+    """Listens on a port, and forwards to a local one, in a thread of its own. Raises UserError if it is in use."""
+
+    def __init__(self, port: int, target: int, host: str = LOOPBACK) -> None:
+        require_free_port(port, "a proxy", host)
+        self.port, self._target = port, target
+        self._wanted: int | None = None
+        self._held: tuple[asyncio.StreamWriter, bytes] | None = None
+        self._has_held = Event()
+        self._is_refusing = False
+        self._unanswered: int | None = None
+        self._deaf: set[asyncio.StreamWriter] = set()
+        self._senders: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
+        self._is_whole = asyncio.Event()
+        self._is_whole.set()
+        self._loop = asyncio.new_event_loop()
+        self._thread = Thread(target=self._loop.run_forever, name=f"proxy {port}", daemon=True)
+        self._thread.start()
+        self._server = self._run(asyncio.start_server(self._connect, host, port))
+
+    def cut(self) -> None:
+        """Hold back all data, in both directions."""
+        self._call(self._is_whole.clear)
+
+    def heal(self) -> None:
+        """Forward data again, beginning with what was held back."""
+        self._call(self._is_whole.set)
+
+    def hold_next(self, api_key: int) -> None:
+        """Hold back the next request with this API key."""
+        self._has_held.clear()
+        self._wanted = api_key
+
+    def wait_until_held(self, seconds: float) -> None:
+        """Wait until such a request was held back. Raises TimeoutError if none comes."""
+        if not self._has_held.wait(seconds):
+            raise TimeoutError(f"no request with the API key {self._wanted} in {seconds:.0f} s")
+
+    def deliver(self) -> None:
+        """Deliver the request that was held back."""
+        assert self._held is not None
+        self._run(self._forward(*self._held))
+
+    def refuse(self) -> None:
+        """Close all connections, and refuse new ones until `accept` is called."""
+
+        def abort_all() -> None:
+            self._is_refusing = True
+            for writer in self._senders.values():
+                writer.transport.abort()
+
+        self._call(abort_all)
+
+    def accept(self) -> None:
+        """Accept connections again."""
+        self._is_refusing = False
+
+    def lose_answers(self, api_key: int | None) -> None:
+        """Lose all answers on a connection from its next request with this API key on. None spares other connections.
+
+        The requests arrive, and the connection stays open, as if only one direction of the network were cut.
+        """
+        self._unanswered = api_key
+
+    def close(self) -> None:
+        """Close all connections and stop listening. Further calls do nothing."""
+        if not self._loop.is_closed():
+            self._run(self._end())
+            self._loop.call_soon_threadsafe(self._loop.stop)
+            self._thread.join()
+            self._loop.close()
+
+    def _run(self, coroutine: Coroutine[Any, Any, T]) -> T:
+        return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result()
+
+    def _call(self, function: Callable[[], object]) -> None:
+        async def call() -> None:
+            function()
+
+        self._run(call())
+
+    async def _end(self) -> None:
+        await let_others_run()  # Python 3.11 leaks a socket if its server closes in the turn that accepts it
+        self._server.close()
+        while others := asyncio.all_tasks() - {asyncio.current_task()}:
+            for task in self._senders:
+                task.cancel()
+            await asyncio.wait(others)
+        await let_others_run()  # a transport closes its socket in the turn after it was aborted
+
+    def _connect(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        task = self._loop.create_task(self._relay(reader, writer))
+        self._senders[task] = writer
+        task.add_done_callback(lambda done: self._senders.pop(done).transport.abort())
+
+    async def _relay(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
+        await self._is_whole.wait()
+        if self._is_refusing:
+            return
+        with suppress(OSError):
+            far_reader, far_writer = await asyncio.open_connection(LOOPBACK, self._target)
+            answers = asyncio.ensure_future(self._carry_answers(far_reader, sender))
+            try:
+                await self._carry_requests(reader, far_writer, sender)
+                if self._held is not None and self._held[0] is far_writer:
+                    await answers
+                await self._is_whole.wait()
+                far_writer.close()
+                await far_writer.wait_closed()
+            finally:
+                answers.cancel()
+                far_writer.transport.abort()
+                self._deaf.discard(sender)
+
+    async def _carry_requests(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, sender: asyncio.StreamWriter
+    ) -> None:
+        with suppress(OSError, asyncio.IncompleteReadError):
+            while True:
+                size = await reader.readexactly(4)
+                request = size + await reader.readexactly(int.from_bytes(size))
+                if (api_key := int.from_bytes(request[4:6])) == self._unanswered:
+                    self._deaf.add(sender)
+                if api_key == self._wanted:
+                    self._wanted, self._held = None, (writer, request)
+                    self._has_held.set()
+                else:
+                    await self._forward(writer, request)
+
+    async def _carry_answers(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
+        """Forward the answers of a broker, even if nobody reads them. When it closes its connection, so does this."""
+        with suppress(OSError):
+            while data := await reader.read(CHUNK_BYTES):
+                if sender not in self._deaf:
+                    with suppress(OSError):
+                        await self._forward(sender, data)
+        await self._is_whole.wait()
+        sender.close()
+
+    async def _forward(self, writer: asyncio.StreamWriter, data: bytes) -> None:
+        await self._is_whole.wait()
+        writer.write(data)
+        await writer.drain()
+
+
+async def let_others_run() -> None:
+    """Let so many turns of the event loop pass that a connection that was accepted has its task."""
+    for _ in range(3):
+        await asyncio.sleep(0)
