@@ -189,6 +189,11 @@ def whole_lines(chunks: Iterable[bytes], name: str) -> Iterator[bytes]:
 
     The last line may lack its newline.
     """
+    return (block for block, _ in counted_lines(chunks, name))
+
+
+def counted_lines(chunks: Iterable[bytes], name: str) -> Iterator[tuple[bytes, int]]:
+    """The blocks of `whole_lines`, each with the number of its lines."""
     parts: list[bytes] = []
     size = lines = 0
     for chunk in chunks:
@@ -197,13 +202,13 @@ def whole_lines(chunks: Iterable[bytes], name: str) -> Iterator[bytes]:
         if size >= BLOCK_BYTES and b"\n" in chunk:
             end = chunk.rindex(b"\n") + 1
             block = b"".join([*parts[:-1], memoryview(chunk)[:end]])
-            yield block
-            lines += count_lines(block)
+            yield block, (count := count_lines(block))
+            lines += count
             parts, size = [chunk[end:]], len(chunk) - end
         if size > EVENT_BYTES_MAX:
             raise UserError(f"{name}, line {lines + 1}: is longer than the limit of {EVENT_BYTES_MAX >> 20} MiB")
-    if size:
-        yield b"".join(parts)
+    if block := b"".join(parts):
+        yield block, count_lines(block) + (not block.endswith(b"\n"))
 
 
 def count_lines(block: bytes) -> int:

@@ -19,10 +19,9 @@ from numpy.typing import NDArray
 
 from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.history.accounting.account import Account, account_for
-from logproof.checkers.history.anomalies.allowed import allowed_anomalies
+from logproof.checkers.history.anomalies.allowed import allowed_anomalies, allowed_in
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.anomalies.catalogue import anomalies_in
-from logproof.checkers.history.anomalies.ordering import gravest_polls
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.consistency.violations import Violation
 from logproof.checkers.history.coverage import (
@@ -303,20 +302,18 @@ def require_fitting_options(options: CheckOptions, model: str, analysis: Analysi
 
 def with_anomalies(found: CheckResult, analysis: Analysis) -> CheckResult:
     """The result with the anomalies and the account of its logs."""
-    settings = analysis.settings
     account = None if analysis.others else account_for(analysis.fates, ("missed_by_group", "passed_over"))
-    allowed = allowed_anomalies(settings)
-    for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
-        if name in allowed and not gravest_polls(analysis, skips=skips)[1]:
-            del allowed[name]
+    allowed = allowed_anomalies(analysis.settings) if analysis.others else allowed_in(analysis.order)
     anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {})}
     found = replace(found, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
-    blind = sum(WITHOUT_RESULT in fields for fields in analysis.history.fields.values())
-    return with_polls_without_result(found, blind) if blind else found
+    return with_polls_without_result(found, [found])
 
 
-def with_polls_without_result(found: CheckResult, count: int) -> CheckResult:
-    """The result, given that some polls may have returned whatever seems to be missing."""
+def with_polls_without_result(found: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
+    """The result, given that the polls without a result in some histories may have returned what seems missing."""
+    count = sum(WITHOUT_RESULT in it for part in parts if part.analysis for it in part.analysis.history.fields.values())
+    if not count:
+        return found
     missing = [name for name in found.forbidden if name in OF_MISSING_RECORDS]
     unread = NotExamined(
         quantity(count, "poll"),

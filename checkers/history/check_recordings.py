@@ -2,7 +2,7 @@
 
 Files that share no topic are checked apart. One history has an order of all its events, and gets every check. Between
 files there is no order, since their clocks may differ. So related files get the accounting, and each history among them
-the checks that need the order of its events, with what the other files send and commit.
+the checks of its transactions and of linearizability, with what the other files send and commit.
 """
 
 from __future__ import annotations
@@ -19,7 +19,8 @@ from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
-from logproof.checkers.history.anomalies.allowed import allowed_anomalies
+from logproof.checkers.history.accounting.ordering import OF_ORDER, Order
+from logproof.checkers.history.anomalies.allowed import allowed_in
 from logproof.checkers.history.anomalies.analysis import OtherFiles
 from logproof.checkers.history.check_history import (
     LOG,
@@ -32,7 +33,7 @@ from logproof.checkers.history.check_history import (
     with_polls_without_result,
 )
 from logproof.checkers.history.findings.failure_rule import FailureRule, judge
-from logproof.checkers.history.history import NONE, WITHOUT_RESULT, History, Json, Kind
+from logproof.checkers.history.history import NONE, History, Json, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.message_ids import identify_by_field
@@ -158,16 +159,17 @@ def _check_family(
         return digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
 
     for number, history in histories.items():
-        own = replace(settings, isolation=request.isolation or isolation_of(history))
+        own = _settings_of_part(history, settings, request)
         ledger = ledger_of(identify_by_field(history, settings), own)
         if own.isolation != settings.isolation:
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
         builder.add_ledger(number, ledger, digest_of)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
     _require_comparable_payloads(fates)
+    order = Order(fates)
 
     def check(each: Settings) -> CheckResult:
-        own = fates if each is settings else Fates(fates.ledger, each, fates)
+        own = order if each is settings else Order(Fates(fates.ledger, each, fates), order)
         parts = [_check_part(it, request, _other_files(own, file, histories)) for file, it in histories.items()]
         return _check_ledger(own, parts)
 
@@ -203,19 +205,28 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     return replace(found, suggested_options=tuple(options))
 
 
-def _other_files(fates: Fates, file: int, histories: Mapping[int, History]) -> OtherFiles:
+def _other_files(order: Order, file: int, histories: Mapping[int, History]) -> OtherFiles:
     """What the other files add to a history."""
-    ledger = fates.ledger
+    ledger = order.fates.ledger
     logs = np.flatnonzero(np.bincount(ledger.sends.log[ledger.sends.place >> LINE_BITS != file]))
     commit = np.any(ledger.commits.place >> LINE_BITS != file) or any(
         np.any(history.kind == Kind.COMMIT) for number, history in histories.items() if number != file
     )
-    return OtherFiles(fates, file, frozenset(ledger.logs[log].topic for log in logs.tolist()), bool(commit))
+    return OtherFiles(order, file, frozenset(ledger.logs[log].topic for log in logs.tolist()), bool(commit))
+
+
+def _settings_of_part(history: History, settings: Settings, request: Request) -> Settings:
+    """The settings of one of several histories. If it chooses no partitions, it may continue a subscription."""
+    return replace(
+        settings,
+        subscribed=subscribes(history) or (settings.subscribed and not len(choices_of_partitions(history))),
+        isolation=request.isolation or isolation_of(history),
+    )
 
 
 def _check_part(history: History, request: Request, others: OtherFiles) -> CheckResult:
-    """Check the order of one of several histories. If it chooses no partitions, it may continue a subscription."""
-    settings = others.fates.settings
+    """Check the transactions and the linearizability of one of several histories."""
+    settings = _settings_of_part(history, others.order.fates.settings, request)
     is_recreated = np.array(
         [bool({topic_of(name), str(name)} & {*settings.recreated}) for name in history.keys.names] + [False]
     )
@@ -225,29 +236,22 @@ def _check_part(history: History, request: Request, others: OtherFiles) -> Check
         kind=np.where(moved, np.int8(Kind.POLL), history.kind),
         key=np.where(moved, np.int32(NONE), history.key),
     )
-    own = replace(
-        settings,
-        subscribed=subscribes(history) or (settings.subscribed and not len(choices_of_partitions(history))),
-        isolation=request.isolation or isolation_of(history),
-    )
     has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
-    return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=own), others)
+    return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=settings), others)
 
 
-def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
+def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
     """The findings of the accounting, and those that each history has by itself."""
-    ledger, settings, account = fates.ledger, fates.settings, account_for(fates)
-    allowed = allowed_anomalies(settings)
-    for name in ("poll_skip", "nonmonotonic_poll"):
-        allowed.pop(name, None)
+    ledger, account, allowed = order.fates.ledger, account_for(order.fates), allowed_in(order)
+    of_order = {name: each for name, find in OF_ORDER.items() if len(each := find(order))}
     not_linear = [part for part in parts if any(each.verdict == "violated" for each in part.linearizabilities)]
     names = [part.analysis.history.source for part in not_linear if part.analysis]
     notes = (f"{name} is not linearizable by itself. Check it alone to see why." for name in names)
     found = CheckResult(
         model=LOG,
         operations=len(ledger.sends) + len(ledger.deliveries),
-        settings=settings,
-        anomalies=account.anomalies,
+        settings=order.fates.settings,
+        anomalies={**account.anomalies, **of_order},
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, 0, ()),
         others=tuple(each for part in not_linear for each in part.linearizabilities if each.verdict == "violated"),
@@ -269,10 +273,7 @@ def _check_ledger(fates: Fates, parts: Sequence[CheckResult]) -> CheckResult:
     found = replace(
         found, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
     )
-    blind = sum(
-        WITHOUT_RESULT in fields for part in parts if part.analysis for fields in part.analysis.history.fields.values()
-    )
-    return with_polls_without_result(found, blind) if blind else found
+    return with_polls_without_result(found, parts)
 
 
 def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExamined, ...]:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import Any, overload
+from dataclasses import dataclass, fields
+from typing import Any, Self, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +13,22 @@ from logproof.checkers.history.history import Json
 
 Ints = NDArray[np.int64]
 Bools = NDArray[np.bool_]
+
+
+@dataclass(frozen=True, eq=False)
+class Columns:
+    """A table whose fields are its columns."""
+
+    def where(self, rows: Bools | Ints) -> Self:
+        """Some of the rows, chosen by a mask or by their numbers."""
+        return type(self)(*(getattr(self, column.name)[rows] for column in fields(self)))
+
+    @classmethod
+    def join(cls, parts: Sequence[Self]) -> Self:
+        """The rows of all parts, of which there must be at least one."""
+        if len(parts) == 1:
+            return parts[0]
+        return cls(*(np.concatenate([getattr(part, column.name) for part in parts]) for column in fields(cls)))
 
 
 def is_group_start(*columns: NDArray[Any]) -> Bools:
@@ -125,6 +141,14 @@ def last_in_groups(groups: NDArray[Any], size: int, rows: NDArray[Any], none: in
     found = np.full(size, none, np.int64)
     found[groups] = rows  # where an index comes up again, the last one is assigned
     return found
+
+
+def highest_in_pairs(major: NDArray[Any], minor: NDArray[Any], value: Ints) -> tuple[Ints, Ints, Ints]:
+    """The distinct pairs of two columns in ascending order, and the highest value of each."""
+    pairs = number_pairs(major, minor)
+    highest = np.full(len(pairs), np.iinfo(np.int64).min)
+    np.maximum.at(highest, pairs.number, value)
+    return pairs.major, pairs.minor, highest
 
 
 def sort_order(column: NDArray[Any]) -> Ints | None:

@@ -71,7 +71,8 @@ def summary(history: History | None, found: CheckResult, judgement: Judgement, *
     yield from suggestions(found)
     if account is not None:
         yield from tell_account(account, everything=everything)
-    if losses is not None and (losses.gone or losses.never_polled or not found.shortened_logs):
+    is_open = found.shortened_logs or (account is not None and account.doubts)
+    if losses is not None and (losses.gone or losses.never_polled or not is_open):
         yield from tell_losses(history, losses, is_headline=not tells_of_losses(judgement, losses))
     yield from remarks(history, found)
 

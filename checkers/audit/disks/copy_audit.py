@@ -222,7 +222,7 @@ class CopyAudit:
             self.findings.add(Finding("not decided", copy.path, "no checkpoint says where its log should end"))
         elif None in noted.values():
             name = HIGH_WATERMARK if self.high_watermark is None else RECOVERY_POINT
-            self.findings.excuse(f"its line in {copy.directory.path / name}", "missing")
+            self.findings.excuse(f"the line of {copy.path.name} in {copy.directory.path / name}", "missing")
 
     def check_other_files(self) -> None:
         """An index must have its segment, and a snapshot of producers must be sound."""

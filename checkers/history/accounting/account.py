@@ -27,8 +27,6 @@ from logproof.checkers.verdict import UserError
 
 FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
     **OF_MESSAGES,
-    "nonmonotonic_poll": evidence.nonmonotonic_poll,
-    "nonmonotonic_send": evidence.nonmonotonic_send,
     "divergent_leaders": lambda fates: batches.divergent_leaders(fates.ledger),
     "sequence_repeated": lambda fates: batches.sequence_repeated(fates.ledger),
     "missed_by_group": evidence.missed_by_group,

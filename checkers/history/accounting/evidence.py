@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from logproof.checkers.history.accounting.fates import Fates, Moves
-from logproof.checkers.history.accounting.ledger import UNKNOWN, Offsets
+from logproof.checkers.history.accounting.ledger import UNKNOWN
 from logproof.checkers.history.accounting.ranges import Ranges
 from logproof.checkers.history.grouping import (
     Bools,
@@ -134,40 +134,3 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
         return {**name, **found, "seen": seen_at(fates, first), "reader": reader}
 
     return Findings(_largest_first(fates, Ranges(low, high), chosen), show)
-
-
-def nonmonotonic_poll(fates: Fates) -> Findings:
-    """Where a consumer that never seeks went back, although it was not assigned the partition again."""
-    runs, ledger = fates.runs, fates.ledger
-    never_seeks = np.array([client.never_seeks for client in ledger.clients], bool)[runs.client]
-    is_exact = ledger.logs_with(Offsets.EXACT)[runs.log]
-
-    def show(run: int) -> Evidence:
-        offsets = [int(runs.last_offset[run - 1]), int(runs.first_offset[run])]
-        places = [ledger.locate(runs.end[run - 1]), ledger.locate(runs.begin[run])]
-        return {"key": ledger.logs[runs.log[run]].name, "offsets": offsets, "operations": places}
-
-    return Findings(np.flatnonzero(never_seeks & is_exact & runs.keeps_assignment & ~runs.goes_forward), show)
-
-
-def nonmonotonic_send(fates: Fates) -> list[Evidence]:
-    """Where a producer's later message is before its earlier one. If one of them is gone, the log was truncated."""
-    ledger, messages = fates.ledger, fates.messages
-    if not ledger.inversions:
-        return []
-    log, offset = (
-        np.repeat([each.log for each in ledger.inversions], 2),
-        np.ravel([each.offsets for each in ledger.inversions]),
-    )
-    found = messages.find(log, offset)
-    is_there = (messages.offset[found] == offset) & ~fates.is_contested[found] & ~fates.is_gone[found]
-    return [
-        {
-            "key": ledger.logs[each.log].name,
-            "values": [*each.values],
-            "offsets": [*each.offsets],
-            "places": [*map(ledger.locate, each.places)],
-        }
-        for each, is_kept in zip(ledger.inversions, is_there.reshape(-1, 2).all(axis=1), strict=True)
-        if is_kept
-    ]

@@ -20,24 +20,33 @@ A message is seen if any reader was given it, and read if the operation of that 
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 import numpy as np
 
-from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Marks, Offsets, Status
+from logproof.checkers.history.accounting.ledger import (
+    LINE_BITS,
+    UNKNOWN,
+    UNNAMED_GROUP,
+    Client,
+    Ledger,
+    Marks,
+    Offsets,
+    Status,
+)
 from logproof.checkers.history.accounting.messages import Messages, number_messages
 from logproof.checkers.history.accounting.payloads import Payloads, find_payloads
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
 from logproof.checkers.history.accounting.removal import find_removal
 from logproof.checkers.history.accounting.runs import Runs, find_runs, run_before
-from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, is_group_start, last_in_groups
+from logproof.checkers.history.grouping import Bools, Columns, Ints, first_in_groups, is_group_start, last_in_groups
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.settings import Settings
 
 
 @dataclass(frozen=True, eq=False)
-class Moves:
+class Moves(Columns):
     """Moves of clients over the messages from `low` to `high`, exclusive, between the places `after` and `place`."""
 
     client: Ints
@@ -46,10 +55,6 @@ class Moves:
     after: Ints
     place: Ints
     shares: Bools
-
-    def where(self, rows: Bools | Ints) -> Moves:
-        """Some of the moves, chosen by a mask or by their rows."""
-        return Moves(*(getattr(self, column.name)[rows] for column in fields(self)))
 
 
 class Fates:
@@ -298,9 +303,34 @@ class Fates:
         )
 
     @cached_property
+    def _of_continued_members(self) -> Ranges:
+        """What readers were given that name no group, and whose process may be a member of one in another file."""
+        clients, groups, runs, found = self.ledger.clients, self.ledger.groups, self.runs, NO_RANGES
+        members: dict[object, list[Client]] = {}
+        for number in np.unique(self.commits.client).tolist() if len(self.ledger.sources) > 1 else ():
+            members.setdefault(clients[number].name, []).append(clients[number])
+        for number, reader in enumerate(clients):
+            is_unnamed = not groups[reader.group].is_group or groups[reader.group].label == UNNAMED_GROUP
+            for member in members.get(reader.name, ()) if is_unnamed else ():
+                if member.file != reader.file and not (member.has_start and reader.has_start):
+                    own, base = runs.client == number, member.group * self.size
+                    found |= union(base + runs.low[own], base + runs.high[own])
+        return found
+
+    @cached_property
+    def _missed_by_members(self) -> Ranges:
+        return self._missed_unless(self._before_files | self._outside_files)
+
+    @cached_property
     def missed(self) -> Ranges:
         """What each group has committed beyond, and was never given."""
-        return self._missed_unless(self._before_files | self._outside_files)
+        found = self._missed_by_members
+        return found - self._of_continued_members if len(found) else found
+
+    @property
+    def missed_unless_continued(self) -> Ranges:
+        """What each group has missed, unless processes with the same name in different files are one."""
+        return self._missed_by_members - self.missed
 
     @cached_property
     def perhaps_missed(self) -> Ranges:
@@ -308,7 +338,7 @@ class Fates:
         if len(self._outside_files) == 0:
             return NO_RANGES
         at_most = self._missed_unless(self._before_files) | self._passed_by_groups(self.steps, self._before_files)
-        return at_most - self.missed - self.skipped_by_groups
+        return at_most - self._missed_by_members - self.skipped_by_groups
 
     # --------------------------------------------------------------------------------------------------------- messages
 
@@ -336,6 +366,12 @@ class Fates:
         """Whether a reader went past a message that can't have been removed."""
         passed = self.skipped_by_groups | self.to_groups(self.skipped_by_clients)
         return passed.fold(len(self.messages)) & ~self.removal.is_compacted
+
+    @cached_property
+    def is_removed(self) -> Bools:
+        """Whether a message is the first at an offset that may have been emptied before anybody went past it."""
+        chosen = self.first_at_offset[self.removal.is_removable & ~self.is_passed]
+        return np.bincount(chosen, minlength=len(self.messages)) > 0
 
     @cached_property
     def payloads(self) -> Payloads | None:

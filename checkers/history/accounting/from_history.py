@@ -26,6 +26,7 @@ from logproof.checkers.history.accounting.ledger import (
     Log,
     Marks,
     Records,
+    Reset,
     Source,
     Status,
     digest,
@@ -36,7 +37,7 @@ from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, las
 from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
 from logproof.checkers.history.message_ids import OFFSET
 from logproof.checkers.history.outcomes import Outcomes, outcomes, rows_at_outcomes
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.settings import Settings, subscribes
 from logproof.checkers.history.subscriptions import (
     ASSIGNING,
     choices_of_partitions,
@@ -61,7 +62,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     given = np.flatnonzero((history.kind == Kind.RECORD) & (outcome[history.event] != EventType.INVOKE))
     polls = history.event[given]
     shares = is_subscribed(history, polls, history.key[given], partial=settings.partial)
-    clients = _Clients(history, polls[shares], polls, partial=settings.partial)
+    clients = _Clients(history, polls[shares], polls, settings)
 
     def marks(rows: Ints, events: NDArray[Any]) -> Marks:
         return Marks(clients.of_event[events], history.key[rows], history.offset[rows], events.astype(np.int64))
@@ -92,6 +93,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         commits=successful(Kind.COMMIT),
         fetches=successful(Kind.FETCH),
         assignments=marks_of([*_assignments(history, outcome, clients)]),
+        resets=_resets(history, outcome, clients),
         removals=marks_of([*removals, *((NONE, *start) for start in log_starts(history))]),
         blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
         failed_polls=marks(given[is_failed], polls[is_failed]),
@@ -110,7 +112,7 @@ def _payloads(history: History, settings: Settings, rows: Ints) -> Ints:
 class _Clients:
     """The clients of a history, which are its processes in each of their groups, and the client of each event."""
 
-    def __init__(self, history: History, shared: NDArray[Any], polls: NDArray[Any], *, partial: bool) -> None:
+    def __init__(self, history: History, shared: NDArray[Any], polls: NDArray[Any], settings: Settings) -> None:
         self._history = history
         names, label = Codes(), np.full(len(history) + 1, NONE)
         for event, fields in history.fields.items():
@@ -125,7 +127,7 @@ class _Clients:
             label[bare] = names.code(UNNAMED_GROUP)
             group = self._inherit(label)
         naming = set(np.unique(label[polls]).tolist())
-        subscribing = set[int]() if partial else set(label[choices_of_partitions(history)].tolist()) - naming
+        subscribing = set[int]() if settings.partial else set(label[choices_of_partitions(history)].tolist()) - naming
         naming |= subscribing
         self._adopt(group, commits, (naming, subscribing), (shared, polls))
         self.groups = [Group(str(name), names_members=code in naming) for code, name in enumerate(names.names)]
@@ -141,10 +143,11 @@ class _Clients:
         started, ended = _starts_and_ends(history)
         self.clients: list[Client] = []
         self.of_process: dict[int, list[int]] = {}
+        said = None if settings.subscribed == subscribes(history) else settings.subscribed
         for process, number in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True):
             self.of_process.setdefault(process, []).append(len(self.clients))
-            shown = {"has_start": process in started, "has_end": process in ended}
-            self.clients.append(Client(history.processes.names[process], 0, number, **shown))
+            shown = {"has_start": process in started, "has_end": process in ended, "tells_order": True}
+            self.clients.append(Client(history.processes.names[process], 0, number, is_subscribed=said, **shown))
 
     def _inherit(self, label: Ints) -> Ints:
         """The group of each event, from its own label or from other events of its process."""
@@ -213,6 +216,24 @@ def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iter
         for name in rebalanced_keys(fields):
             for key in history.keys.namesakes(name):
                 yield from (*everywhere(event, key), *everywhere(event, key, 1))
+
+
+def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:
+    """An assignment discards all positions but those of the keys that it names, unless it seeks to the beginning."""
+    is_effective = (outcome == EventType.OK) | (outcome == EventType.INFO)
+    replacing = np.flatnonzero(events_of(history, *ASSIGNING) & is_effective)
+    rows, naming = rows_at_outcomes(history, [Kind.ASSIGN, Kind.SUBSCRIBE])
+    kept = is_effective[naming] & ~np.isin(naming, seeks_to_beginning(history))
+    rebalances = [
+        (int(clients.of_event[event]), key, Reset.REBALANCES, event)
+        for event, fields in history.fields.items()
+        for name in rebalanced_keys(fields)
+        for key in history.keys.namesakes(name)
+    ]
+    event = np.append(replacing, naming[kept])
+    key = np.append(np.full(len(replacing), NONE, np.int32), history.key[rows[kept]])
+    kind = np.where(np.arange(len(event)) < len(replacing), Reset.DISCARDS, Reset.KEEPS)
+    return Marks.join([Marks(clients.of_event[event], key, kind, event), marks_of(rebalances)])
 
 
 def _is_blind(history: History, outcome: Outcomes) -> Bools:

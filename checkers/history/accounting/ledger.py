@@ -7,17 +7,17 @@ two places are compared only if they are in the same file, so no result rests on
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from enum import Enum, IntEnum, auto
 from functools import cached_property
-from typing import Any, NamedTuple, Self
+from typing import Any
 
 import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.conclusion import NotExamined
-from logproof.checkers.history.grouping import Bools, Ints
+from logproof.checkers.history.grouping import Bools, Columns, Ints
 from logproof.checkers.history.history import NIL, Json
 from logproof.checkers.verdict import UserError
 
@@ -58,6 +58,14 @@ class Status(IntEnum):
     FAILED = 2  # the send failed, or its transaction was aborted
     POSITION = 3  # nothing was delivered: the reader stood just before this offset
     PROVED = 4  # the send has an unknown outcome, but a message of its operation was read
+
+
+class Reset(IntEnum):
+    """What an event does to the position of a client."""
+
+    DISCARDS = 0
+    KEEPS = 1  # although it discards those in all logs
+    REBALANCES = 2  # within a poll
 
 
 class Offsets(Enum):
@@ -104,7 +112,8 @@ class Client:
     name: Json
     file: int
     group: int
-    never_seeks: bool = False
+    tells_order: bool = False
+    """Whether its file shows in which order it sent, or each assignment that may have moved its position."""
     has_start: bool = False
     has_end: bool = False
     """Whether its file shows how it starts, and how it stops reading."""
@@ -112,6 +121,8 @@ class Client:
     """Whether a line of its file may give only the first and the last of several offsets."""
     is_share_consumer: bool = False
     """Whether it is given single messages in any order, and the other members of its share group the rest."""
+    is_subscribed: bool | None = None
+    """Whether the settings say that it subscribed, if they contradict its file."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -127,7 +138,7 @@ class Source:
 
 
 @dataclass(frozen=True, eq=False)
-class Marks:
+class Marks(Columns):
     """Rows in which a client says something about an offset of a log. Within a client, the places ascend."""
 
     client: NDArray[np.int32]
@@ -137,17 +148,6 @@ class Marks:
 
     def __len__(self) -> int:
         return len(self.log)
-
-    def where(self, rows: Bools | Ints) -> Self:
-        """Some of the rows, chosen by a mask or by their numbers."""
-        return type(self)(*(getattr(self, column.name)[rows] for column in fields(self)))
-
-    @classmethod
-    def join(cls, parts: Sequence[Self]) -> Self:
-        """The rows of all parts, of which there must be at least one."""
-        if len(parts) == 1:
-            return parts[0]
-        return cls(*(np.concatenate([getattr(part, column.name) for part in parts]) for column in fields(cls)))
 
 
 def marks_of(rows: Sequence[tuple[int, int, int, int]]) -> Marks:
@@ -165,6 +165,15 @@ class Records(Marks):
     shares: Bools  # whether the partition may go to other members and come back, without a recorded assignment
     key: Ints  # the key by which compaction goes
     is_tombstone: Bools
+    turn: NDArray[np.int32]  # rises with the order of a client's sends, if this is not the order of the rows
+    is_guessed: Bools  # whether the offset was not recorded, and is that of an equal payload
+
+
+USUAL: dict[str, NDArray[Any]] = {
+    name: np.broadcast_to(value, LINES)
+    for name, value in (("key", np.int64(UNKNOWN)), ("turn", np.int32(0)), ("is_guessed", np.False_))
+}
+"""The columns of records that most files don't fill, with the value that they have then. They take no memory."""
 
 
 def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, shares: bool | Bools = False) -> Records:
@@ -174,18 +183,9 @@ def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, sh
         *(marks.client, marks.log, marks.offset, marks.place, payload),
         status=np.full(count, status, np.int8),
         shares=np.full(count, shares, bool),
-        key=np.broadcast_to(np.int64(UNKNOWN), count),
         is_tombstone=np.zeros(count, bool),
+        **{name: column[:count] for name, column in USUAL.items()},
     )
-
-
-class Inversion(NamedTuple):
-    """Two acknowledgements in a log, of which the one that was sent first has the higher offset."""
-
-    log: int
-    offsets: list[int]
-    values: list[int]
-    places: list[int]
 
 
 @dataclass(frozen=True, eq=False)
@@ -215,7 +215,8 @@ class Ledger:
     unread: tuple[NotExamined, ...] = ()
     """What the readers of the files have left out."""
     notes: tuple[str, ...] = ()
-    inversions: Sequence[Inversion] = ()
+    resets: Marks = field(default_factory=lambda: marks_of([]))
+    """What the events of a history do to a client's position in a log, or in all. The offset is a `Reset`."""
     ends: Marks = field(default_factory=lambda: marks_of([]))
     """The offsets at which a tool says that it has reached the end of a log."""
     failed_polls: Marks = field(default_factory=lambda: marks_of([]))

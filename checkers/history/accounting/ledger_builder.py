@@ -16,9 +16,9 @@ from logproof.checkers.history.accounting.ledger import (
     LINE_BITS,
     LINES,
     UNKNOWN,
+    USUAL,
     Client,
     Group,
-    Inversion,
     Ledger,
     Log,
     Marks,
@@ -33,7 +33,7 @@ from logproof.checkers.history.grouping import Ints, last_in_groups, number_tupl
 from logproof.checkers.history.history import NIL, NONE, Json
 from logproof.checkers.quantity import quantity
 
-MARKS = ("commits", "fetches", "assignments", "removals", "blind_spots", "ends", "failed_polls")
+MARKS = ("commits", "fetches", "assignments", "removals", "blind_spots", "ends", "failed_polls", "resets")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class Summary:
 
 
 class RecordColumns:
-    """Records that grow in place, so that no row is in memory twice. Keys take no memory until one is known."""
+    """Records that grow in place, so that no row is in memory twice. A column takes none while it is `USUAL`."""
 
     def __init__(self) -> None:
         self._none = records_of(marks_of([]), np.empty(0, np.int64), Status.CERTAIN)
@@ -58,12 +58,13 @@ class RecordColumns:
 
     def append(self, rows: Records) -> None:
         """Add rows."""
-        has_keys = bool(self._columns["key"]) or bool((rows.key != UNKNOWN).any())
-        if has_keys and not self._columns["key"]:
-            self._columns["key"] += np.full(self._count, UNKNOWN).data
         for name, column in self._columns.items():
-            if has_keys or name != "key":
-                column.extend(np.ascontiguousarray(getattr(rows, name), getattr(self._none, name).dtype).data)
+            values = getattr(rows, name)
+            if name in USUAL and not column:
+                if values.strides == (0,) or np.all(values == USUAL[name][0]):
+                    continue
+                column.extend(USUAL[name][: self._count].tobytes())
+            column.extend(np.ascontiguousarray(values, getattr(self._none, name).dtype).data)
         self._count += len(rows)
 
     def build(self) -> Records:
@@ -71,8 +72,7 @@ class RecordColumns:
         columns: dict[str, Any] = {
             name: np.frombuffer(data, getattr(self._none, name).dtype) for name, data in self._columns.items()
         }
-        if not self._columns["key"]:
-            columns["key"] = np.broadcast_to(np.int64(UNKNOWN), self._count)
+        columns |= {name: it[: self._count] for name, it in USUAL.items() if not self._columns[name]}
         return Records(**columns)
 
 
@@ -90,7 +90,6 @@ class LedgerBuilder:
         self.values: dict[int, Callable[[int, int], Json]] = {}
         """For each file, the function that finds a value; see `Ledger.value_at`."""
         self.unread: list[NotExamined] = []
-        self.inversions: list[Inversion] = []
         self.batches = array("q")
         self.gaps: dict[int, tuple[int, int, int]] = {}
         """For each log, the place, the first and the last offset of the first gap in a dump."""
@@ -186,7 +185,7 @@ class LedgerBuilder:
                 self.notes.append(
                     f"The {count} consumers are taken for one group. If they are not, use --group FILE=NAME."
                 )
-        commits, fetches, assignments, removals, blind_spots, ends, failed = (
+        commits, fetches, assignments, removals, blind_spots, ends, failed, resets = (
             Marks.join(self.marks[name]) for name in MARKS
         )
         return Ledger(
@@ -196,7 +195,7 @@ class LedgerBuilder:
             value_at=lambda place, payload: values[place >> LINE_BITS](place, payload),
             unread=tuple(self.unread),
             notes=tuple(dict.fromkeys(self.notes)),
-            inversions=self.inversions,
+            resets=resets,
             ends=ends,
             failed_polls=failed,
             batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),

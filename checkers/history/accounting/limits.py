@@ -11,7 +11,7 @@ from logproof.checkers.history.accounting import evidence
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Status
 from logproof.checkers.history.accounting.ranges import Ranges
-from logproof.checkers.history.grouping import count_in, last_in_groups, number_tuples
+from logproof.checkers.history.grouping import count_in, first_in_groups, last_in_groups, number_tuples
 from logproof.checkers.history.history import NONE
 from logproof.checkers.quantity import quantity
 
@@ -25,6 +25,7 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
     yield from _unread_files(fates) if settings.partial and not settings.pipelines else ()
     yield from _unread_ends(fates)
     yield from _late_deliveries(fates)
+    yield from _unread_between(fates) if settings.partial or not settings.drained else ()
     is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
     if is_assumed.any():
         moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
@@ -41,6 +42,11 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
         fates.perhaps_missed,
         "But some files of its members lack their start or their end. If nothing is missing from them, use "
         "--no-partial --ends-early.",
+    )
+    yield from _tell_gap(
+        fates,
+        fates.missed_unless_continued,
+        "But a process with the name of a member was given them in another file: name the group in its polls.",
     )
     if settings.recreated:
         yield from _tell_gap(
@@ -91,10 +97,29 @@ def _unread_ends(fates: Fates) -> Iterator[NotExamined]:
         )
 
 
+def _unread_between(fates: Fates) -> Iterator[NotExamined]:
+    """The acknowledgements without an offset that nobody has read, between two of their producer that somebody has."""
+    ledger, sends = fates.ledger, fates.ledger.sends
+    rows = fates.unplaced[~fates.removal.logs[sends.log[fates.unplaced]]]
+    if not len(rows):
+        return
+    track = number_tuples(sends.client, sends.log)
+    read = np.flatnonzero(np.append(fates.is_read, False)[fates.messages.of_send])
+    first, last = (pick(track[read], len(track), read, NONE)[track[rows]] for pick in (first_in_groups, last_in_groups))
+    rows = rows[(first < rows) & (rows < last)]
+    if len(rows):
+        count, where = quantity(len(rows), "acknowledged message"), ledger.locate(sends.place[rows[0]])
+        yield NotExamined(
+            f"{count} without an offset, from {where}",
+            "nobody has read that, although earlier and later messages of its producer were read. It is gone, unless "
+            "it was reordered. If the readers have read everything, use --no-partial, without --ends-early",
+        )
+
+
 def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
     """The messages that a tool went past, and has at another place of its file. It may not print where a run begins."""
     ledger, runs = fates.ledger, fates.runs
-    is_tool = np.array([ledger.sources[each.file].index is None and not each.never_seeks for each in ledger.clients])
+    is_tool = np.array([ledger.sources[each.file].index is None and not each.tells_order for each in ledger.clients])
     steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] * ~fates.steps.shares))
     late = fates.of_clients(steps.client, steps.low, steps.high)
     late &= fates.of_clients(runs.client, runs.low, runs.high) if len(late) else late
@@ -126,16 +151,19 @@ def excused(fates: Fates, jumps: int) -> Iterator[NotExamined]:
     ledger, messages, settings = fates.ledger, fates.messages, fates.settings
     is_unread = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone
     is_early = settings.partial or not settings.drained
+    early = WINDOW if settings.partial else "the consumers stopped early (--ends-early)"
     for chosen, what, reason, rule in (
         (is_unread & fates.removal.is_removable, "acknowledged message", "nobody read that", "it may be removed"),
-        (is_unread & ~fates.removal.is_removable & is_early, "acknowledged message", "nobody read that",
-         WINDOW if settings.partial else "the consumers stopped early (--ends-early)"),
+        (is_unread & ~fates.removal.is_removable & is_early, "acknowledged message", "nobody read that", early),
         (messages.is_seen & ~messages.is_acknowledged & settings.partial, "delivered message",
          "no acknowledgement is recorded", WINDOW),
     ):  # fmt: skip
         if count := int(np.count_nonzero(chosen)):
             first = evidence.describe(fates, int(np.argmax(chosen)))
             yield NotExamined(f"{quantity(count, what)}, from offset {first['offset']} of {first['key']}", reason, rule)
+    if is_early and len(fates.unplaced):
+        what = f"{quantity(len(fates.unplaced), 'acknowledged message')} without an offset"
+        yield NotExamined(what, "nobody read that", early)
     rows = ledger.deliveries
     files = rows.place[(rows.payload == UNKNOWN) & (rows.status != Status.POSITION)] >> LINE_BITS
     for file, count in enumerate(np.bincount(files).tolist()):

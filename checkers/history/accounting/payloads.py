@@ -71,10 +71,10 @@ def find_payloads(ledger: Ledger, messages: Messages, settings: Settings) -> Pay
         return None
     sends, topic = ledger.sends, ledger.topic_of_log
     is_there &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
-    is_stray, has_all_sends = is_there & ~messages.is_acknowledged, _has_all_sends(ledger, messages, settings)
+    is_stray, is_whole = is_there & ~messages.is_acknowledged, has_all_sends(ledger, messages, settings)
     wanted = messages.payload[is_stray]
     if settings.id is None:
-        wanted = wanted[has_all_sends[is_stray] | np.isin(wanted, sends.payload)]
+        wanted = wanted[is_whole[is_stray] | np.isin(wanted, sends.payload)]
     if not len(wanted):
         return None
     copies = np.flatnonzero(is_there & np.isin(messages.payload, wanted))
@@ -86,11 +86,11 @@ def find_payloads(ledger: Ledger, messages: Messages, settings: Settings) -> Pay
     is_anywhere = np.isin(in_topic, in_topic[is_topic[log]]) | (settings.partial and settings.id is not None)
     number = number_tuples(in_topic, np.where(is_anywhere, NONE, log))
     of_copy = number[: len(copies)]
-    is_complete = np.bincount(of_copy[has_all_sends[copies]], minlength=number.max() + 1) > 0
+    is_complete = np.bincount(of_copy[is_whole[copies]], minlength=number.max() + 1) > 0
     return Payloads(copies, of_copy, sent, number[len(copies) :], sends.status[sent] == Status.FAILED, is_complete)
 
 
-def _has_all_sends(ledger: Ledger, messages: Messages, settings: Settings) -> Bools:
+def has_all_sends(ledger: Ledger, messages: Messages, settings: Settings) -> Bools:
     """Whether all sends are known that can have written each message. The aborted records of a dump are no producer."""
     if settings.partial or not len(ledger.sends):
         return np.zeros(len(messages), bool)

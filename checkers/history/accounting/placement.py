@@ -68,7 +68,7 @@ def invent_offsets(ledger: Ledger) -> Ledger:
     return replace(
         _without_commits(ledger, lacking),
         logs=[replace(log, offsets=Offsets.INVENTED) if lacking[n] else log for n, log in enumerate(ledger.logs)],
-        deliveries=replace(deliveries, offset=offset),
+        deliveries=replace(deliveries, offset=offset, is_guessed=deliveries.offset == NIL),
         notes=(*ledger.notes, f"Records of {names} have no offsets, so it is not known whether a group missed any."),
     )
 
@@ -95,7 +95,7 @@ def place_acknowledgements(ledger: Ledger) -> Ledger:
     found, offset = np.full(len(pair), NIL), sends.offset.copy()
     found[pair[len(loose) :]] = free.offset
     offset[loose] = found[pair[: len(loose)]]
-    return replace(ledger, sends=replace(sends, offset=offset))
+    return replace(ledger, sends=replace(sends, offset=offset, is_guessed=sends.offset == NIL))
 
 
 def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
@@ -128,7 +128,7 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
     matches = np.bincount(delivery, minlength=len(given))
     unsure = given.where((matches > 1) | _may_cross(given, before))
     unsure_at = np.concatenate((unsure.place, unsure.place + 1))
-    cuts = Marks(np.tile(unsure.client, 2), np.tile(unsure.log, 2), unsure_at, unsure_at)
+    cuts = Marks(np.tile(unsure.client, 2), np.tile(unsure.log, 2), np.zeros_like(unsure_at), unsure_at)
     matched, others = replace(given.where(delivery), log=sent.log[send]), split(given.where(matches == 0))
     return replace(
         _without_commits(ledger, chosen),

@@ -2,7 +2,7 @@
 
 Source: Jepsen's workload for Kafka (jepsen.tests.kafka), for what is allowed always, with write-write dependencies and
 with subscribe. Ours: what read_uncommitted allows, read_write_cycle, and what a history that ends early or is partial
-allows. What subscribe allows holds only for the processes and keys that it concerns: see `ordering.gravest_polls`.
+allows. What subscribe allows holds only for the processes and keys that it concerns: see `allowed_in`.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from logproof.checkers.history.accounting.ordering import Order
 from logproof.checkers.history.settings import Settings
 
 
@@ -95,4 +96,13 @@ def allowed_anomalies(settings: Settings) -> dict[str, str]:
         if allowance.holds(settings):
             for name in allowance.names:
                 reasons.setdefault(name, f"{allowance.condition}: {allowance.reason}")
+    return reasons
+
+
+def allowed_in(order: Order) -> dict[str, str]:
+    """The anomalies that the settings allow, without those of polls that no subscription explains."""
+    reasons = allowed_anomalies(order.fates.settings)
+    for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
+        if name in reasons and not order.gravest_polls(skips=skips)[1]:
+            del reasons[name]
     return reasons

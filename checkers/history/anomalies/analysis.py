@@ -1,4 +1,4 @@
-"""What the anomalies of one history's order are computed from: writers, readers, and the order of each log.
+"""What the anomalies of one history's transactions are computed from: writers, readers, and the order of each log.
 
 A message is a key and a value; `checkers.history.anomalies.identity` tells apart those that have the same. A slot is an
 offset of a key at which a message was seen. Both are numbered from 0 in ascending order, by key first, so that
@@ -27,6 +27,7 @@ from logproof.checkers.history.accounting.account import fates_of
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS
+from logproof.checkers.history.accounting.ordering import Order
 from logproof.checkers.history.anomalies.identity import foreign_keys, identify
 from logproof.checkers.history.grouping import (
     Bools,
@@ -36,7 +37,6 @@ from logproof.checkers.history.grouping import (
     last_in_groups,
     number_pairs,
     number_tuples,
-    sort_order,
 )
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Json, Kind
 from logproof.checkers.history.outcomes import outcomes, rows_at_outcomes
@@ -57,15 +57,6 @@ class MessageRefs:
     def __len__(self) -> int:
         return len(self.event)
 
-    def by_key(self) -> MessageRefs:
-        """The same rows, but with those of the same event ordered by key."""
-        if len(self) == 0:
-            return self
-        order = sort_order(self.event.astype(np.int64) * (int(self.key.max()) + 1) + self.key)
-        if order is None:
-            return self
-        return MessageRefs(self.event[order], self.key[order], self.offset[order], self.message[order])
-
 
 @dataclass(frozen=True, eq=False)
 class VersionOrders:
@@ -77,21 +68,16 @@ class VersionOrders:
     key: Ints  # of each slot
     offset: Ints
     message: Ints  # the one in the version order
-    begin: Ints  # the first slot of each key
     pair_slot: Ints  # these two: every message at every slot where it was seen, ordered by slot
     pair_message: Ints
     place: Ints  # by message: its last slot in the version order, or NONE
 
-    def index(self, slot: int) -> int:
-        """The position of a slot in the version order of its key."""
-        return slot - int(self.begin[self.key[slot]])
-
 
 @dataclass(frozen=True, eq=False)
 class OtherFiles:
-    """What the files beside a history add to it. `fates` are those of all files, among which it is number `file`."""
+    """What the files beside a history add to it. `order` is that of all files, among which it is number `file`."""
 
-    fates: Fates
+    order: Order
     file: int
     topics: frozenset[str]
     """The topics to which they send."""
@@ -130,16 +116,6 @@ class Analysis:
         return result
 
     @cached_property
-    def sends_by_key(self) -> MessageRefs:
-        """The messages that were sent, with those of one operation ordered by key."""
-        return self.sends.by_key()
-
-    @cached_property
-    def reads_by_key(self) -> MessageRefs:
-        """The messages that were polled, with those of one operation ordered by key."""
-        return self.reads.by_key()
-
-    @cached_property
     def orders(self) -> VersionOrders:
         """The version orders of all keys."""
         sends = np.flatnonzero(self.committed[self.sends.event] & (self.sends.offset != NIL))
@@ -147,12 +123,18 @@ class Analysis:
         key = np.concatenate((self.sends.key[sends], self.reads.key[reads]))
         offset = np.concatenate((self.sends.offset[sends], self.reads.offset[reads]))
         message = np.concatenate((self.sends.message[sends], self.reads.message[reads]))
-        return version_orders(number_pairs(key, offset), message, len(self.messages), len(self.history.keys.names))
+        return version_orders(number_pairs(key, offset), message, len(self.messages))
 
     @cached_property
+    def order(self) -> Order:
+        """The steps of the processes according to the accounting. Raises UserError for a setting that is wrong."""
+        settings = self.settings
+        return self.others.order if self.others else Order(fates_of(ledger_of(self.history, settings), settings))
+
+    @property
     def fates(self) -> Fates:
-        """What became of each message according to the accounting. Raises UserError for a setting that is wrong."""
-        return self.others.fates if self.others else fates_of(ledger_of(self.history, self.settings), self.settings)
+        """What became of each message."""
+        return self.order.fates
 
     @cached_property
     def log_of_key(self) -> Ints:
@@ -168,8 +150,7 @@ class Analysis:
         fates, orders = self.fates, self.orders
         if not fates.removal.logs.any():
             return np.zeros(len(orders.key), bool)
-        chosen = fates.first_at_offset[fates.removal.is_removable & ~fates.is_passed]
-        return np.isin(fates.messages.find(self.log_of_key[orders.key], orders.offset), chosen)
+        return fates.is_removed[fates.messages.find(self.log_of_key[orders.key], orders.offset)]
 
     @cached_property
     def lost(self) -> Ints:
@@ -207,7 +188,7 @@ class Analysis:
         return self.history.decode_value(int(self.messages.minor[message]))
 
 
-def version_orders(slots: DistinctPairs, message: Ints, messages: int, keys: int) -> VersionOrders:
+def version_orders(slots: DistinctPairs, message: Ints, messages: int) -> VersionOrders:
     """The version orders.
 
     Each row is a message that was seen at a slot; of several at one slot, the last row is used.
@@ -223,7 +204,6 @@ def version_orders(slots: DistinctPairs, message: Ints, messages: int, keys: int
         key=slots.major,
         offset=slots.minor,
         message=latest,
-        begin=np.searchsorted(slots.major, np.arange(keys)),
         pair_slot=seen_at,
         pair_message=seen,
         place=last_in_groups(latest, messages, np.arange(len(slots)), NONE),

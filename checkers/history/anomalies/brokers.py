@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.event_fields import int_field_column, observation_rows
-from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, number_pairs
+from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, first_in_groups, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Json
 
 SEQUENCES = 1 << 31
@@ -220,12 +220,9 @@ def clash_evidence(kind: str, analysis: Analysis, rows: Ints) -> Evidence:
 
 def find_clashes(where: NDArray[Any], epoch: Ints, what: NDArray[Any]) -> list[Ints]:
     """Each place and epoch at which different things were observed, with the first row of each thing."""
-    if len(where) == 0:
-        return []
     places = number_pairs(where, epoch)
     things = number_pairs(places.number, what)
-    first = np.zeros(len(things), np.int64)
-    first[things.number[::-1]] = np.arange(len(where))[::-1]
+    first = first_in_groups(things.number, len(things), np.arange(len(where)), NONE)
     several = np.flatnonzero(np.bincount(things.major) > 1)
     begin, end = np.searchsorted(things.major, several), np.searchsorted(things.major, several, "right")
     return [np.sort(first[low:high]) for low, high in zip(begin, end, strict=True)]

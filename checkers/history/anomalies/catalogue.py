@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
+from logproof.checkers.history.accounting.ordering import OF_ORDER
 from logproof.checkers.history.anomalies import brokers
-from logproof.checkers.history.anomalies import ordering as order
 from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.committed_offsets import committed_offset_regression
 from logproof.checkers.history.anomalies.cycles import find_cycles
@@ -36,7 +36,14 @@ class Anomaly:
 
 def of_messages(name: str, analysis: Analysis) -> Sequence[Evidence]:
     """A finding of the accounting. Among several files, it belongs to all of them and not to one history."""
-    return [] if analysis.others else OF_MESSAGES[name](analysis.fates)
+    if analysis.others:
+        return []
+    return OF_ORDER[name](analysis.order) if name in OF_ORDER else OF_MESSAGES[name](analysis.fates)
+
+
+def accounted(name: str, severity: Severity, explanation: str, *guarantees: str) -> dict[str, Anomaly]:
+    """The entry for an anomaly that the accounting finds."""
+    return {name: Anomaly(severity, partial(of_messages, name), explanation, guarantees)}
 
 
 def cycle(name: str, explanation: str, *guarantees: str) -> Anomaly:
@@ -45,29 +52,19 @@ def cycle(name: str, explanation: str, *guarantees: str) -> Anomaly:
 
 
 ANOMALIES: Mapping[str, Anomaly] = {
-    "inconsistent_offsets": Anomaly(
+    **accounted(
+        "inconsistent_offsets",
         "loss",
-        partial(of_messages, "inconsistent_offsets"),
         "Different messages were seen at one offset of a log, so a record below the high watermark changed.",
-        ("LOG-1", "REP-2"),
+        "LOG-1",
+        "REP-2",
     ),
-    "duplicate": Anomaly(
-        "loss",
-        partial(of_messages, "duplicate"),
-        "A message that was sent once is at several offsets of its log.",
-        ("TXN-1", "LOG-1"),
+    **accounted(
+        "duplicate", "loss", "A message that was sent once is at several offsets of its log.", "TXN-1", "LOG-1"
     ),
-    "phantom_read": Anomaly(
-        "loss",
-        partial(of_messages, "phantom_read"),
-        "A consumer polled a message that nobody ever sent.",
-        ("LOG-1", "LOG-8"),
-    ),
-    "aborted_read": Anomaly(
-        "isolation",
-        partial(of_messages, "aborted_read"),
-        "A consumer polled a message whose send or transaction had failed (G1a).",
-        ("TXN-3",),
+    **accounted("phantom_read", "loss", "A consumer polled a message that nobody ever sent.", "LOG-1", "LOG-8"),
+    **accounted(
+        "aborted_read", "isolation", "A consumer polled a message whose send or transaction had failed (G1a).", "TXN-3"
     ),
     "precommitted_read": Anomaly(
         "isolation",
@@ -75,56 +72,49 @@ ANOMALIES: Mapping[str, Anomaly] = {
         "A transaction polled a message that it had sent itself and not yet committed.",
         ("TXN-3",),
     ),
-    "lost_write": Anomaly(
+    **accounted(
+        "lost_write",
         "loss",
-        partial(of_messages, "lost_write"),
         "An acknowledged message was never polled, although a later one of its log was: it is gone.",
-        ("REP-1", "LOG-1"),
+        "REP-1",
+        "LOG-1",
     ),
-    "unseen": Anomaly(
-        "loss",
-        partial(of_messages, "unseen"),
-        "Nobody polled certain acknowledged messages before the history ended.",
-        ("REP-1", "REP-8"),
+    **accounted(
+        "unseen", "loss", "Nobody polled certain acknowledged messages before the history ended.", "REP-1", "REP-8"
     ),
-    "poll_skip": Anomaly(
+    **accounted(
+        "poll_skip", "order", "A consumer's poll skipped messages that follow its previous poll.", "OFF-4", "OFF-2"
+    ),
+    **accounted(
+        "nonmonotonic_poll", "order", "A consumer's poll began at or before the end of its previous one.", "OFF-4"
+    ),
+    **accounted(
+        "nonmonotonic_send",
         "order",
-        order.poll_skip,
-        "A consumer's poll skipped messages that follow its previous poll.",
-        ("OFF-4", "OFF-2"),
-    ),
-    "nonmonotonic_poll": Anomaly(
-        "order",
-        order.nonmonotonic_poll,
-        "A consumer's poll began at or before the end of its previous one.",
-        ("OFF-4",),
-    ),
-    "nonmonotonic_send": Anomaly(
-        "order",
-        order.nonmonotonic_send,
         "A producer's later message is at or before its earlier one in the same log.",
-        ("LOG-2", "TXN-1"),
+        "LOG-2",
+        "TXN-1",
     ),
-    "int_poll_skip": Anomaly(
-        "order", order.int_poll_skip, "Within one transaction, polls skipped messages of a log.", ("OFF-4",)
-    ),
-    "int_nonmonotonic_poll": Anomaly(
+    **accounted("int_poll_skip", "order", "Within one transaction, polls skipped messages of a log.", "OFF-4"),
+    **accounted(
+        "int_nonmonotonic_poll",
         "order",
-        order.int_nonmonotonic_poll,
         "Within one transaction, polls returned records out of order, or one record twice.",
-        ("OFF-4", "LOG-2"),
+        "OFF-4",
+        "LOG-2",
     ),
-    "int_send_skip": Anomaly(
+    **accounted(
+        "int_send_skip",
         "order",
-        order.int_send_skip,
         "Messages of others are between two that a transaction sent one after the other.",
-        ("TXN-3",),
+        "TXN-3",
     ),
-    "int_nonmonotonic_send": Anomaly(
+    **accounted(
+        "int_nonmonotonic_send",
         "order",
-        order.int_nonmonotonic_send,
         "Two messages of one transaction are in a log in the reverse of the order in which it sent them.",
-        ("LOG-2", "TXN-1"),
+        "LOG-2",
+        "TXN-1",
     ),
     "write_cycle": cycle(
         "write_cycle", "Transactions are in different orders in different logs (G0).", "TXN-3", "LOG-2"

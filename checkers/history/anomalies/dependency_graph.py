@@ -24,7 +24,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.grouping import Bools, Ints, group_starts, sort_order
+from logproof.checkers.history.grouping import Bools, Columns, Ints, highest_in_pairs, sort_order
 from logproof.checkers.history.history import NONE, EventType
 
 
@@ -39,17 +39,13 @@ class Edge(IntEnum):
 
 
 @dataclass(frozen=True, eq=False)
-class Edges:
+class Edges(Columns):
     """Edges between nodes. `message` is what the target sent (ww, rw) or polled (wr), and NONE for other kinds."""
 
     source: Ints
     target: Ints
     kind: NDArray[np.int8]
     message: Ints
-
-    def where(self, rows: Bools | Ints) -> Edges:
-        """Some of the edges, chosen by a mask or by their rows."""
-        return Edges(self.source[rows], self.target[rows], self.kind[rows], self.message[rows])
 
 
 @dataclass(frozen=True, eq=False)
@@ -78,8 +74,7 @@ def dependency_graph(analysis: Analysis) -> Graph:
     edges = [Edges(node[e.source], node[e.target], e.kind, e.message) for e in data]
     edges.append(process_edges(analysis.history.process[event], over))
     edges.append(real_time_edges(event, begin, over))
-    columns = [np.concatenate([getattr(e, name) for e in edges]) for name in ("source", "target", "kind", "message")]
-    return Graph(event, begin, over, Edges(*columns), len(event) + int(over.sum()))
+    return Graph(event, begin, over, Edges.join(edges), len(event) + int(over.sum()))
 
 
 def between_writers(kind: Edge, source: Ints, target: Ints, message: Ints) -> Edges:
@@ -105,14 +100,9 @@ def write_read(analysis: Analysis) -> Edges:
 
 def read_write(analysis: Analysis) -> Edges:
     """The edges from each reader to the writer of the message after the highest one that it polled of a key."""
-    orders, reads = analysis.orders, analysis.reads_by_key
-    if len(reads) == 0:
-        return between_writers(Edge.RW, *(np.empty(0, np.int64) for _ in range(3)))
-    begin = group_starts(reads.event, reads.key)
-    place = np.maximum.reduceat(orders.place[reads.message], begin)
-    known = place != NONE
-    event, place = reads.event[begin[known]].astype(np.int64), place[known]
-    rows = np.flatnonzero(place + 1 < len(orders.key))
+    orders, reads = analysis.orders, analysis.reads
+    event, _, place = highest_in_pairs(reads.event, reads.key, orders.place[reads.message])
+    rows = np.flatnonzero((place != NONE) & (place + 1 < len(orders.key)))
     rows = rows[orders.key[place[rows] + 1] == orders.key[place[rows]]]
     following = orders.message[place[rows] + 1]
     return between_writers(Edge.RW, event[rows], analysis.writer_of[following], following)

@@ -1,4 +1,4 @@
-"""Tells apart the messages of a key that have the same value, for the anomalies of order and of transactions.
+"""Tells apart the messages of a key that have the same value, for the anomalies of transactions.
 
 A value that was sent once is one message, wherever it is seen, as in Jepsen. A value that was sent several times, or
 that an unrecorded producer may have sent too, is a message for each offset. A send without an offset is then a message

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs
-from logproof.checkers.history.grouping import Ints, first_in_groups, group_starts, number_pairs
+from logproof.checkers.history.grouping import Ints, first_in_groups, group_starts, highest_in_pairs, number_pairs
 from logproof.checkers.history.history import NIL, NONE, EventType, Json, Kind
 from logproof.checkers.history.outcomes import rows_at_outcomes
 
@@ -44,17 +44,14 @@ def highest_offsets(analysis: Analysis, touches: MessageRefs) -> tuple[Ints, Int
     """The highest offset of each key in each ok or info operation, as columns of events, keys and offsets."""
     sure = np.isin(analysis.outcome, (EventType.OK, EventType.INFO))
     kept = sure[touches.event] & (touches.offset != NIL)
-    event, key, offset = touches.event[kept], touches.key[kept], touches.offset[kept]
-    begin = group_starts(event, key)
-    highest = np.maximum.reduceat(offset, begin) if len(begin) else offset
-    return event[begin].astype(np.int64), key[begin].astype(np.int64), highest
+    return highest_in_pairs(touches.event[kept], touches.key[kept], touches.offset[kept])
 
 
 class OffsetTimes:
     """The time at which a log certainly extended beyond an offset: that of the first event with a higher one."""
 
     def __init__(self, analysis: Analysis) -> None:
-        shown = [highest_offsets(analysis, rows) for rows in (analysis.sends_by_key, analysis.reads_by_key)]
+        shown = [highest_offsets(analysis, rows) for rows in (analysis.sends, analysis.reads)]
         event, key, offset = (np.concatenate(columns) for columns in zip(*shown, strict=True))
         timed = np.flatnonzero(analysis.history.time[event] != NIL)
         order = timed[np.lexsort((event[timed], key[timed]))]
@@ -81,7 +78,7 @@ def realtime_lag(analysis: Analysis) -> Iterator[Lag]:
     """
     history, ends = analysis.history, OffsetTimes(analysis)
     shown: dict[int, Positions] = {}
-    for touches in (analysis.sends_by_key, analysis.reads_by_key):
+    for touches in (analysis.sends, analysis.reads):
         for event, key, offset in zip(*(column.tolist() for column in highest_offsets(analysis, touches)), strict=True):
             highest = shown.setdefault(event, {})
             highest[key] = max(offset, highest.get(key, NOTHING))

@@ -20,19 +20,25 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from logproof.checkers.history.accounting.ledger import LINE_BITS, LINES
+from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.anomalies.ordering import (
-    Steps,
-    external_polls,
-    internal_polls,
-    is_explained_by_subscription,
+from logproof.checkers.history.grouping import (
+    Columns,
+    Evidence,
+    Findings,
+    Ints,
+    first_in_groups,
+    last_in_groups,
+    number_pairs,
+    number_tuples,
 )
-from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Json
+from logproof.checkers.history.subscriptions import events_of
 
 
 @dataclass(frozen=True, eq=False)
-class TornMessages:
+class TornMessages(Columns):
     """Messages that were skipped or lost, and what proves it."""
 
     process: Ints
@@ -57,82 +63,58 @@ def precommitted_read(analysis: Analysis) -> Findings:
     return Findings(np.flatnonzero(analysis.writer_of[reads.message] == reads.event), show)
 
 
-def skipped_ranges(analysis: Analysis) -> tuple[Ints, Ints]:
-    """The ranges of slots that consumers skipped, as packed pairs: (process, first slot) and (process, last slot).
-
-    They are in ascending order. Ranges may overlap, so the last slots are running maxima.
-    """
-    between = analysis.compute_once(external_polls)
-    steps = [analysis.compute_once(internal_polls), between.where(~is_explained_by_subscription(analysis, between))]
-    size = len(analysis.orders.key)
-    first, last = zip(*(pack_ranges(analysis, step.where(step.delta > 1), size) for step in steps), strict=True)
-    low, high = np.concatenate(first), np.concatenate(last)
-    order = np.argsort(low, kind="stable")
-    return low[order], np.maximum.accumulate(high[order])
-
-
-def pack_ranges(analysis: Analysis, steps: Steps, size: int) -> tuple[Ints, Ints]:
-    """The first and the last slot that each step skips, packed with its process."""
-    base = analysis.history.process[steps.second].astype(np.int64) * size
-    place = analysis.orders.place
-    return base + place[steps.before] + 1, base + place[steps.after] - 1
+def skipped_ranges(analysis: Analysis) -> Ranges:
+    """The slots that consumers skipped, each as `process * (number of slots + 1) + slot`."""
+    orders, steps, messages = analysis.orders, analysis.order.polls, analysis.fates.messages
+    place = analysis.fates.ledger.deliveries.place[steps.after]
+    kept = (steps.delta > 1) & (place >> LINE_BITS == (analysis.others.file if analysis.others else 0))
+    kept &= ~analysis.order.is_explained_by_subscription(steps)
+    if not kept.any():
+        return NO_RANGES
+    ends, size = np.append(steps.start[kept], steps.end[kept]), len(orders.key)
+    key = last_in_groups(analysis.log_of_key, len(messages.begin), np.arange(len(analysis.log_of_key)), NONE)
+    number = number_tuples(
+        np.append(orders.key, key[messages.log[ends]]), np.append(orders.offset, messages.offset[ends])
+    )
+    before, after = np.split(number[size:], 2)
+    base = analysis.history.process[place[kept] & LINES].astype(np.int64) * (size + 1)
+    return union(base + np.searchsorted(number[:size], before, "right"), base + np.searchsorted(number[:size], after))
 
 
 def skipped_messages(analysis: Analysis) -> TornMessages:
     """The messages of transactions of which a process polled some messages and skipped others."""
-    low, high = skipped_ranges(analysis)
+    skipped = skipped_ranges(analysis)
     sends, reads, process = analysis.sends, analysis.reads, analysis.history.process
     size, messages = len(analysis.orders.key), len(analysis.messages)
-    if len(low) == 0:
+    if len(skipped) == 0:
         return TornMessages(*(np.empty(0, np.int64) for _ in range(3)))
     skipping = np.zeros(len(analysis.history.processes.names), bool)
-    skipping[low // size] = True
-    touched = touched_transactions(analysis, low, high)
+    skipping[skipped.low // (size + 1)] = True
+    is_skipped = skipped.fold(size + 1)  # the last element is for NONE
+    touched = np.zeros(len(analysis.history) + 1, bool)
+    touched[sends.event[is_skipped[analysis.orders.place[sends.message]] & analysis.committed[sends.event]]] = True
     rows = np.flatnonzero(skipping[process[reads.event]] & touched[analysis.writer_of[reads.message]])
     reader, message = process[reads.event[rows]].astype(np.int64), reads.message[rows]
     polled = np.unique(reader * messages + message)
     writer = analysis.writer_of[message]
     pairs = number_pairs(reader, writer)
-    first_reader = np.zeros(len(pairs), np.int64)
-    first_reader[pairs.number[::-1]] = reads.event[rows][::-1]
+    first_reader = first_in_groups(pairs.number, len(pairs), reads.event[rows], NONE)
     begin = np.searchsorted(sends.event, pairs.minor)
     count = np.searchsorted(sends.event, pairs.minor, "right") - begin
     pair = np.repeat(np.arange(len(pairs)), count)
     sent = sends.message[np.arange(len(pair)) - np.repeat(np.cumsum(count) - count, count) + begin[pair]]
     slot = analysis.orders.place[sent]
-    at = pairs.major[pair] * size + slot
-    torn = (slot != NONE) & within(at, low, high) & ~analysis.is_removed[slot]
+    at = pairs.major[pair] * (size + 1) + slot
+    torn = (slot != NONE) & (skipped.count_between(at, at + 1) > 0) & ~analysis.is_removed[slot]
     torn &= ~np.isin(pairs.major[pair] * messages + sent, polled)
     return TornMessages(pairs.major[pair[torn]], sent[torn], first_reader[pair[torn]])
-
-
-def touched_transactions(analysis: Analysis, low: Ints, high: Ints) -> Bools:
-    """The committed operations with a message at a slot that a process skipped.
-
-    The result is a mask by event, with one more element, so that it is False at NONE.
-    """
-    orders, sends = analysis.orders, analysis.sends
-    size = len(orders.key)
-    change = np.bincount(low % size, minlength=size + 1) - np.bincount(high % size + 1, minlength=size + 1)
-    skipped = np.append(np.cumsum(change[:size]) > 0, False)  # the last element is for NONE
-    touched = np.zeros(len(analysis.history) + 1, bool)
-    touched[sends.event[skipped[orders.place[sends.message]]]] = True
-    touched[:-1] &= analysis.committed
-    return touched
-
-
-def within(points: Ints, low: Ints, high: Ints) -> Bools:
-    """Whether points are in one of the ranges. `low` must be ascending, and `high` must be running maxima."""
-    at = np.searchsorted(low, points, "right") - 1
-    return (at >= 0) & (high[at] >= points)
 
 
 def lost_parts(analysis: Analysis) -> TornMessages:
     """The lost messages of transactions of which another message was polled."""
     lost, sends = analysis.lost, analysis.sends
-    reader = np.full(len(analysis.history), NONE, np.int64)
-    seen = np.flatnonzero(analysis.reader_of[sends.message] != NONE)[::-1]
-    reader[sends.event[seen]] = analysis.reader_of[sends.message[seen]]
+    seen = np.flatnonzero(analysis.reader_of[sends.message] != NONE)
+    reader = first_in_groups(sends.event[seen], len(analysis.history), analysis.reader_of[sends.message[seen]], NONE)
     proof = reader[analysis.writer_of[lost]]
     kept = proof != NONE
     return TornMessages(np.full(int(kept.sum()), NONE, np.int64), lost[kept], proof[kept])
@@ -142,12 +124,9 @@ def torn_transaction(analysis: Analysis) -> Sequence[Evidence]:
     """Committed transactions that were seen only in part, once for each consumer that proves it."""
     if analysis.history.functions.find("txn") == NONE:
         return []
-    parts = [lost_parts(analysis), skipped_messages(analysis)]
-    process, message, reader = (
-        np.concatenate([getattr(part, name) for part in parts]) for name in ("process", "message", "reader")
-    )
-    kept = analysis.history.function[analysis.writer_of[message]] == analysis.history.functions.find("txn")
-    process, message, reader = process[kept], message[kept], reader[kept]
+    torn = TornMessages.join([lost_parts(analysis), skipped_messages(analysis)])
+    torn = torn.where(events_of(analysis.history, "txn")[analysis.writer_of[torn.message]])
+    process, message, reader = torn.process, torn.message, torn.reader
     pairs = number_pairs(analysis.writer_of[message], process)
     order = np.argsort(pairs.number, kind="stable")
     begin = np.searchsorted(pairs.number[order], np.arange(len(pairs) + 1))

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 import msgspec
 import numpy as np
 
-from logproof.checkers.files.decompress import count_lines, whole_lines
+from logproof.checkers.files.decompress import counted_lines
 from logproof.checkers.files.json_input import shorten_value
 from logproof.checkers.history.formats.json_objects import JsonObjects
 from logproof.checkers.history.grouping import Ints
@@ -35,8 +35,8 @@ def decode_blocks(
     told the other lines.
     """
     first = 1
-    for block in whole_lines(chunks, file.name):
-        count, events = count_lines(block) + (not block.endswith(b"\n")), []
+    for block, count in counted_lines(chunks, file.name):
+        events = []
         with suppress(*ERRORS):
             events = decoder.decode_lines(block)
         if len(events) == count:

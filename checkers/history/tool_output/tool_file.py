@@ -123,6 +123,7 @@ class ToolFile:
         self._marks: dict[str, list[tuple[int, int, int, int]]] = defaultdict(list)
         self._first_lines: dict[Stream, list[int]] = {}
         self._kept: dict[Stream, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
+        self._known_logs: dict[tuple[str, int], int] = {}
         self._skipped = SkippedLines()
         self._counted = self._with_id = self._without_id = 0
 
@@ -143,14 +144,18 @@ class ToolFile:
         group = self.builder.group(Group(self.options.group or SHARE_GROUP))
         self.builder.clients[client] = replace(self.builder.clients[client], group=group, is_share_consumer=True)
 
-    def client(self, group: Group | None = None, *, never_seeks: bool = False) -> int:
+    def client(self, group: Group | None = None, *, tells_order: bool = False) -> int:
         """A new client. It is in the group that the user has named, or in this one, or on its own."""
         group = Group(self.options.group) if self.options.group else group or Group(self.name, is_group=False)
-        return self.builder.client(Client(self.name, self._number, self.builder.group(group), never_seeks))
+        return self.builder.client(Client(self.name, self._number, self.builder.group(group), tells_order))
 
     def log(self, topic: str, partition: int, line: int) -> int:
         """The number of a partition. Raises UserError if the topic is not known and could be one of several."""
-        topic = self.options.topic or topic
+        if (topic, partition) not in self._known_logs:
+            self._known_logs[topic, partition] = self._new_log(self.options.topic or topic, partition, line)
+        return self._known_logs[topic, partition]
+
+    def _new_log(self, topic: str, partition: int, line: int) -> int:
         if not topic and len(self._topics) > 1:
             right = f"name it, as in --topic {self.name}={self._topics[0]}"
             self.refuse(line, f"does not say which topic it is of, and the other files have several; {right}")
@@ -211,18 +216,18 @@ class ToolFile:
         return self.refuse(int(line), f"partition {number}, offset {offset}: must be below 2^31 and 2^63")
 
     def _logs(self, batch: Batch, partition: Ints) -> NDArray[np.int32]:
-        is_one = not batch.topics or batch.topics.count(batch.topics[0]) == len(batch.topics)
-        topics = batch.topics[:1] if is_one else list(dict.fromkeys(batch.topics))
-        topic = np.zeros(len(batch.topics), np.int64)
-        if len(topics) > 1:
-            topic = np.fromiter(
-                map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64
-            )
+        topics, line = batch.topics[:1], int(batch.lines[0]) if len(partition) else 0
+        is_one = bool(topics) and batch.topics.count(topics[0]) == len(batch.topics)
+        if is_one and 0 <= partition.min() <= partition.max() < BATCH_ROWS:
+            logs = np.bincount(partition).astype(np.int32)
+            for each in np.flatnonzero(logs).tolist():
+                logs[each] = self.log(topics[0], each, line)
+            return logs[partition]
+        topics = list(dict.fromkeys(batch.topics))
+        topic = np.fromiter(map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64)
         pairs = number_pairs(topic, np.maximum(partition, NONE))
         named = zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
-        return np.array([self.log(topics[code], each, int(batch.lines[0])) for code, each in named], np.int32)[
-            pairs.number
-        ]
+        return np.array([self.log(topics[code], each, line) for code, each in named], np.int32)[pairs.number]
 
     def _ids(self, batch: Batch) -> list[Any]:
         assert self.options.id is not None

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from itertools import islice
+from itertools import groupby, islice
 from typing import TYPE_CHECKING, Annotated, Any, Literal, cast
 
 import msgspec
@@ -93,10 +93,10 @@ class VerifiableReader:
 
     def __init__(self, file: ToolFile) -> None:
         self._file = file
-        self._producer, self._consumer = file.client(), file.client(ASSUMED_GROUP, never_seeks=True)
+        self._producer, self._consumer = file.client(), file.client(ASSUMED_GROUP, tells_order=True)
         self._first_name = self._last_name = ""
         self._has_only_texts = True
-        self._run = RisingNumbers(has_start=False)
+        self._run = RisingNumbers(file, has_start=False)
         self._topics: set[str] = set()
         self._has_records = False
         """Whether records were printed since the last summary."""
@@ -119,20 +119,20 @@ class VerifiableReader:
         self._first_name = self._first_name or next(filter(OF_CONSUMERS.__contains__, names), "")
         self._last_name = next(filter(OF_CONSUMERS.__contains__, reversed(names[-8:])), self._last_name)
         main = SUCCESS if SUCCESS in names[:8] else RECORD
-        others = [] if names.count(main) == len(names) else [n for n, name in enumerate(names) if name != main]
+        others = _places_of_others(names, main)
         rest = [(number, events[number], int(lines[number])) for number in others]
         for number in reversed(others):
             del events[number]
-        parts = {main: self._records(main, events, np.delete(lines, others))} if events else {}
+        batches = {main: self._batch(events, np.delete(lines, others))} if events else {}
         for name in (SUCCESS, RECORD, ERROR):
-            own = [(event, line) for _, event, line in rest if event.name == name]
-            if own:
-                parts[name] = self._records(name, [event for event, _ in own], int_column([line for _, line in own]))
+            if own := [(event, line) for _, event, line in rest if event.name == name]:
+                batches[name] = self._batch([event for event, _ in own], int_column([line for _, line in own]))
+        parts = {name: self._records(name, batch) for name, batch in batches.items()}
+        values = batches[SUCCESS].values if SUCCESS in batches else []
+        self._follow_runs(parts.get(SUCCESS), values, [(event, line) for _, event, line in rest])
         for name in (SUCCESS, ERROR):
             if name in parts:
                 file.builder.sends.append(parts[name])
-        acknowledged = events if main == SUCCESS else [event for _, event, _ in rest if event.name == SUCCESS]
-        self._follow_runs(parts.get(SUCCESS), acknowledged, [(event, line) for _, event, line in rest])
         deliveries, before = [parts[RECORD]] if RECORD in parts else [], 0
         for number, event, line in rest:
             self._has_records |= (main == RECORD and number > before) or event.name == RECORD
@@ -154,7 +154,7 @@ class VerifiableReader:
     def finish(self) -> None:
         """Note whether the file has the whole life of its consumer, and of which topic its group is."""
         builder, clients, (start, end) = self._file.builder, self._file.builder.clients, RESTARTS
-        self._end_run()
+        self._run.end()
         if builder.groups[clients[self._consumer].group].is_assumed and self._topics:
             group = builder.assumed_group(replace(ASSUMED_GROUP, topic=min(self._topics)), self._topics)
             clients[self._consumer] = replace(clients[self._consumer], group=group)
@@ -162,48 +162,45 @@ class VerifiableReader:
             clients[self._consumer], has_start=self._first_name == start, has_end=self._last_name == end
         )
 
-    def _follow_runs(self, rows: Records | None, events: list[Event], others: list[tuple[Event, int]]) -> None:
+    def _follow_runs(self, rows: Records | None, values: list[Any], others: list[tuple[Event, int]]) -> None:
         """Hand the acknowledgements to the runs of the producer, which begin and end among the other events."""
-        values, done = [event.value for event in events], 0
+        done = 0
         for event, line in (*(pair for pair in others if pair[0].name in (RESTARTS[0], TOTALS)), (None, LINES)):
             if rows is not None:
                 end = int(np.searchsorted(rows.place, self._file.place(line)))
-                self._run.add(rows if end - done == len(rows) else rows.where(np.arange(done, end)), values[done:end])
+                self._run.add(rows, done, values[done:end])
                 done = end
             if event is not None:
                 if self._run.has_start and event.acked > self._run.count:
                     what = f"{quantity(event.acked - self._run.count, 'acknowledgement')} of {self._file.name}"
                     self._file.builder.unread.append(NotExamined(what, f"line {line} counts more than are printed"))
-                self._end_run()
-                self._run = RisingNumbers(has_start=event.name != TOTALS)
+                self._run.end()
+                self._run = RisingNumbers(self._file, has_start=event.name != TOTALS)
 
-    def _end_run(self) -> None:
-        self._file.builder.inversions += self._run.inversions
-        if not self._run.is_numbered:
-            why = "its payloads are no rising numbers", "nothing says in which order they were sent"
-            self._file.builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", *why))
-
-    def _records(self, name: str, events: list[Event], lines: Ints) -> Records:
-        """The rows for events of one name."""
-        file = self._file
-        batch = Batch(
+    def _batch(self, events: list[Event], lines: Ints) -> Batch:
+        options = self._file.options
+        return Batch(
             lines,
             topics=[event.topic for event in events],
             partitions=[event.partition for event in events],
             offsets=[event.offset for event in events],
             values=[event.value for event in events],
-            keys=[event.key for event in events] if file.options.with_keys or file.options.id else [],
+            keys=[event.key for event in events] if options.with_keys or options.id else [],
             has_only_texts=self._has_only_texts,
         )
+
+    def _records(self, name: str, batch: Batch) -> Records:
+        """The rows for events of one name."""
+        file = self._file
         status = file.status() if name == RECORD else Status.CERTAIN if name == SUCCESS else Status.UNCERTAIN
         rows = file.records(self._consumer if name == RECORD else self._producer, batch, status)
         if name == RECORD:
             self._topics.update(file.builder.logs[log].topic for log in np.flatnonzero(np.bincount(rows.log)))
         if name != ERROR and (MISSING in batch.partitions or (rows.offset == NIL).any()):
-            for event, line in zip(events, lines.tolist(), strict=True):
-                if event.partition < 0 or event.offset < (0 if name == RECORD else NONE):
+            for partition, offset, line in zip(batch.partitions, batch.offsets, map(int, batch.lines), strict=True):
+                if partition < 0 or offset < (0 if name == RECORD else NONE):
                     file.refuse(line, f'{name} must have a "partition" and an "offset", which are integers from 0')
-        return rows
+        return replace(rows, turn=np.zeros(len(rows), np.int32)) if name == SUCCESS else rows
 
     def _summary(self, each: Partition, line: int) -> Records:
         log, span = self._file.log(each.topic, each.partition, line), (each.count, each.min_offset, each.max_offset)
@@ -227,6 +224,15 @@ class VerifiableReader:
                 file.mark("assignments", self._consumer, file.log(each.topic, each.partition, line), 0, line)
         elif event.name in RESTARTS:
             file.mark("assignments", self._consumer, NONE, 0, line)
+
+
+def _places_of_others(names: list[str], main: str) -> list[int]:
+    """Where other names are than the main one. They are rare, so equal names are passed over together."""
+    found, end = list[int](), 0
+    for name, same in groupby(names):
+        begin, end = end, end + len([*same])
+        found += range(begin, begin if name == main else end)
+    return found
 
 
 def read_verifiable(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:

@@ -1,19 +1,26 @@
-"""The anomalies of messages have one definition, whatever files the same operations are in."""
+"""The anomalies of messages and of order have one definition, whatever files the same operations are in."""
 
 import json
 from collections import Counter
+from itertools import product
 
 import numpy as np
 import pytest
 
 import logproof
 from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
+from logproof.checkers.history.accounting.ordering import OF_ORDER
 from tests.checkers.history.accounting.test_rules import ALL, SENT, assign, call, commit, poll, reader, send, subscribe
 from tests.checkers.history.anomalies.plain_rules import PlainRules
 from tests.checkers.history.anomalies.test_plain_rules import Chaos
 from tests.checkers.history.histories import events
 
+MESSAGE, STEP = ("key", "offset", "value", "count"), ("key", "values", "delta", "skipped")
 UNRELATED = events(*send("z", key="other-0"), *reader(1, 0, key="other-0", values="z"))
+
+
+def deep_blocks(seeds):
+    return [pytest.param(range(first, first + 100), marks=pytest.mark.deep) for first in range(0, seeds, 100)]
 
 
 def write(folder, *files):
@@ -25,28 +32,31 @@ def write(folder, *files):
     return [path for path, lines in zip(paths, files, strict=True) if lines]
 
 
-def summary(anomalies):
-    """What the findings are about, without their places."""
+def summary(anomalies, history):
+    """What the findings are about, without their places. The plain rules don't know what a subscription explains."""
+    unknown = {"poll_skip", "nonmonotonic_poll"} if any(each["f"] == "subscribe" for each in history) else set()
     return {
-        name: Counter(json.dumps([each.get(part) for part in ("key", "offset", "value", "count")]) for each in found)
+        name: Counter(
+            json.dumps([each.get(part) for part in (STEP if name in OF_ORDER else MESSAGE)]) for each in found
+        )
         for name, found in anomalies.items()
-        if name in OF_MESSAGES and name != "lost_write"
+        if name in {*OF_MESSAGES, *OF_ORDER} - unknown and name != "lost_write"
     } | {"lost_write": Counter((each["key"], each["value"]) for each in anomalies.get("lost_write", ()))}
 
 
-@pytest.mark.parametrize("seeds", [range(31, 34), pytest.param(range(400), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(31, 34), *deep_blocks(400)], ids=str)
 def test_a_history_that_is_split_by_process_keeps_jepsens_answers(tmp_path, seeds):
     seen = set()
     for seed in seeds:
         text = json.dumps(Chaos(seed).history(12 + seed % 40))
         history = json.loads(text.replace('"x"', '"t-0"').replace('"y"', '"t-1"').replace('"z"', '"t-2"'))
         files = write(tmp_path, *([e for e in history if e["process"] == p] for p in (0, 1, 2, "another")), UNRELATED)
-        found, expected = logproof.check_history(files), summary(PlainRules(history).found())
-        assert summary(found.anomalies) == expected, seed
+        found, expected = logproof.check_history(files), summary(PlainRules(history).found(), history)
+        assert summary(found.anomalies, history) == expected, seed
         other = logproof.check_history(files[-2::-1])
-        assert (summary(other.anomalies), other.account.gone) == (expected, found.account.gone), seed
+        assert (summary(other.anomalies, history), other.account.gone) == (expected, found.account.gone), seed
         seen |= {name for name, counts in expected.items() if counts}
-    assert seen == set(OF_MESSAGES) - {"phantom_read"}
+    assert seen >= {*OF_MESSAGES, "int_poll_skip", "int_send_skip"} - {"phantom_read"}
 
 
 class Small:
@@ -113,7 +123,7 @@ class Small:
         return {name: count for name, count in found.items() if count and not (partial and name == "unseen")}
 
 
-@pytest.mark.parametrize("seeds", [range(28, 48), pytest.param(range(600), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(28, 48), *deep_blocks(600)], ids=str)
 def test_repeated_payloads_get_the_same_findings_in_every_form(tmp_path, seeds):
     seen = set()
     for seed in seeds:
@@ -181,3 +191,29 @@ def test_the_commits_of_a_process_may_be_in_another_file_than_its_polls(tmp_path
 def test_a_reader_in_another_file_is_no_member_of_a_group_that_names_its_polls(tmp_path):
     member = [*subscribe(9, group="g"), *poll(9, 0, group="g"), *commit(9, 4)]
     assert forbidden(tmp_path, commit(5, 1), member, [*SENT, *ALL]) == ["missed_by_group"]
+
+
+def test_the_polls_of_another_file_show_that_sends_without_offsets_were_reordered(tmp_path):
+    sent, read = [*send("b", first=None), *send("a", first=None)], reader(1, 0, 1)
+    assert forbidden(tmp_path, [*sent, *read]) == forbidden(tmp_path, sent, read) == ["nonmonotonic_send"]
+    assert forbidden(tmp_path, sent, read, partial=True) == ["holds"]  # another producer may have sent them
+
+
+def test_a_null_is_in_the_order_like_any_payload(tmp_path):
+    assert forbidden(tmp_path, [*send(None), *reader(1, 0, 0, values=[None])]) == ["int_nonmonotonic_poll"]
+
+
+@pytest.mark.parametrize("start", [[], assign(1), subscribe(1), subscribe(1, group="g")], ids=range(4))
+def test_a_process_whose_polls_are_in_two_files_is_not_accused(tmp_path, start):
+    for named, is_first in product(({}, {"group": "g"}), (True, False)):
+        commits = [*commit(1, 1), *commit(1, 5)]
+        files = [*start, *poll(1, 0, **named), *commits * is_first], [*poll(1, 1, 2, 3, 4), *commits * (not is_first)]
+        assert forbidden(tmp_path, SENT, *files) in (["holds"], ["unknown"]), (named, is_first)
+    assert forbidden(tmp_path, SENT, [*start, *poll(1, 0), *commit(1, 5)], poll(1, 1, 2, 3, 4, group="g")) == ["holds"]
+
+
+@pytest.mark.parametrize(
+    ("other", "found"), [(poll(1, 1, 2, 3, 4), "unknown"), (reader(1, 1, 2, 3, 4), "missed_by_group")]
+)
+def test_a_reader_with_the_name_of_a_member_does_not_make_a_miss_hold(tmp_path, other, found):
+    assert forbidden(tmp_path, SENT, [*reader(1, 0), *commit(1, 5)], other) == [found]

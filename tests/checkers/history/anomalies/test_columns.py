@@ -63,7 +63,7 @@ HARMLESS: dict[str, list[Any]] = {
         (0, "info", "send", [["send", "x", [3, 1]]]),
         (1, "ok", "poll", [["poll", {"x": [[3, 1]]}]]),
     ],
-    "records without values": call(0, "poll", {"x": [[0, None], [0, None]]}),
+    "records without values": call(0, "poll", {"x": [[0, None], [1, None]]}),
     "records without offsets": [*call(0, "send", ("x", 1)), *call(1, "poll", {"x": [[None, 1]]})],
     "observations without fields": [
         (0, "ok", "batch", [["x", 0, 1]]),

@@ -83,6 +83,12 @@ CASES = {
     "kcat does": ((kcat("a") + "% ERROR: MessageSet at offset 1 (9 bytes) failed CRC32C check\n",), "unknown"),
     "numbers out of order": ((START + sent("0", "2", "1"), kcat("0", "2", "1")), "nonmonotonic_send"),
     "the same in the order of sending": ((sent("3.1", "3.2", offsets=(1, 0)), kcat("3.2", "3.1")), "nonmonotonic_send"),
+    "numbers of acks=0 out of order": ((sent(*"012", offsets=[-1] * 3), kcat(*"021")), "nonmonotonic_send"),
+    "one of them is missing": ((sent(*"012", offsets=[-1] * 3), kcat(*"02")), "unknown"),
+    "the last one is": ((sent(*"012", offsets=[-1] * 3), kcat(*"01")), "holds"),
+    "the first one is": ((sent(*"012", offsets=[-1] * 3), kcat(*"12")), "holds"),
+    "they follow those of an earlier run": ((sent(*"012", offsets=[-1] * 3), kcat(*"12012")), "holds"),
+    "a run without its start and a second": ((sent(*"7801"), kcat(*"7801")), "holds"),
     "a second run": ((START + sent("0", "1") + START + sent("0", "1", offsets=(2, 3)), kcat(*"0101")), "holds"),
     "two producers in one file": ((START * 2 + sent(*"0101"), kcat(*"0101")), "holds"),
     "acknowledgements that are only counted": (
@@ -178,3 +184,10 @@ def test_the_account_says_that_keys_are_not_compared(tmp_path):
 def test_payloads_behind_a_failed_send_are_shown(tmp_path):
     text = sent("first") + lines({"name": "producer_send_error", "value": "x"}) + sent("second")
     assert check(tmp_path, [text])["anomalies"]["inconsistent_offsets"][0]["values"] == ["first", "second"]
+
+
+def test_nothing_says_that_all_were_polled_if_a_summary_counts_fewer(tmp_path):
+    summary = {"topic": "t", "partition": 0, "count": 3, "minOffset": 0, "maxOffset": 3}
+    found = check(tmp_path, (sent(*"0123"), lines({"name": "records_consumed", "partitions": [summary]})))
+    assert found["verdict"] == "unknown"
+    assert "were polled" not in str(logproof("check", *tmp_path.iterdir()))

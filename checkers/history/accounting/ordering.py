@@ -1,0 +1,247 @@
+"""Anomalies of order, for one file and for several: polls and sends that skip messages of a log or go back.
+
+Two consecutive messages of a transaction (int_...), or the last one of a transaction and the first one of the process's
+next transaction, are compared by their positions among the known offsets of their log. A difference of 1 is correct, a
+greater one is a skip, and a smaller one goes back. A message with several copies is at its last one. If a position is
+unknown, or another message has taken it, nothing is reported.
+
+Source: Jepsen's workload for Kafka (jepsen.tests.kafka), with all its details: (int-)poll-skip,
+(int-)nonmonotonic-poll, int-send-skip, (int-)nonmonotonic-send. Only ok polls advance a consumer, and aborted ones are
+compared with the last ok one. A new assign or subscribe discards the positions of the keys that it doesn't name. Keys
+in an event's rebalance_log are not checked within this event. Ours: an assignment that seeks to the beginning discards
+all positions, and so do unsubscribe, close and crash, after which Jepsen uses a new process. After any assignment, a
+consumer may start again with the first message of a log. Java's consumer continues where it was, but others look up the
+committed offset again (librdkafka), and without one, auto.offset.reset decides. In a partial history, every
+assignment discards all positions. Messages that were removed on purpose, or that may be aborted, are not skipped.
+
+Of the tools, only the verifiable ones tell their order. What their readers skip is `passed_over` or `lost_write`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from logproof.checkers.history.accounting.evidence import VALUES_MAX, value_of
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import UNKNOWN, Marks, Offsets, Records, Reset, Status
+from logproof.checkers.history.accounting.payloads import has_all_sends
+from logproof.checkers.history.grouping import (
+    Bools,
+    Columns,
+    Evidence,
+    Findings,
+    Ints,
+    count_in,
+    descending_order,
+    is_group_start,
+    number_tuples,
+    sort_order,
+)
+from logproof.checkers.history.history import NONE
+
+
+@dataclass(frozen=True, eq=False)
+class Steps(Columns):
+    """Pairs of consecutive rows of a process whose messages are not neighbours in their log."""
+
+    before: Ints  # the two rows
+    after: Ints
+    start: Ints  # the messages at their positions
+    end: Ints
+    delta: Ints
+    is_internal: Bools  # whether they are of one transaction
+
+
+class Order:
+    """The steps of all processes whose order is recorded."""
+
+    def __init__(self, fates: Fates, other: Order | None = None) -> None:
+        """`other` has the same ledger under other settings, and saves work."""
+        self.fates, self._ledger = fates, fates.ledger
+        self._other = other if other and other.fates.settings.partial == fates.settings.partial else None
+        clients, first = fates.ledger.clients, dict[object, int]()
+        self._in_history = np.array([fates.ledger.sources[each.file].index is not None for each in clients], bool)
+        self._tells_order = np.array([each.tells_order and not each.is_share_consumer for each in clients], bool)
+        self._process = np.arange(len(clients))
+        for number in np.flatnonzero(self._in_history).tolist():  # a process has a client for each of its groups
+            self._process[number] = first.setdefault((clients[number].file, clients[number].name), number)
+
+    @cached_property
+    def _all_polls(self) -> Steps:
+        is_failed = ~self._ledger.is_successful if len(self._ledger.failed_polls) else None
+        return self._steps(self._ledger.deliveries, self.fates.messages.of_delivery, is_failed)
+
+    @cached_property
+    def polls(self) -> Steps:
+        """The steps of consumers, without those that an assignment or a removal explains."""
+        fates, rows, steps = self.fates, self._ledger.deliveries, (self._other or self)._all_polls
+        if len(steps.delta) == 0:
+            return steps
+        messages = fates.messages
+        is_due = messages.is_written.copy()
+        is_due[messages.of_delivery[rows.status == Status.CERTAIN]] = True
+        is_due = (np.bincount(fates.first_at_offset[is_due], minlength=len(messages)) > 0) & ~fates.is_removed
+        is_due &= messages.offset >= 0
+        is_first = count_in(is_due, messages.begin[messages.log[steps.end]], steps.end) == 0
+        starts_over = is_first & (self._count(Reset.DISCARDS, rows, steps, in_all_logs=True) > 0)
+        is_moved = np.where(steps.is_internal, self._count(Reset.REBALANCES, rows, steps) > 0, starts_over)
+        return steps.where(~is_moved & ((steps.delta < 1) | (count_in(is_due, steps.start + 1, steps.end) > 0)))
+
+    @cached_property
+    def sends(self) -> Steps:
+        """The steps of producers. A transaction that failed has only those within it."""
+        if self._other:
+            return self._other.sends
+        rows = self._ledger.sends
+        is_failed = rows.status == Status.FAILED
+        steps = self._steps(rows, self.fates.messages.of_send, is_failed if is_failed.any() else None)
+        return steps.where(steps.is_internal | ~is_failed[steps.after])
+
+    def is_explained_by_subscription(self, steps: Steps) -> Bools:
+        """Whether a rebalance may have moved the consumer of each step, because it had the key from a subscription."""
+        rows, said = self._ledger.deliveries, [each.is_subscribed for each in self._ledger.clients]
+        is_open, is_said = (
+            np.array([each is it for each in said], bool)[rows.client[steps.after]] for it in (None, True)
+        )
+        found: Bools = is_said | (is_open & (rows.shares[steps.before] | rows.shares[steps.after]))
+        return found & ~steps.is_internal
+
+    def gravest_polls(self, *, skips: bool) -> tuple[Steps, bool]:
+        """The steps between polls that skip, or else those that go back, and whether subscriptions explain them.
+
+        If there are any that no subscription explains, the others are left out.
+        """
+        steps = _of_kind(self.polls, internal=False, skips=skips)
+        explained = self.is_explained_by_subscription(steps)
+        return (steps, True) if explained.all() else (steps.where(~explained), False)
+
+    def poll_findings(self, *, internal: bool, skips: bool) -> Findings:
+        """The polls of one kind."""
+        steps = _of_kind(self.polls, internal=True, skips=skips) if internal else self.gravest_polls(skips=skips)[0]
+        return self._findings(self._ledger.deliveries, steps)
+
+    def send_findings(self, *, internal: bool, skips: bool) -> Findings:
+        """The sends of one kind."""
+        return self._findings(self._ledger.sends, _of_kind(self.sends, internal=internal, skips=skips))
+
+    def _steps(self, rows: Records, message: Ints, is_failed: Bools | None) -> Steps:
+        """The steps in some rows. The first row of a transaction follows the last one of a transaction that held."""
+        is_chosen = self._tells_order[rows.client] & (rows.status != Status.POSITION)
+        order = np.flatnonzero(is_chosen & ~self._ledger.logs_with(Offsets.RESTARTED)[rows.log])
+        track = (self._process[rows.client] * len(self._ledger.logs) + rows.log)[order]
+        if (by_track := sort_order(track)) is not None:
+            order, track = order[by_track], track[by_track]
+        follows = ~is_group_start(track)
+        if np.any(follows[1:] & (np.diff(rows.turn[order]) < 0)):
+            order = order[np.lexsort((rows.turn[order], track))]
+        position = self._positions(rows, message)[order]
+        if is_failed is None:
+            here = np.flatnonzero(follows[1:] & (np.diff(position) != 1)) + 1
+            there = here - 1
+        else:
+            here = np.flatnonzero(follows)
+            held = np.maximum.accumulate(np.where(is_failed[order], NONE, np.arange(len(order))))[here - 1]
+            there = np.where(rows.place[order[here]] == rows.place[order[here - 1]], here - 1, held)
+            kept = (there != NONE) & (track[there] == track[here]) & (position[here] - position[there] != 1)
+            here, there = here[kept], there[kept]
+        before, after, start, end = order[there], order[here], position[there], position[here]
+        in_history = self._in_history[rows.client[after]]
+        steps = Steps(before, after, start, end, end - start, in_history & (rows.place[before] == rows.place[after]))
+        steps = steps.where((start != NONE) & (end != NONE) & (in_history | (end <= start)))
+        if len(steps.delta) == 0:
+            return steps
+        steps.delta[:] = self.fates.index[steps.end] - self.fates.index[steps.start]
+        steps = steps.where((steps.delta != 1) & ~self._is_forgotten(rows, steps))
+        return steps.where(np.lexsort((steps.after, rows.log[steps.after], rows.place[steps.after])))
+
+    def _positions(self, rows: Records, message: Ints) -> Ints:
+        """For each row, the message at its position, or NONE. A payload that was sent once is one message anywhere."""
+        fates, messages, sends = self.fates, self.fates.messages, self._ledger.sends
+        is_there = np.append(messages.is_known & ~messages.is_rival & (messages.offset >= 0), False)
+        is_loose = ~is_there[message] | rows.is_guessed
+        found = np.where(is_loose, NONE, message)
+        repeated = messages.payload[fates.payloads.equals[0] if fates.payloads is not None else slice(0)]
+        wanted = np.append(rows.payload[is_loose & (rows.payload != UNKNOWN)], repeated)
+        if len(wanted) == 0:
+            return found
+        own, sent = (np.flatnonzero(np.isin(each.payload, wanted)) for each in (rows, sends))
+        copies = np.flatnonzero(is_there[:-1] & np.isin(messages.payload, wanted))
+        content = number_tuples(
+            np.concatenate((rows.log[own], sends.log[sent], messages.log[copies])),
+            np.concatenate((rows.payload[own], sends.payload[sent], messages.payload[copies])),
+        )
+        of_row, of_send, of_copy = np.split(content, (len(own), len(own) + len(sent)))
+        last = np.full(len(content), NONE)
+        last[of_copy] = copies
+        is_sure = has_all_sends(self._ledger, messages, fates.settings)[last[of_row]]
+        is_numbered = ~self._in_history[rows.client[own]] & rows.is_guessed[own]
+        is_sure |= is_numbered & (np.bincount(of_copy, minlength=len(content))[of_row] == 1)
+        is_sure &= np.bincount(of_send, minlength=len(content))[of_row] <= 1
+        found[own[is_sure]] = last[of_row[is_sure]]
+        return found
+
+    @cached_property
+    def _resets(self) -> Marks:
+        """Those of histories, and the assignments of the tools, which discard a position."""
+        assigned = self._ledger.assignments
+        return Marks.join([self._ledger.resets, assigned.where(~self._in_history[assigned.client])])
+
+    def _is_forgotten(self, rows: Records, steps: Steps) -> Bools:
+        """Whether the process lost its position in the log of each step, because of an assignment in between."""
+        lost = self._count(Reset.DISCARDS, rows, steps) + self._count(Reset.DISCARDS, rows, steps, in_all_logs=True)
+        return lost > (0 if self.fates.settings.partial else self._count(Reset.KEEPS, rows, steps))
+
+    def _count(self, kind: Reset, rows: Records, steps: Steps, *, in_all_logs: bool = False) -> Ints:
+        """How many resets of a kind the process of each step has had during it: of its log, or else of all logs."""
+        marks = self._resets.where((self._resets.offset == kind) & ((self._resets.log == NONE) == in_all_logs))
+        if len(marks) == 0:
+            return np.zeros(len(steps.delta), np.int64)
+        client, log = rows.client[steps.after], np.where(in_all_logs, NONE, rows.log[steps.after])
+        number = number_tuples(
+            self._process[np.concatenate((client, client, marks.client))],
+            np.concatenate((log, log, marks.log)),
+            np.concatenate((rows.place[steps.before] - steps.is_internal, rows.place[steps.after], marks.place)),
+        )
+        ends = np.searchsorted(np.sort(number[2 * len(log) :]), number[: 2 * len(log)], "right")
+        return ends[len(log) :] - ends[: len(log)]
+
+    def _findings(self, rows: Records, steps: Steps) -> Findings:
+        """Evidence for steps of one kind. Those that skip the most, or go back the farthest, come first."""
+        fates, ledger = self.fates, self._ledger
+
+        def show(step: int) -> Evidence:
+            pair, start, end = rows.where(np.array([steps.before[step], steps.after[step]])), steps.start, steps.end
+            known = zip(pair.place.tolist(), pair.payload.tolist(), strict=True)
+            found: Evidence = {
+                "key": ledger.logs[pair.log[0]].name,
+                "values": [None if payload == UNKNOWN else ledger.value_at(at, payload) for at, payload in known],
+                "delta": int(steps.delta[step]),
+                "operations": list(dict.fromkeys(map(ledger.locate, pair.place))),
+            }
+            if not ledger.is_one_history:
+                found["offsets"] = fates.messages.offset[[start[step], end[step]]].tolist()
+            if steps.delta[step] > 1:
+                skipped = start[step] + np.flatnonzero(np.diff(fates.index[start[step] : end[step] + 1]))
+                found["skipped"] = [value_of(fates, each) for each in fates.first_at_offset[skipped[1:][:VALUES_MAX]]]
+            return found
+
+        return Findings(descending_order(np.abs(steps.delta)), show)
+
+
+def _of_kind(steps: Steps, *, internal: bool, skips: bool) -> Steps:
+    return steps.where((steps.is_internal == internal) & ((steps.delta > 1) == skips))
+
+
+OF_ORDER: Mapping[str, Callable[[Order], Findings]] = {
+    "poll_skip": lambda order: order.poll_findings(internal=False, skips=True),
+    "nonmonotonic_poll": lambda order: order.poll_findings(internal=False, skips=False),
+    "nonmonotonic_send": lambda order: order.send_findings(internal=False, skips=False),
+    "int_poll_skip": lambda order: order.poll_findings(internal=True, skips=True),
+    "int_nonmonotonic_poll": lambda order: order.poll_findings(internal=True, skips=False),
+    "int_send_skip": lambda order: order.send_findings(internal=True, skips=True),
+    "int_nonmonotonic_send": lambda order: order.send_findings(internal=True, skips=False),
+}
