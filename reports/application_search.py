@@ -60,9 +60,9 @@ def repetition(finding: Finding) -> str:
     return f"it happened again in {finding.repeats} of {finding.runs} runs"
 
 
-def is_marked(event: Event, outcome: Outcome) -> bool:
-    """Whether a write has a message of the violation."""
-    return outcome.violation is not None and not set(event.names).isdisjoint(outcome.violation.names)
+def marked_in(event: Event, outcome: Outcome) -> str:
+    """The messages of the violation that a write has."""
+    return listed([name for name in event.names if outcome.violation is not None and name in outcome.violation.names])
 
 
 def shown_events(outcome: Outcome) -> Iterator[str]:
@@ -82,9 +82,9 @@ def lines_of(search: Search) -> Iterator[str]:
     for number, finding in enumerate(findings := list(search.findings)):
         found, cause = finding.outcome, cause_of(search.task, finding.outcome)
         yield from [f"also: {printable(describe(search.task, found))}"] if number else []
-        earlier = len(found.script.rounds) - 1
         yield from (f"  fault: {fault}" for fault in found.happened or ["none"])
-        yield from [f"  after {quantity(earlier, 'earlier round')} of messages and faults"] if earlier else []
+        if earlier := found.script.rounds[:-1]:
+            yield f"  after {quantity(len(earlier), 'earlier round')} of messages{' and faults' * any(earlier)}"
         yield f"  {repetition(finding)}"
         yield f"  the cause: {cause.name}"
         yield f"  the usual fix: {cause.fix}"
@@ -152,5 +152,5 @@ def as_page(search: Search, command: str = "") -> str:
         repetition=repetition(search.findings[0]) if search.findings else "",
         scope=search.scope,
         command=command,
-        events=[(event, is_marked(event, shown)) for event in shown.events] if shown else [],
+        events=[(event, marked_in(event, shown)) for event in shown.events] if shown else [],
     )

@@ -147,7 +147,6 @@ def run(arguments: Namespace) -> int:
         limits = arguments.jobs, arguments.thorough, script, arguments.budget, arguments.keep_going, arguments.keep
         search = search_application(application, task, SearchOptions(*limits, progress))
     result.see(search)
-    print(result.text(), flush=True)
     try:
         if arguments.html is not None:
             write_atomically(arguments.html, as_page(search, result.command).encode())
@@ -155,6 +154,8 @@ def run(arguments: Namespace) -> int:
         if not search.findings:
             raise
         result.problem = result.problem or str(error)
+    finally:  # after the page, which a closed pipe must not prevent
+        print(result.text(), flush=True)
     if result.problem:
         print(f"logproof: {printable(result.problem)}", file=sys.stderr)
     return EXIT_CODES[search.verdict]

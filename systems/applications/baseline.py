@@ -14,7 +14,7 @@ from logproof.systems.applications.trial import IDLE_SECONDS, Habits, Outcome, T
 
 ROUNDS_MAX: Final = 16
 LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS = 6.0, 5.0
-"""The rounds after the first go on for the longer of these. Trials with faults have no more rounds than this one."""
+"""Outputs that have to be learned are learned for the longer of these. No trial has more rounds than were learned."""
 COMMIT_PATIENCES: Final = 3.0
 """With the patience itself, the first commit has 69 s by default. Kafka Connect commits every 60 s."""
 LAST_COMMIT_SECONDS: Final = 6.0
@@ -117,6 +117,9 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
     due, seconds = [ledger.as_due()], max(LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS * trial.habits.startup)
     trial.habits = replace(trial.habits, awaits_commits=not task.is_numbered)
     while len(due) < (rounds or ROUNDS_MAX) and (commits_all or not trial.habits.awaits_commits):
+        if rounds is None and len(due) > 1 and task.expect == "input":
+            baseline.habits = replace(trial.habits, rounds=ROUNDS_MAX)  # further rounds would teach nothing
+            return
         if rounds is None and len(due) > 1 and trial.clock() - began > seconds:
             break
         await trial.begin(())
@@ -151,7 +154,7 @@ def doubt_after_input(trial: Trial) -> str:  # noqa: PLR0911 - one for each reas
     task, traffic, ledger = trial.task, trial.traffic, trial.ledger
     if not traffic.has_connected:
         right = "it must read KAFKA_BOOTSTRAP_SERVERS, or get {bootstrap} as an argument, or be served with --port"
-        return f"the application never connected; {right}"
+        return f"the application never connected{', and ends at each start' * trial.fails_to_start}; {right}"
     if not any(point.api == "Fetch" for _, point in traffic.requests):
         others = f"; it reads {', '.join(sorted(found))}" if (found := traffic.fetched - {*task.inputs}) else ""
         return f"the application fetched no record of {', '.join(task.inputs)}{others}"

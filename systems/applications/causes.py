@@ -41,6 +41,9 @@ def causes_of_loss(outcome: Outcome) -> Iterator[Cause]:
         yield Cause("it writes with acks=0, so it never learns that a write has failed", "use acks=all")
     if "acks=1" in traits and "cut off leader" in actions:
         yield Cause("it writes with acks=1, so a write counts that only the leader has", "use acks=all")
+    if "reused sequence" in traits and actions & {"lose answer", "fail after"}:
+        fix = "start a new producer after each abort; librdkafka 2.16.0 has this bug"
+        yield Cause("its client gives new records the sequence numbers of earlier ones, so a broker drops them", fix)
     if outcome.is_dropped:
         fix = "note that a message is done only when its outputs are acknowledged"
         yield Cause("it reads the message again after a restart, and drops it", fix)
@@ -73,7 +76,10 @@ def causes_of_repetition(task: Task, outcome: Outcome) -> Iterator[Cause]:
         if "no generation" in traits and "group" in traits and actions & {"expel", "add instance", "late answer"}:
             fix = "send the consumer's group metadata with the offsets (KIP-447)"
             yield Cause("its offsets have no generation, so a consumer that was expelled can still commit", fix)
-        fix = "send the offsets of all that a transaction has processed; after an abort, seek back and restore state"
+        if task.expect == "last-per-key":
+            fix = "write the state in the transaction, and restore it after a restart, a rebalance or an abort"
+            yield Cause("its state does not match the offsets that it has committed", fix)
+        fix = "send the offsets of all that a transaction has processed; after an abort, seek back"
         yield Cause("the offsets of a transaction don't match its outputs", fix)
     is_unsure = any(it.at.api == "Produce" and it.action in ("lose answer", "fail after") for it in outcome.happened)
     if is_unsure and "no idempotence" in traits:

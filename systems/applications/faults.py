@@ -20,7 +20,7 @@ Action = Literal[
 Trait = Literal[
     "acks=0", "acks=1", "acks=all", "no idempotence", "transactions", "transactions of version 2",
     "write outside a transaction", "commit outside a transaction", "no generation", "read_uncommitted", "classic group",
-    "group",
+    "group", "reused sequence",
 ]  # fmt: skip
 """What requests tell of an application's settings."""
 WRITES: Final = ("Produce", "Produce elsewhere")
@@ -122,13 +122,15 @@ def kind_of(scenario: Scenario) -> str:
     return actions[0] if len(actions) == 1 else "two faults" if actions else "no fault"
 
 
-def simpler(scenario: Scenario) -> Iterator[Scenario]:
-    """A scenario with one fault less, or with a hold at the first request. Holds stay, since they decide races."""
+def simpler(script: Script) -> Iterator[Script]:
+    """Its last round has one fault less, or a hold at the first request. Holds stay, since they decide races."""
+    *earlier, scenario = script.rounds
     for place, fault in enumerate(scenario):
+        before, rest = scenario[:place], scenario[place + 1 :]
         if fault.action == "hold" and fault.at.number > 1:
-            yield *scenario[:place], fault._replace(at=Point(fault.at.api, 1)), *scenario[place + 1 :]
+            yield script._replace(rounds=(*earlier, (*before, fault._replace(at=Point(fault.at.api, 1)), *rest)))
         elif fault.action != "hold" and len(scenario) > 1 + any(it.action == "hold" for it in scenario):
-            yield *scenario[:place], *scenario[place + 1 :]
+            yield script._replace(rounds=(*earlier, (*before, *rest)))
 
 
 def in_the_order_of(requests: Sequence[Point], scenario: Scenario) -> Scenario:

@@ -110,6 +110,7 @@ class FaultInjector:
             for fault in (it for it in faults if it.action not in (*AFTERWARDS, "aborted input")):
                 await self._before(fault, instance, call)
             await self._apply_lasting(call)
+            self.traffic.note_sequences(call)
             if faults or call.api != "Fetch":
                 response = await serve()
                 self.traffic.note_errors(call, response or {})
@@ -163,6 +164,8 @@ class FaultInjector:
         if fault.action == "kill before":
             instance.kill()
             raise Disconnect
+        if fault.action == "expel" or fault.error == "ILLEGAL_GENERATION":  # that generation can never commit again
+            instance.expel()
         if fault.action in ("refuse", "fail after"):
             call.refusal, call.is_carried_out = error_code(fault.error), fault.action == "fail after"
             self.refused.update(name for _, name in names)
@@ -182,11 +185,9 @@ class FaultInjector:
         elif fault.action == "rebalance":
             began = [self.control.rebalance(group_id) for group_id in sorted(traffic.groups)]
             instance.must_rejoin |= any(began) and "classic group" in traffic.traits
-        elif fault.action == "expel":
-            instance.expel()
         elif fault.action == "add instance":
             self.instances[-1].is_wanted = self.instances[-1].must_rejoin = True
-        else:  # the request that it waits for never comes if the application waits for this one
+        elif fault.action == "hold":  # the request that it waits for never comes if the application waits for this one
             await self._hold(lambda: fault.until in self._done, self.hold_seconds)
             traffic.note(f"{fault.at} arrives", "fault")
 

@@ -19,6 +19,7 @@ from typing import Final, TypeVar
 from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError, VerdictName
+from logproof.checkers.worker_processes import processors
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import (
     Baseline,
@@ -134,7 +135,7 @@ def search_application(application: Application, task: Task, options: SearchOpti
     require_program(application.command)
     if not task.outputs and application.effects is None:
         raise UserError("name the topic that the application writes to, as in --output out, or use --effects")
-    usual = 1 if application.port else min(JOBS_PER_CORE * (os.cpu_count() or 1), JOBS_MAX // 2)
+    usual = 1 if application.port else min(JOBS_PER_CORE * processors(), JOBS_MAX // 2)
     if not 1 <= (jobs := usual if options.jobs is None else options.jobs) <= JOBS_MAX:
         raise UserError(f"jobs {jobs}: must be 1 to {JOBS_MAX}")
     if application.port and jobs > 1:
@@ -352,10 +353,12 @@ class Searcher:
         scenario = tuple(fault for fault in script.rounds[-1] if fault in suspect.happened or fault.action == "hold")
         alone = self.options.script or script._replace(rounds=(in_the_order_of(suspect.requests, scenario),))
         again = await self.repeats_of(alone, kind)
-        if not again and len(script.rounds) > len(alone.rounds):
-            again = await self.repeats_of(script, kind)
-        while again and not self.options.script and (smaller := list(simpler(again[0].script.rounds[-1]))):
-            tried = await all_of(self.repeats_of(alone._replace(rounds=(one,)), kind) for one in smaller)
+        if len(script.rounds) > len(alone.rounds):  # it may need later messages, earlier ones, or earlier faults
+            calm = ((),) * (len(script.rounds) - 1)
+            for rounds in dict.fromkeys(((*calm, ()), (*calm, scenario), script.rounds)):
+                again = again or await self.repeats_of(script._replace(rounds=rounds), kind)
+        while again and not self.options.script and (smaller := list(simpler(again[0].script))):
+            tried = await all_of(self.repeats_of(one, kind) for one in smaller)
             if len(best := max(tried, key=len)) < REPEATS:
                 break
             again = best

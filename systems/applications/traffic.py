@@ -59,6 +59,7 @@ class Traffic:
         self.has_connected = self.has_offsets = False
         """`has_offsets` tells whether it has joined a group or asked for its offsets."""
         self._counts, self._retries = Counter[str](), Counter[tuple[str, str]]()
+        self._sequenced: dict[object, list[str]] = {}
 
     def clock(self) -> float:
         """The seconds since the trial began."""
@@ -134,6 +135,15 @@ class Traffic:
             found = records(bytes(one.fields["records"] or b""))
             return [name_of(self.task, Output(one.topic["name"], one.number, it.key, it.value)) for it in found]
         return []
+
+    def note_sequences(self, call: Call) -> None:
+        """Note a batch with new records and the sequence number of an earlier one, which a broker takes for a retry."""
+        for one in batches_in(call) if call.is_carried_out and not call.refused_partitions else ():
+            with suppress(CorruptBatch):
+                it, names = read_header(bytes(one.fields["records"] or b"")), self.names_in(one)
+                key = one.topic["name"], one.number, it.producer_id, it.producer_epoch, it.base_sequence
+                if it.producer_id >= 0 and self._sequenced.setdefault(key, names) != names:
+                    self.traits.add("reused sequence")
 
     def note_errors(self, call: Call, fields: Fields, topic: str = "") -> None:
         """Note the errors anywhere in a response."""

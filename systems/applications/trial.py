@@ -27,7 +27,7 @@ from logproof.systems.applications.topics import Topics
 from logproof.systems.applications.traffic import Event, Traffic
 from logproof.systems.wire.control import Control
 
-TICK_SECONDS, LAG_SECONDS = 0.05, 0.5
+TICK_SECONDS, IDLE_TICK_SECONDS, LAG_SECONDS = 0.05, 0.2, 0.5
 QUIET_SECONDS, IDLE_SECONDS = 0.3, 1.0
 """So long an application that has committed all must be quiet before the next round, and before it counts as idle."""
 PARTITIONS_SECONDS: Final = 3.0
@@ -307,7 +307,7 @@ class Trial:
         before, ledger = self.clock(), self.ledger
         for instance in self.instances:
             instance.tend(before)
-        await asyncio.sleep(TICK_SECONDS)
+        await asyncio.sleep(TICK_SECONDS if before - self.traffic.active_at < IDLE_SECONDS else IDLE_TICK_SECONDS)
         self.traffic.zero += max(self.clock() - before - LAG_SECONDS, 0)
         if self.clock() >= self._effects_at:
             await self._read_effects()
@@ -363,8 +363,15 @@ class Trial:
         return self.is_quiet(min(self.habits.idle, IDLE_SECONDS) if is_done else self.habits.idle)
 
     @property
+    def fails_to_start(self) -> bool:
+        """Whether the application ends again and again, and has never connected."""
+        return not self.traffic.has_connected and self.instances[0].exits >= STARTS_EXCUSED
+
+    @property
     def is_out_of_patience(self) -> bool:
         """Whether the application has made no progress for longer than its pace explains."""
+        if self.fails_to_start:
+            return True
         habits, since = self.habits, max(self.advanced_at, self.injector.fault_at)
         has_fetched = any(point.api == "Fetch" for _, point in self.traffic.requests)
         commit = 1.2 * habits.commit if has_fetched and not self.is_committed and self.traffic.has_offsets else 0

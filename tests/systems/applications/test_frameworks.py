@@ -40,6 +40,7 @@ PROGRAMS = {
     "kafkajs unawaited": ("--output out", "lost", [AHEAD, REFUSED]),
     "bytewax": ("--output out", "lost", None),
     "faust at_least_once": ("--output out", "lost", None),
+    "faust exactly_once": ("--output out --promise at-most-once", "repeated", None),
 }
 
 

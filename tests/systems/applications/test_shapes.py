@@ -25,6 +25,9 @@ SHAPES = (sys.executable, str(WORKERS / "shapes.py"))
 FETCH, WRITE, COMMIT = Point("Fetch", 1), Point("Produce", 1), Point("OffsetCommit", 1)
 REFUSAL, KILL = Fault("refuse", WRITE, "INVALID_RECORD"), Fault("kill before", COMMIT)
 POISON = Fault("refuse always", WRITE, "INVALID_RECORD", seconds=32)
+END, OFFSETS = Point("EndTxn", 1), Point("TxnOffsetCommit", 1)
+TAKEOVER = [Fault("expel", WRITE), Fault("add instance", WRITE), Fault("hold", WRITE, until=Point("Produce", 6))]
+SLOW_RETRIES = "producer.retry.backoff.ms=5000 producer.retry.backoff.max.ms=5000"
 deep = pytest.mark.deep
 
 
@@ -61,6 +64,12 @@ def test_a_count_that_is_too_high_is_found(app):
     result = app("counts", KILL, expect="last-per-key")
     assert result["summary"].endswith("] = 4")
     assert cause_in(result) == ("wrong", "it writes and commits in two steps, so it processes a message again")
+
+
+@deep
+def test_a_count_outside_its_transaction_is_the_cause(app):
+    result = app("transacts_counts", Fault("kill before", END), expect="last-per-key")
+    assert cause_in(result) == ("wrong", "its state does not match the offsets that it has committed")
 
 
 @deep
@@ -123,7 +132,13 @@ def test_a_fixed_port_is_served(app):
         ("copies producer.acks=0", [REFUSAL], "at-least-once", "acks=0"),
         ("tails", [Fault("kill before", WRITE)], "at-least-once", "after a restart, it begins beyond"),
         ("marks_first", [Fault("kill before", WRITE)], "at-least-once", "it reads the message again"),
-        ("transacts", [Fault("kill after", Point("EndTxn", 1))], "exactly-once", None),
+        ("transacts", [Fault("kill after", END)], "exactly-once", None),
+        ("transacts", TAKEOVER, "exactly-once", "its offsets have no generation"),
+        ("transacts_only_offsets", [Fault("kill before", END)], "exactly-once", "it writes outside the transaction"),
+        (command_of("confluent commits_outside_the_transaction"), [KILL], "exactly-once", "it commits offsets outside"),
+        (f"transacts_twice {SLOW_RETRIES}", [Fault("lose answer", WRITE)], "at-least-once", "the sequence numbers"),
+        ("transacts_and_goes_on", [REFUSAL], "exactly-once", "it goes past a write"),
+        ("transacts_and_goes_on", [Fault("refuse", OFFSETS, "ILLEGAL_GENERATION")], "exactly-once", None),
         (
             "copies consumer.isolation.level=read_uncommitted",
             [Fault("aborted input", FETCH)],
@@ -138,6 +153,12 @@ def test_a_fixed_port_is_served(app):
 def test_the_cause_is_named(app, command, faults, promise, cause):
     result = app(command, *faults, promises=(promise,))
     assert result["verdict"] == "holds" if cause is None else cause in cause_in(result)[1], result
+
+
+@deep
+def test_no_fault_is_blamed_for_what_happens_to_a_later_message_without_it(app):
+    result = app("drops_a_later_one", options=["--jobs", "1"])
+    assert (result["violation"]["messages"], result["violation"]["faults"]) == (['{"id": 20}'], [])
 
 
 @deep

@@ -50,9 +50,12 @@ def confluent_transacts(protocol):
                 if not error.args[0].retriable():
                     raise
 
-    producer = Producer({"bootstrap.servers": SERVERS, "transactional.id": TRANSACTIONAL_ID})
-    producer.init_transactions()
-    consumer = confluent_consumer(protocol)
+    def new_producer():
+        producer = Producer({"bootstrap.servers": SERVERS, "transactional.id": TRANSACTIONAL_ID})
+        producer.init_transactions()
+        return producer
+
+    producer, consumer = new_producer(), confluent_consumer(protocol)
     while True:
         if (message := consumer.poll(0.1)) is None or message.error():
             continue
@@ -66,6 +69,7 @@ def confluent_transacts(protocol):
             if not error.args[0].txn_requires_abort():
                 raise
             retry(producer.abort_transaction)
+            producer = new_producer()  # the old one may use its sequence numbers again, and lose records
             consumer.seek(TopicPartition("in", message.partition(), message.offset()))
 
 

@@ -8,7 +8,7 @@ import os
 import sys
 from pathlib import Path
 
-from confluent_kafka import OFFSET_END, Consumer, Producer, TopicPartition
+from confluent_kafka import OFFSET_END, Consumer, KafkaException, Producer, TopicPartition
 
 SHAPE, DIRECTORY = sys.argv[1], Path(os.environ["LOGPROOF_DIRECTORY"])
 COUNTS = DIRECTORY / "counts.json"
@@ -63,20 +63,56 @@ def marks_first(message):
         copies(message)
 
 
-def transacts(message):
+def transacts(message, write=copies):
     """Its offsets have no generation."""
-    producer.begin_transaction()
-    copies(message)
+    transactional.begin_transaction()
+    write(message)
     offsets = [TopicPartition("in", message.partition(), message.offset() + 1)]
-    producer.send_offsets_to_transaction(offsets, outsider.consumer_group_metadata())
-    producer.commit_transaction()
+    transactional.send_offsets_to_transaction(offsets, outsider.consumer_group_metadata())
+    transactional.commit_transaction()
+
+
+def transacts_only_offsets(message):
+    """Its outputs have another producer."""
+    transacts(message)
+
+
+def transacts_counts(message):
+    transacts(message, counts)
+
+
+def transacts_and_goes_on(message):
+    """After an abort, it takes the next message. It relies on the coordinator to refuse a generation that is over."""
+    producer.begin_transaction()
+    producer.produce("out", message.value())
+    offsets = [TopicPartition("in", message.partition(), message.offset() + 1)]
+    try:
+        producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata())
+        producer.commit_transaction()
+    except KafkaException:
+        producer.abort_transaction()
+
+
+def transacts_twice(message):
+    """It aborts a first attempt that takes too long, which is correct."""
+    producer.begin_transaction()
+    producer.produce("out", b"a first attempt")
+    producer.flush(1)
+    producer.abort_transaction()
+    transacts(message)
+
+
+def drops_a_later_one(message):
+    if json.loads(message.value())["id"] != 20:
+        copies(message)
 
 
 consumer = Consumer({"group.id": "workers", "enable.auto.commit": False} | settings("consumer"))
 producer = Producer(settings("producer"))
-if SHAPE == "transacts":
-    producer = Producer(settings("producer") | {"transactional.id": os.environ["LOGPROOF_INSTANCE"]})
-    producer.init_transactions()
+if SHAPE.startswith("transacts"):
+    transactional = Producer(settings("producer") | {"transactional.id": os.environ["LOGPROOF_INSTANCE"]})
+    transactional.init_transactions()
+    producer = producer if SHAPE == "transacts_only_offsets" else transactional
     outsider = Consumer({"group.id": "workers"} | settings("consumer"))
 if SHAPE == "tails":
     consumer.assign([TopicPartition("in", index, OFFSET_END) for index in (0, 1)])
@@ -85,5 +121,5 @@ else:
 while True:
     if (polled := consumer.poll(0.1)) is not None and not polled.error():
         globals().get(SHAPE, copies)(polled)
-        if SHAPE not in ("tails", "transacts", "never_commits"):
+        if not SHAPE.startswith(("tails", "transacts", "never_commits")):
             consumer.commit(polled, asynchronous=False)
