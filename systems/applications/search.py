@@ -362,7 +362,11 @@ class Searcher:
             if len(best := max(tried, key=len)) < REPEATS:
                 break
             again = best
-        if again or kind != "stuck":
+        if again and kind == "stuck" and self.search.planned and not again[0].happened and len(script.rounds) == 1:
+            right = "if it has a fixed port, or files outside LOGPROOF_DIRECTORY, use --jobs 1"
+            said = again[0].printed.rpartition("\n")[2]
+            self.search.doubt = f"it worked at first, but not in later trials{said and f' ({said})'}; {right}"
+        elif again or kind != "stuck":
             self.search.findings = [it for it in self.search.findings if it.outcome is not suspect]
             self.keep(Finding(again[0] if again else suspect, len(again), REPEATS))
         elif self.search.planned:

@@ -162,6 +162,13 @@ def test_no_fault_is_blamed_for_what_happens_to_a_later_message_without_it(app):
 
 
 @deep
+def test_an_application_that_cannot_start_twice_is_not_accused(app):
+    result = app("takes_a_port", options=["--jobs", "2"])
+    assert result["verdict"] == "unknown"
+    assert result["summary"].startswith("it worked at first, but not in later trials (address in use)")
+
+
+@deep
 def test_a_dead_letter_keeps_the_promise(app):
     result = app(command_of("confluent skips_after_ten_tries", "fixed"), POISON)
     assert (result["verdict"], "dead letters" in result["notes"][0]) == ("holds", True)

@@ -107,6 +107,15 @@ def drops_a_later_one(message):
         copies(message)
 
 
+def takes_a_port(message):
+    """No process can start after its second round."""
+    if json.loads(message.value())["id"] == 12:
+        Path("taken").touch()
+    copies(message)
+
+
+if Path("taken").exists():
+    sys.exit("address in use")
 consumer = Consumer({"group.id": "workers", "enable.auto.commit": False} | settings("consumer"))
 producer = Producer(settings("producer"))
 if SHAPE.startswith("transacts"):
