@@ -65,6 +65,8 @@ async def run_baseline(trial: Trial, rounds: int | None = None) -> Baseline:
     if not trial.ledger.missing:
         trial.habits = Habits(idle, commit, startup)
     violation, work = await trial.finish(), work_seconds(trial)
+    if task.promises != ("order",) and (doubt := doubt_about_fan_out(trial)):
+        return Baseline(trial.outcome(None), trial.habits, doubt, refusals=tuple(traffic.refusals))
     baseline = Baseline(trial.outcome(violation), trial.habits, "", [it for _, it in traffic.requests], work)
     if violation is None:
         trial.habits = Habits(idle, commit, startup, written=frozenset(traffic.written))
@@ -172,6 +174,13 @@ def doubt_after_input(trial: Trial) -> str:  # noqa: PLR0911 - one for each reas
         topic, index = unread[0]
         return f"the application never fetched {topic}-{index}; if it reads one partition, use --topic {topic}:1"
     return ""
+
+
+def doubt_about_fan_out(trial: Trial) -> str:
+    """Why outputs can't be compared with the input: of several for one message, each would hide the loss of another."""
+    different = Counter(name for name, *_ in {(name, it.topic, repr(it.value)) for name, it in trial.ledger.outputs})
+    name = next((it.name for it in trial.ledger.due if different[it.name] > 1), None)
+    return "" if name is None else f"without faults, {name[:60]} has several outputs; use --expect baseline"
 
 
 def agreed(one: Baseline, other: Baseline) -> Baseline:

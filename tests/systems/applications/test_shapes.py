@@ -89,6 +89,13 @@ def test_outputs_unlike_the_input_name_the_option(app):
 
 
 @deep
+@pytest.mark.parametrize("promise", ["at-least-once", "exactly-once"])
+def test_copies_in_two_topics_need_the_baseline(app, promise):
+    result = app("copies_twice", REFUSAL, outputs=("out", "audit"), promises=(promise,))
+    assert (result["verdict"], result["summary"][-42:]) == ("unknown", "has several outputs; use --expect baseline")
+
+
+@deep
 def test_binary_records_of_two_inputs_are_copied_and_kept(app, tmp_path, monkeypatch):
     monkeypatch.setenv("INPUTS", "in more")
     lines = [("", b'{"value_base64": "%s", "headers": {"h": "1"}}' % it) for it in (b"/w==", b"/g==")]

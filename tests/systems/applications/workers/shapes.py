@@ -38,6 +38,11 @@ def fans_out(message):
         send("audit", f"order {number}")
 
 
+def copies_twice(message):
+    copies(message)
+    send("audit", message.value())
+
+
 def stamps(message):
     send("out", message.value() + os.urandom(8).hex().encode())
 
