@@ -10,7 +10,7 @@ import io
 import sys
 from collections.abc import Callable, Sequence
 
-END_THEIR_SYSTEMS = ("record", "systems", "findings", "groups")
+END_THEIR_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
 """The commands that handle Ctrl-C themselves, because they must stop the systems that they started."""
 LOOK_ALIKES = str.maketrans("│─┼└┌", "|-+++")
 """What stands for the lines of drawings where they can't be printed."""

@@ -16,6 +16,7 @@ import warnings
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any, Final
 
@@ -28,6 +29,7 @@ from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.control import Control, StoredRecord, until
 from logproof.systems.wire.listeners import Listeners, Serve
 from logproof.systems.wire.recording import Recording
+from logproof.systems.wire.settings import text_of
 from logproof.testing.recorded_history import RecordedHistory
 
 LOSE: Final = 0
@@ -36,9 +38,20 @@ Value = bytes | str | None
 
 
 class KafkaCluster:
-    """Three brokers, numbered from 0, on free ports of 127.0.0.1."""
+    """Three brokers, numbered from 0, on free ports of 127.0.0.1.
 
-    def __init__(self, history_path: Path) -> None:
+    `settings` have Kafka's names. With `users` and their passwords, clients must log in by SASL. With `tls`, they must
+    speak TLS, and trust the certificate in `ca_file`.
+    """
+
+    def __init__(
+        self,
+        history_path: Path,
+        settings: Mapping[str, object] | None = None,
+        *,
+        users: Mapping[str, str] | None = None,
+        tls: bool = False,
+    ) -> None:
         self.history = RecordedHistory(history_path)
         """What the brokers were sent and have served, with the assertions of the fixture `history`."""
         self._recording = Recording(self.history.record)
@@ -47,19 +60,29 @@ class KafkaCluster:
         self._loop = asyncio.new_event_loop()
         self._thread = Thread(target=self._loop.run_forever, name="kafka_cluster", daemon=True)
         self._thread.start()
-        self._control: Control = self._run(Control)
-        self._listeners = Listeners(self._control.new_site(), self._intercept, self._complaints.append)
-        self._run(self._control.start)
-        self._run(self._listeners.open)
+        self._folder = TemporaryDirectory(prefix="logproof-") if tls else None
+        self.ca_file = self._folder and f"{self._folder.name}/ca.pem"
+        try:
+            self._control: Control = self._run(Control, 1, settings)
+            self._control.cluster.warn = self._complaints.append
+            self._listeners = Listeners(self._control.new_site(), self._intercept, self._complaints.append)
+            self._listeners.require_login(users or {})
+            if self.ca_file:
+                Path(self.ca_file).write_bytes(self._listeners.require_tls())
+            self._run(self._control.start)
+            self._run(self._listeners.open)
+        except BaseException:
+            self._release(keep=False)
+            raise
         self.bootstrap_servers = self._listeners.bootstrap_servers
 
     # -- records
 
     def create_topic(
-        self, name: str, partitions: int = 1, replicas: int = 3, config: Mapping[str, object] | None = None
+        self, name: str, partitions: int = -1, replicas: int = -1, config: Mapping[str, object] | None = None
     ) -> None:
-        """Create a topic. `config` has Kafka's names, such as `cleanup.policy`."""
-        texts = {key: str(value) for key, value in (config or {}).items()}
+        """Create a topic. -1 is the default of the brokers. `config` has Kafka's names, such as `cleanup.policy`."""
+        texts = {key: text_of(value) for key, value in (config or {}).items()}
         self._run(self._control.create_topic, name, partitions, replicas, texts)
 
     def write(self, topic: str, values: Iterable[Value], key: Value = None, partition: int | None = None) -> int:
@@ -142,18 +165,23 @@ class KafkaCluster:
     # -- its life
 
     def close(self, *, keep: bool) -> None:
-        """Stop the brokers. Warns of faults that never happened, and of requests that were malformed."""
+        """Stop the brokers. Warns of faults that never happened, malformed requests, and settings without effect."""
         try:
             self._run(self._listeners.close)
             self._run(self._control.cluster.close)
         finally:
-            self._loop.call_soon_threadsafe(self._loop.stop)
-            self._thread.join()
-            self._loop.close()
-            self.history.close(keep=keep)
+            self._release(keep=keep)
         unused = [f"no {api} came for a fault that was planned" for api, faults in self._planned.items() if faults]
         for text in () if keep else dict.fromkeys((*unused, *self._complaints)):
             warnings.warn(f"kafka_cluster: {text}", stacklevel=2)
+
+    def _release(self, *, keep: bool) -> None:
+        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._thread.join()
+        self._loop.close()
+        self.history.close(keep=keep)
+        if self._folder is not None:
+            self._folder.cleanup()
 
     def _run(self, function: Callable[..., Any], *arguments: object) -> Any:
         async def call() -> Any:

@@ -29,6 +29,11 @@ SHARED = pytest.StashKey[bool]()
 """Whether a fixture or a finalizer can reach the history, and so may still judge it after the body of the test."""
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Declare the marker."""
+    config.addinivalue_line("markers", "kafka_cluster(settings, users, tls): configures the fixture kafka_cluster")
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_fixture_setup(
     fixturedef: pytest.FixtureDef[object], request: pytest.FixtureRequest
@@ -104,10 +109,13 @@ def kafka_cluster(request: pytest.FixtureRequest) -> Iterator[KafkaCluster]:
     """Three brokers for any Kafka client, at `kafka_cluster.bootstrap_servers`, with faults on demand.
 
     kafka_cluster.lose_next_answer("Produce"); ...; kafka_cluster.history.assert_no("duplicate")
+
+    Configure them with `@pytest.mark.kafka_cluster({"num.partitions": 4}, users={"alice": "secret"}, tls=True)`.
     """
     from logproof.testing.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
 
-    cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"))
+    mark = request.node.get_closest_marker("kafka_cluster") or pytest.mark.kafka_cluster.mark
+    cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"), *mark.args, **mark.kwargs)
     request.node.stash.setdefault(KEPT, {})["kafka_cluster"] = cluster.history.describe
     yield cluster
     cluster.close(keep=FAILED in request.node.stash)

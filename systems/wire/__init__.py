@@ -2,5 +2,5 @@
 
 `live_cluster` runs the brokers of `model` in real time. `listeners` takes frames from sockets, `codec` decodes them,
 and `apis` translates each request into those of the brokers. `control` is for tests, and `recording` writes the
-history.
+history. `settings` has Kafka's settings, and `security` logins and TLS.
 """

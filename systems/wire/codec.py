@@ -205,6 +205,7 @@ def layout_of(schema: type) -> tuple[Field, ...]:
         elif isinstance(default, timedelta):
             default //= timedelta(milliseconds=1)
         is_nullable = type(None) in options
+        default = None if field.name == "error_message" else default
         found.append(Field(field.name, kind, nested, is_array, is_nullable, field.metadata.get("tag"), default))
     return tuple(found)
 

@@ -24,6 +24,7 @@ from logproof.model.protocol import (
     TRANSACTIONS_TOPIC,
     AddPartitionsToTxnRequest,
     ConsumerGroupHeartbeatRequest,
+    CreateTopicsRequest,
     EndTxnRequest,
     GroupRequest,
     InitTransactionsRequest,
@@ -36,24 +37,15 @@ from logproof.model.protocol import (
     Request,
     TransactionalProduceRequest,
 )
-from logproof.systems.wire.apis.call import Call, Registry, Site
-from logproof.systems.wire.apis.configs import complaint_about, topic_of
-from logproof.systems.wire.apis.topics import PARTITIONS_MAX, REPLICAS, create
-from logproof.systems.wire.codec import ErrorCode
-from logproof.systems.wire.live_cluster import SETTINGS, LiveCluster
+from logproof.systems.wire.apis.call import Call, Refusal, Registry, Site
+from logproof.systems.wire.apis.topics import create
+from logproof.systems.wire.live_cluster import LiveCluster
+from logproof.systems.wire.settings import BrokerSettings
 
 WAIT_SECONDS: Final = 10.0
-VISIT_SECONDS: Final = 0.7
-"""So long a member stays that only joins a group of KIP-848 to move its partitions."""
-RIGHT: Final[Mapping[int, str]] = {
-    ErrorCode.invalid_topic_exception: "a name has 1 to 249 letters, digits, dots, hyphens and underscores",
-    ErrorCode.topic_already_exists: "it exists already",
-    ErrorCode.invalid_replication_factor: f"it can have 1 to {REPLICAS} replicas",
-    **dict.fromkeys(
-        (ErrorCode.invalid_partitions, ErrorCode.policy_violation),
-        f"it needs a partition, and the cluster has room for {PARTITIONS_MAX:,}",
-    ),
-}
+VISIT_HEARTBEATS: Final = 3.5
+"""For so many intervals a member stays that only joins a group of KIP-848 to move its partitions."""
+HEARTBEAT_INTERVAL: Final = "group.consumer.heartbeat.interval.ms"
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,8 +63,12 @@ class StoredRecord:
 class Control:
     """A live cluster. Its methods raise UserError for what does not exist."""
 
-    def __init__(self, transaction_version: int = 1, *, is_judged: bool = True) -> None:
-        self.cluster, self.registry = LiveCluster(transaction_version, is_judged=is_judged), Registry()
+    def __init__(
+        self, transaction_version: int = 1, settings: Mapping[str, object] | None = None, *, is_judged: bool = True
+    ) -> None:
+        """The specs pause the brokers for a while. Without them, heartbeats of KIP-848 can be answered in 200 ms."""
+        own = BrokerSettings({**({} if is_judged else {HEARTBEAT_INTERVAL: 200}), **(settings or {})})
+        self.cluster, self.registry = LiveCluster(transaction_version, own, is_judged=is_judged), Registry()
         self._transactions = count()
 
     def new_site(self) -> Site:
@@ -81,9 +77,11 @@ class Control:
 
     async def start(self) -> None:
         """Create the topics of the coordinators, so that no client has to wait for them."""
-        await create(self._call(), SETTINGS.offsets_topic)
-        await create(self._call(), self.cluster.transactions.topic)
-        await until(lambda: self.cluster.model.active_coordinator("") is not None, "the coordinator to load")
+        model = self.cluster.model
+        for topic in model.settings.internal_topics:
+            await self._call().ask(CreateTopicsRequest((topic,)))
+        contexts = [it for broker in model.brokers for it in broker.groups.contexts.values()]
+        await until(lambda: all(it.coordinator.is_active for it in contexts), "the coordinators to load")
 
     def _call(self) -> Call:
         return Call(self.new_site(), self.cluster.running, "", 0, "", {})
@@ -91,15 +89,16 @@ class Control:
     # -- topics
 
     async def create_topic(
-        self, name: str, partitions: int = 1, replicas: int = REPLICAS, config: Mapping[str, str] | None = None
+        self, name: str, partitions: int = -1, replicas: int = -1, config: Mapping[str, str] | None = None
     ) -> None:
-        """Create a topic."""
-        config = config or {}
-        if complaint := complaint_about(config):
-            raise UserError(f"topic {name!r}: {complaint}")
-        if error := await create(self._call(), topic_of(name, partitions, replicas, config)):
-            reason = RIGHT.get(error, ErrorCode(error).name)
-            raise UserError(f"topic {name!r} with {partitions} partitions and {replicas} replicas: {reason}")
+        """Create a topic. -1 is the default of the brokers."""
+        try:
+            await create(self._call(), name, (partitions, replicas), config or {})
+        except Refusal as refusal:
+            size = "".join(
+                f", {n} {what}" for n, what in ((partitions, "partitions"), (replicas, "replicas")) if n != -1
+            )
+            raise UserError(f"topic {name!r}{size}: {refusal}") from None
 
     def partitions(self, topic: str) -> tuple[PartitionId, ...]:
         """Those of a topic."""
@@ -219,7 +218,8 @@ class Control:
             self._ask_coordinator(
                 ConsumerGroupHeartbeatRequest(visitor, None, JOINS, 0, topics, group_id=group_id)
             ).cancel()
-            self.cluster.loop.call_later(VISIT_SECONDS, self.expel, group_id, visitor)
+            seconds = VISIT_HEARTBEATS * self.cluster.settings.number(HEARTBEAT_INTERVAL) / 1000
+            self.cluster.loop.call_later(seconds, self.expel, group_id, visitor)
         return True
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass
 from typing import Final
 
 from logproof.checkers.refinement.cluster_states import PartitionStates
@@ -38,12 +39,40 @@ class Decisions(TransactionObserver):
         self.wrong += [f"transactional id {change.transactional_id!r}: {problem}"] if problem else []
 
 
+@dataclass(slots=True)
+class PartitionJudge:
+    """The journal of a partition, and how far it was judged.
+
+    The spec's state is large. So it is only kept for a journal that is longer; a shorter one is judged from its start.
+    """
+
+    name: str
+    states: PartitionStates
+    judge: SpecJudge | None = None
+    judged: int = 0
+    steps: int = 0
+
+    def find_wrong_step(self, *, is_last: bool) -> str | None:
+        """Describe the first step since the last time that the spec refuses."""
+        states, judge = self.states, self.judge or SpecJudge("cluster", self.states)
+        step = judge.find_wrong_step(is_last=is_last)
+        self.judged, self.steps = judge.judged, judge.judgement.steps
+        self.judge = judge if step or self.judged > len(states.initial) else None
+        if step is None:
+            if self.judged > JOURNAL_MAX and not states.stopped:
+                states.stop("its journal is full")
+            return None
+        wrong = judge.describe(step)
+        states.stop("the spec has refused a step")
+        return f"{self.name}: {wrong.step}: {wrong.found}"
+
+
 class Judges(Observer):
     """Has a judge for each partition, for each group, and for transactions."""
 
     def __init__(self, transactions: TransactionSettings) -> None:
         self.cluster: Cluster | None = None
-        self.partitions: list[tuple[str, SpecJudge]] = []
+        self.partitions: list[PartitionJudge] = []
         self.groups = defaultdict[str, CoordinatorJudge](CoordinatorJudge)
         self.wrong: list[str] = []
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
@@ -53,7 +82,7 @@ class Judges(Observer):
         """Begin a journal."""
         assert self.cluster is not None
         states = PartitionStates(partition, self.cluster.metadata, ())
-        self.partitions.append((f"{partition.state.topic.name}-{partition.state.index}", SpecJudge("cluster", states)))
+        self.partitions.append(PartitionJudge(f"{partition.state.topic.name}-{partition.state.index}", states))
 
     def observe_group(self, group_id: str) -> CoordinatorJudge:
         """The judge of a group."""
@@ -73,15 +102,8 @@ class Judges(Observer):
 
     def judge(self, *, is_last: bool = False) -> None:
         """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""
-        for name, judge in self.partitions:
-            states = judge.states
-            assert isinstance(states, PartitionStates)
-            if (is_last or len(states.journal) > judge.judged) and (step := judge.find_wrong_step(is_last=is_last)):
-                wrong = judge.describe(step)
-                self.wrong.append(f"{name}: {wrong.step}: {wrong.found}")
-                states.stop("the spec has refused a step")
-            elif len(states.journal) > JOURNAL_MAX and not states.stopped:
-                states.stop("its journal is full")
+        news = [it for it in self.partitions if is_last or len(it.states.journal) > it.judged]
+        self.wrong += filter(None, (it.find_wrong_step(is_last=is_last) for it in news))
         for name, group in self.groups.items():
             self.wrong += (f"group {name!r}: {complaint}" for complaint in group.wrong)
             group.wrong.clear()
@@ -90,7 +112,7 @@ class Judges(Observer):
     def steps(self) -> dict[str, int]:
         """How many steps of each kind were judged."""
         return {
-            "replication": sum(judge.judgement.steps for _, judge in self.partitions),
+            "replication": sum(it.steps for it in self.partitions),
             "groups": sum(judge.steps for judge in self.groups.values()),
             "transactions": self.decisions.count,
         }
@@ -100,7 +122,7 @@ class Judges(Observer):
         """What has had steps that were not judged, and why."""
         large = (name for name, judge in self.groups.items() if judge.was_too_large)
         return [
-            *(f"{name}: {judge.states.stopped}" for name, judge in self.partitions if judge.states.stopped),
+            *(f"{it.name}: {it.states.stopped}" for it in self.partitions if it.states.stopped),
             *(f"group {name!r}: it had more than {SIZES[-1]} members or partitions" for name in large),
             *[f"a transaction with more than {SIZES[-1]} partitions"] * self.decisions.was_too_large,
         ]

@@ -3,14 +3,14 @@
 Each request passes an interceptor, which may delay it, refuse it, or close its connection.
 
 Source: SocketServer of Apache Kafka.
-Left out: TLS and SASL.
 """
 
 from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Awaitable, Callable
+import ssl
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Final
@@ -29,13 +29,14 @@ from logproof.systems.wire.codec import (
     offset_commit_of_version_2,
     read_header,
 )
+from logproof.systems.wire.security import Login, checked_users, new_certificate
 
-FRAME_BYTES_MAX: Final = 100 << 20
-"""Apache Kafka's default of socket.request.max.bytes."""
+CHUNK_BYTES: Final = 1 << 16
 PORT_MAX: Final = 65_533
 OLD_OFFSET_COMMIT: Final = (8, 1)
 """Its API key and its version."""
 TLS_HANDSHAKE: Final = b"\x16\x03"
+BEFORE_LOGIN: Final = "ApiVersions", "SaslHandshake", "SaslAuthenticate"
 
 Serve = Callable[[], Awaitable[Fields | None]]
 Interceptor = Callable[[Call, Serve], Awaitable[Fields | None]]
@@ -55,12 +56,25 @@ class Listeners:
         self.site, self.intercept, self.complain = site, intercept, complain
         self._servers: list[asyncio.Server] = []
         self._connections: dict[asyncio.Task[None], tuple[int, asyncio.StreamWriter]] = {}
+        self._users: Mapping[str, str] = {}
+        self._tls: ssl.SSLContext | None = None
+        self._unfinished_bytes = 0
+        """What has arrived of the large frames that are not complete."""
         site.cluster.on_kill.append(self.drop_connections)
 
     @property
     def bootstrap_servers(self) -> str:
         """The addresses as clients are configured with them."""
         return ",".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in self.site.addresses)
+
+    def require_login(self, users: Mapping[str, str]) -> None:
+        """Let clients log in by SASL as one of these users, each with its password. Raises UserError."""
+        self._users = checked_users(users)
+
+    def require_tls(self, *hosts: str) -> bytes:
+        """Let clients speak TLS to this machine or these hosts. Returns the certificate that they must trust."""
+        self._tls, authority = new_certificate((*hosts, "localhost", LOOPBACK))
+        return authority
 
     async def open(self, host: str = LOOPBACK, port: int = 0, advertised: str | None = None) -> None:
         """Listen on a port and the next ones, or on any that are free. Raises UserError."""
@@ -109,9 +123,12 @@ class Listeners:
     async def _converse(self, broker: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
             with suppress(OSError, asyncio.IncompleteReadError, Disconnect):
-                while True:
-                    writer.write(await self._answer(broker, await read_frame(reader)))
+                await self._secure(writer)
+                login = Login(self._users)
+                while not login.failure:
+                    writer.write(await self._answer(broker, login, await self._read_frame(reader)))
                     await writer.drain()
+                raise Malformed(login.failure)
         except Malformed as error:
             self.complain(f"broker {broker} has closed a connection: {error}")
         except Exception as error:  # noqa: BLE001 - it is raised when the cluster is closed
@@ -120,10 +137,37 @@ class Listeners:
         finally:
             writer.close()
 
-    async def _answer(self, broker: int, frame: bytes) -> bytes:
-        if read_header(frame)[:2] == OLD_OFFSET_COMMIT:
-            frame = offset_commit_of_version_2(frame)
-        header = read_header(frame)
+    async def _secure(self, writer: asyncio.StreamWriter) -> None:
+        try:
+            if self._tls is not None:
+                await writer.start_tls(self._tls)
+        except ssl.SSLError as error:
+            raise Malformed(f"TLS fails with {error.reason}; the client must speak it, and trust the CA") from error
+
+    async def _read_frame(self, reader: asyncio.StreamReader) -> bytes:
+        """The next request, without its size. Raises Malformed."""
+        start, number = await reader.readexactly(4), self.site.cluster.settings.number
+        if start.startswith(TLS_HANDSHAKE):
+            raise Malformed("the client speaks TLS; set security.protocol=PLAINTEXT, or serve with TLS")
+        if (size := int.from_bytes(start)) > (limit := number("socket.request.max.bytes")):
+            raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {limit:,}")
+        chunks, limit = list[bytes](), number("queued.max.request.bytes")
+        try:
+            while size > CHUNK_BYTES:
+                chunks.append(await reader.readexactly(CHUNK_BYTES))
+                size, self._unfinished_bytes = size - CHUNK_BYTES, self._unfinished_bytes + CHUNK_BYTES
+                if self._unfinished_bytes > limit:
+                    raise Malformed(f"the unfinished frames of all clients exceed queued.max.request.bytes, {limit:,}")
+            return b"".join((*chunks, await reader.readexactly(size)))
+        finally:
+            self._unfinished_bytes -= len(chunks) * CHUNK_BYTES
+
+    async def _answer(self, broker: int, login: Login, frame: bytes) -> bytes:
+        if login.is_raw:
+            token: bytes = login.authenticate(frame).get("auth_bytes", b"")
+            return b"" if login.failure else len(token).to_bytes(4) + token
+        if (header := read_header(frame))[:2] == OLD_OFFSET_COMMIT:
+            header = read_header(frame := offset_commit_of_version_2(frame))
         api = APIS.get(header.api_key)
         if api is None:
             raise Malformed(f"it does not serve the API with key {header.api_key}")
@@ -133,16 +177,8 @@ class Listeners:
             own = {"api_key": API_VERSIONS, "min_version": api.lowest, "max_version": api.highest}
             refusal = {"error_code": ErrorCode.unsupported_version, "api_keys": [own]}
             return encode_response(header._replace(version=0), refusal)
-        call = Call(self.site, broker, api.name, header.version, *decode_request(header, frame))
+        if not login.is_done and api.name not in BEFORE_LOGIN:
+            raise Malformed(f"the client sends {api.name} without a login; set security.protocol and sasl.mechanism")
+        call = Call(self.site, broker, api.name, header.version, *decode_request(header, frame), login=login)
         response = await self.intercept(call, partial(api.handle, call))
         return b"" if response is None else encode_response(header, response)
-
-
-async def read_frame(reader: asyncio.StreamReader) -> bytes:
-    """The next request, without its size. Raises Malformed."""
-    start = await reader.readexactly(4)
-    if start.startswith(TLS_HANDSHAKE):
-        raise Malformed("the client speaks TLS; set security.protocol=PLAINTEXT")
-    if (size := int.from_bytes(start)) > FRAME_BYTES_MAX:
-        raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {FRAME_BYTES_MAX:,}")
-    return await reader.readexactly(size)

@@ -2,26 +2,28 @@
 
 Messages between nodes arrive at once. So a request is replicated and answered before `ask` returns, unless a fault is
 in its way. The controller fences a broker as soon as it is killed or cut off, so that tests don't wait for its session.
+
+The timers of a partition whose replicas have nothing to do sleep until it changes, so that an idle one costs nothing.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import Counter, deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import partial
 from itertools import count
 from typing import Any, Final
 
 from logproof.checkers.clock import epoch_ms
 from logproof.checkers.verdict import UserError
 from logproof.model.cluster import events
+from logproof.model.cluster.messages import ParkedFetch
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.producer_state import ProducerStateSwitches
-from logproof.model.cluster.settings import KAFKA
+from logproof.model.cluster.settings import KAFKA, Settings
 from logproof.model.deployment import OUTSIDE, Deployment, System
-from logproof.model.events import NEVER, Event, Message
+from logproof.model.events import NEVER, Event, Message, Timer
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import (
@@ -38,8 +40,9 @@ from logproof.model.protocol import (
 )
 from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.wire.judges import Judges
+from logproof.systems.wire.settings import BrokerSettings
 
-GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=(), group_initial_rebalance_delay_ms=0)
+GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=())
 """To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
 COMPACTED: Final = (("cleanup.policy", "compact"),)
 SETTINGS: Final = replace(
@@ -52,11 +55,33 @@ SETTINGS: Final = replace(
     fetch_size=8,
     producer_switches=ProducerStateSwitches(any_first_sequence=True),  # as in Apache Kafka 4.4
     load_batches=1_000,
-    log_cleanup_interval_ms=30_000,
 )
 LOSS_SECONDS: Final = 0.2
 """After so long, a node notices that a message is lost."""
 JUDGEMENT_SECONDS: Final = 1.0
+MAY_SLEEP: Final = events.CheckParked, events.CheckIsr
+
+
+def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settings:
+    """Those that the brokers of the model read themselves."""
+    number, log = given.number, Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=COMPACTED)
+    groups = replace(
+        SETTINGS.group_defaults,
+        session_timeout_ms=number("group.consumer.session.timeout.ms"),
+        group_initial_rebalance_delay_ms=number("group.initial.rebalance.delay.ms"),
+        offsets_retention_ms=60_000 * number("offsets.retention.minutes"),
+        offsets_retention_check_interval_ms=number("offsets.retention.check.interval.ms"),
+    )
+    expiration_ms = number("transactional.id.expiration.ms")
+    return replace(
+        SETTINGS,
+        group_defaults=groups,
+        offsets_topic=replace(SETTINGS.offsets_topic, partitions=number("offsets.topic.num.partitions")),
+        log_cleanup_interval_ms=number("log.retention.check.interval.ms"),
+        transactions=TransactionSettings(
+            transaction_version, log, group=groups, transactional_id_expiration_ms=expiration_ms
+        ),
+    )
 
 
 class LiveCluster:
@@ -65,24 +90,28 @@ class LiveCluster:
     The judges take seconds to compile, and some of the time of each request. They can be left out.
     """
 
-    def __init__(self, transaction_version: int = 1, *, is_judged: bool = True) -> None:
-        self._is_judged = is_judged
+    def __init__(self, transaction_version: int, settings: BrokerSettings, *, is_judged: bool = True) -> None:
+        self._is_judged, self.settings = is_judged, settings
         self.loop, self.transaction_version = asyncio.get_running_loop(), transaction_version
-        log = Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=COMPACTED)
-        self.transactions = TransactionSettings(transaction_version, log, group=GROUPS)
+        system = System(settings_of_model(transaction_version, settings))
+        assert system.cluster.transactions is not None
+        self.transactions = system.cluster.transactions
         self.judges = Judges(self.transactions)
-        system = System(replace(SETTINGS, transactions=self.transactions))
         self._nodes = Deployment(system, self.judges if is_judged else Observer())
         self.model = self.judges.cluster = self._nodes.cluster
         self.brokers = range(SETTINGS.brokers)
         self.down, self.cut = set[int](), set[int]()
         self.on_kill: list[Callable[[int], None]] = []
+        self.warn: Callable[[str], None] = lambda _: None
+        """Is told of each setting that has no effect."""
         self.failure: BaseException | None = None
         """The first exception of the brokers' own code."""
         self._zero_ms = epoch_ms() - round(self.loop.time() * 1000)
         self._numbers, self._lives = count(), Counter[int]()
         self._waiting: dict[RequestId, asyncio.Future[Any]] = {}
         self._arrivals = deque[Message]()
+        self._asleep: dict[PartitionId, list[tuple[Timer, int]]] = {}
+        """The timers of partitions at rest, each with the life of its broker."""
         self._is_closed = False
         self._settle()
         self._judge_regularly()
@@ -121,6 +150,11 @@ class LiveCluster:
         self._settle()
         return is_possible
 
+    def warn_of(self, texts: Iterable[str]) -> None:
+        """Tell of settings that have no effect."""
+        for text in texts:
+            self.warn(text)
+
     def close(self) -> None:
         """Stop all timers. Raises an exception of the brokers, or AssertionError if they have broken their spec."""
         self._is_closed = True
@@ -137,6 +171,7 @@ class LiveCluster:
         self._lives[broker] += 1
         for tell in self.on_kill:
             tell(broker)
+        self._wake(*self._asleep)
         self.perform(events.Fence(broker))
 
     def restart(self, broker: int) -> None:
@@ -148,6 +183,7 @@ class LiveCluster:
     def cut_off(self, broker: int) -> None:
         """Cut a broker off from the other nodes. Clients still reach it, and it does not learn that it is deposed."""
         self.cut.add(broker)
+        self._wake(*self._asleep)
         self.perform(events.Fence(broker))
 
     def reconnect(self, broker: int) -> None:
@@ -173,38 +209,74 @@ class LiveCluster:
 
     def _settle(self) -> None:
         """Deliver messages until none is on its way, start the timers, and hand out the responses."""
-        model = self._nodes
+        model, now = self._nodes, self.now
         while model.effects or self._arrivals:
             for effect in model.effects:
                 if isinstance(effect, Message):
                     self._arrivals.append(effect)
-                elif effect.delay_ms < NEVER // 2:
-                    end = partial(self._end_timer, effect.event, effect.node, self._lives[effect.node])
-                    self.loop.call_later(effect.delay_ms / 1000 + 0.001 * (effect.delay_ms > 0), end)
+                elif isinstance(effect.event, events.Fetch):
+                    self._fetch(effect, effect.event.partition)
+                else:
+                    self._start_timer(effect, self._lives[effect.node])
             model.effects.clear()
             if self._arrivals:
-                self._deliver(self._arrivals.popleft())
+                self._deliver(self._arrivals.popleft(), now)
         for answer in model.answers:
             future = self._waiting.get(answer.request_id)
             if future is not None and not future.done() and answer.broker not in self.down:
                 future.set_result(answer.response)
         model.answers.clear()
 
-    def _deliver(self, message: Message) -> None:
+    def _fetch(self, timer: Timer, partition: PartitionId) -> None:
+        """A follower fetches again after each change of its partition. It need not wait for the event loop."""
+        self._wake(partition)
+        if timer.delay_ms:
+            self._start_timer(timer, self._lives[timer.node])
+        else:
+            self._arrivals.append(Message(timer.node, timer.node, timer.event))
+
+    def _deliver(self, message: Message, now: int) -> None:
         ends = {message.sender, message.receiver}
         if ends.isdisjoint(self.down) and (ends.isdisjoint(self.cut) or len(ends) == 1):
-            self._nodes.perform(message.delivery, self.now)
+            self._nodes.perform(message.delivery, now)
         elif message.loss is not None:
-            self.loop.call_later(LOSS_SECONDS, self._end_timer, message.loss)
+            self.loop.call_later(LOSS_SECONDS, self._perform_late, message.loss)
 
-    def _end_timer(self, event: Event, node: int | None = None, life: int = 0) -> None:
-        if not self._is_closed and (node is None or (node not in self.down and life == self._lives[node])):
-            try:
+    def _start_timer(self, timer: Timer, life: int) -> None:
+        if timer.delay_ms < NEVER // 2:
+            self.loop.call_later(timer.delay_ms / 1000 + 0.001 * (timer.delay_ms > 0), self._end_timer, timer, life)
+
+    def _end_timer(self, timer: Timer, life: int) -> None:
+        if timer.node not in self.down and life == self._lives[timer.node]:
+            if not (isinstance(timer.event, MAY_SLEEP) and self._is_at_rest(timer.event.partition)):
+                self._perform_late(timer.event)
+            elif timer.event.partition in self.model.partitions:
+                self._asleep.setdefault(timer.event.partition, []).append((timer, life))
+
+    def _perform_late(self, event: Event) -> None:
+        try:
+            if not self._is_closed:
                 self.perform(event)
-            except Exception as error:  # noqa: BLE001 - `close` raises it
-                self.failure = self.failure or error
+        except Exception as error:  # noqa: BLE001 - `close` raises it
+            self.failure = self.failure or error
+
+    def _is_at_rest(self, number: PartitionId) -> bool:
+        """Whether all replicas are in sync and reachable, know that all is committed, and wait for the leader."""
+        if (partition := self.model.partitions.get(number)) is None:
+            return True
+        state, replicas = partition.state, partition.replicas.values()
+        marks = {(it.log.start_offset, offset) for it in replicas for offset in (it.high_watermark, it.log.end_offset)}
+        waits = all(n == state.leader or isinstance(it, ParkedFetch) for n, it in partition.fetches.items())
+        return waits and len(marks) == 1 and state.isr - self.down - self.cut == set(state.replicas)
+
+    def _wake(self, *partitions: PartitionId) -> None:
+        for partition in partitions:
+            for timer, life in self._asleep.pop(partition, ()):
+                self._start_timer(timer, life)
 
     def _judge_regularly(self) -> None:
         if not self._is_closed:
             self.judges.judge()
+            if len(self._asleep) > len(self.model.partitions):  # some were deleted
+                self._asleep = {p: timers for p, timers in self._asleep.items() if p in self.model.partitions}
             self.loop.call_later(JUDGEMENT_SECONDS, self._judge_regularly)

@@ -1,4 +1,4 @@
-"""How soon the reference cluster serves real clients, beside a local Apache Kafka, and how long a search takes.
+"""How soon the reference cluster serves, beside Apache Kafka, what it costs, and how long a search takes.
 
 pytest -o addopts= --benchmark-only -s tests/benchmarks/test_wire.py
 """
@@ -8,8 +8,10 @@ import signal
 import subprocess
 import sys
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
+from confluent_kafka import Producer
 
 from logproof import assert_app_holds
 from logproof.checkers.clock import now
@@ -18,6 +20,7 @@ from logproof.testing.kafka_cluster import KafkaCluster
 from tests.command_line import heed_ctrl_c
 from tests.systems.applications.test_frameworks import FRAMEWORKS
 from tests.systems.applications.test_search import WORKERS, search
+from tests.systems.wire.scripts import pause
 
 SERVE = (sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0")
 
@@ -30,10 +33,49 @@ def seconds_of(function):
         return now() - started
 
 
-def serve(stack):
-    process = stack.enter_context(subprocess.Popen(SERVE, stdout=subprocess.PIPE, preexec_fn=heed_ctrl_c))  # noqa: S603, PLW1509
+def serve(stack, *options):
+    """The process id and the address of a server."""
+    process = subprocess.Popen([*SERVE, *options], stdout=subprocess.PIPE, text=True, preexec_fn=heed_ctrl_c)  # noqa: S603, PLW1509
+    stack.enter_context(process)
     stack.callback(process.send_signal, signal.SIGINT)
-    assert b"bootstrap.servers" in process.stdout.readline()
+    return process.pid, process.stdout.readline().strip().split("bootstrap.servers=")[1]
+
+
+def usage_of(pid):
+    """The CPU seconds and the megabytes of a process on Linux."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf(
+        "SC_PAGESIZE"
+    ) / 1e6
+
+
+@pytest.mark.parametrize(("records", "in_a_batch"), [(400_000, 5_000), (8_000, 1)])
+def test_records_for_each_cpu_second(benchmark, records, in_a_batch):
+    def write(count):
+        for _ in range(count):
+            producer.produce("t", bytes(100))
+        assert producer.flush(300) == 0
+
+    with ExitStack() as stack:
+        pid, servers = serve(stack, "--topic", "t:8")
+        own = {"batch.num.messages": in_a_batch, "linger.ms": 500, "queue.buffering.max.messages": records}
+        producer = Producer({"bootstrap.servers": servers} | own)
+        write(1)
+        pause(2)
+        before, _ = usage_of(pid)
+        benchmark.pedantic(write, (records,), rounds=1)
+        pause(2)  # the specs judge once a second
+        print(f"\n{records / (usage_of(pid)[0] - before):,.0f} records for each CPU second, {in_a_batch} in a batch")
+
+
+def test_idle_partitions(benchmark):
+    with ExitStack() as stack:
+        pid, _ = benchmark.pedantic(serve, (stack, "--topic", "t:10000"), rounds=1)
+        ready = usage_of(pid)
+        pause(60)
+        before, _, after = usage_of(pid), pause(30), usage_of(pid)
+        print(f"\nready after {ready[0]:.1f} s of CPU, at rest after {before[0]:.1f} s, with {before[1]:.0f} MB")
+        print(f"then {(after[0] - before[0]) / 30:.2%} of a core, and {after[1] - before[1]:.1f} MB more in 30 s")
 
 
 def test_ready_beside_apache_kafka(benchmark, tmp_path):

@@ -108,8 +108,8 @@ def test_a_rebalance_takes_partitions_away(kafka_cluster, settings):
 @pytest.mark.parametrize(
     ("call", "message"),
     [
-        (lambda c: c.create_topic("t"), "exists already"),
-        (lambda c: c.create_topic("u", 10**9), "room for 1,000"),
+        (lambda c: c.create_topic("t"), "already exists"),
+        (lambda c: c.create_topic("u", 10**9), "room for 20,000"),
         (lambda c: c.create_topic("u", config={"retention": 1}), "Unknown topic config name: retention"),
         (lambda c: c.write("t", "abc"), "give a list"),
         (lambda c: c.write("t", [1]), "must be bytes, text or None"),

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any, Final, Generic, NamedTuple, TypeVar, cast
 from uuid import UUID
 
+from logproof.model.cluster.controller import TOPIC_NAME
+from logproof.model.cluster.replica import Replica
 from logproof.model.controller.metadata import Metadata
 from logproof.model.protocol import (
     GROUP_RESPONSES,
@@ -23,18 +25,57 @@ from logproof.model.protocol import (
     ProduceResponse,
     Request,
     Response,
+    TopicsRequest,
     TransactionalProduceRequest,
     TransactionResponse,
 )
-from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.live_cluster import LiveCluster
+from logproof.systems.wire.security import Login
+from logproof.systems.wire.settings import BrokerSettings
 
 T = TypeVar("T", bound=Hashable)
+CLUSTER_ID: Final = "bG9ncHJvb2YtY2x1c3RlcQ"
 FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
 """The id of a topic is this, plus the number of its first partition."""
 VERSION_2_SINCE: Final = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
 """The first versions of requests that belong to transactions of version 2 (KIP-890)."""
 FENCED: Final = (Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_EPOCH)
+TEXTS: Final[Mapping[int, str]] = {
+    Error.INVALID_TOPIC_EXCEPTION: "A topic's name has 1 to 249 letters, digits, dots, hyphens and underscores.",
+    Error.INVALID_PARTITIONS: "A topic has 1 to 10,000 partitions.",
+    Error.INVALID_REPLICATION_FACTOR: "A partition has 1 to 3 replicas.",
+    Error.INVALID_REPLICA_ASSIGNMENT: "The replicas must be different ones of the brokers 0, 1 and 2, not all down.",
+}
+"""The texts of errors whose names say too little."""
+
+
+class Refusal(Exception):
+    """A part of a request is answered with an error code and a text."""
+
+    def __init__(self, error: int, text: str = "") -> None:
+        super().__init__(text or failure(error)["error_message"])
+        self.error = error
+
+
+def failure(error: int, text: str = "") -> Fields:
+    """An error, with a text for the responses that have room for one."""
+    name = ErrorCode(error).name.replace("_", " ").capitalize()
+    return {"error_code": error, "error_message": text or TEXTS.get(error, f"{name}.")}
+
+
+def require(condition: object, error: int, text: str = "") -> None:
+    """Raise Refusal unless something is so."""
+    if not condition:
+        raise Refusal(error, text)
+
+
+async def outcome_of(work: Awaitable[Fields | None]) -> Fields:
+    """The fields of a result, or those of a refusal."""
+    try:
+        return await work or {}
+    except Refusal as refusal:
+        return failure(refusal.error, str(refusal))
 
 
 class Disconnect(Exception):
@@ -150,6 +191,13 @@ class Call:
     """Whether the broker gets the request before it is refused."""
     refused_partitions: dict[tuple[str, int], int] = field(default_factory=dict)
     """The error codes for single batches of a write, by their topics and the indexes of their partitions."""
+    login: Login | None = None
+    """That of its connection."""
+
+    @property
+    def settings(self) -> BrokerSettings:
+        """Those of the brokers."""
+        return self.site.cluster.settings
 
     @property
     def registry(self) -> Registry:
@@ -172,6 +220,20 @@ class Call:
             self.site.cluster.abort(transactional_id)
         response = await self.site.cluster.ask(self.broker, request) if self.is_carried_out else None
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
+
+    async def ask_controller(self, request: TopicsRequest) -> None:
+        """Have one topic created, changed or deleted. Raises Refusal."""
+        (error,) = (await self.ask(request)).errors
+        require(not error, error)
+
+    def require_topic(self, name: str) -> None:
+        """Raise Refusal unless the broker knows a topic."""
+        require(TOPIC_NAME.fullmatch(name), Error.INVALID_TOPIC_EXCEPTION)
+        require(name in self.metadata.topics, Error.UNKNOWN_TOPIC_OR_PARTITION)
+
+    def replica(self, partition: PartitionId | None) -> Replica | None:
+        """The broker's replica of a partition, if it has one."""
+        return None if partition is None else self.site.cluster.model.brokers[self.broker].replicas.get(partition)
 
     def address(self, broker: int) -> Fields:
         """Where the client finds a broker."""
@@ -222,7 +284,7 @@ def paired(named: Iterable[RequestedPartition], results: Iterable[Any]) -> Itera
 def by_topic(answers: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:
     """The topics of a response, each with the answers for its partitions under a key."""
     return [
-        topic | {key: [dict.fromkeys(("index", "partition", "partition_index"), n.number) | it for n, it in same]}
+        topic | {key: [{"index": n.number, "partition": n.number, "partition_index": n.number} | it for n, it in same]}
         for topic, same in groupby(answers, key=lambda answer: answer[0].topic)
     ]
 

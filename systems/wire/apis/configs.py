@@ -1,140 +1,126 @@
-"""The configuration of topics: what CreateTopics sets, DescribeConfigs and IncrementalAlterConfigs.
+"""DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources.
 
-Source: TopicConfig and LogConfig of Apache Kafka, for names and defaults.
-Left out: changes of the settings in `FIXED`; configurations of brokers and groups.
+Source: ConfigHelper and ConfigurationControlManager of Apache Kafka; KIP-133, KIP-226, KIP-339, KIP-1142.
+Left out: changes of the settings of brokers and groups.
 """
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
-from logproof.model.protocol import AlterConfigsRequest, Topic
-from logproof.systems.wire.apis.call import Call
+from logproof.model.cluster.controller import TOPIC_NAME
+from logproof.model.protocol import AlterConfigsRequest
+from logproof.systems.wire.apis.call import Call, Refusal, outcome_of, require
 from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.wire.settings import (
+    LIST,
+    OF_BROKERS,
+    OF_DURABILITY,
+    OF_TOPICS,
+    Setting,
+    changed,
+    complaint_about,
+    value_in,
+    warnings_about,
+)
 
-LONG_MAX: Final = str(2**63 - 1)
-DEFAULTS: Final[Mapping[str, str]] = {
-    "cleanup.policy": "delete",
-    "compression.type": "producer",
-    "delete.retention.ms": "86400000",
-    "file.delete.delay.ms": "60000",
-    "flush.messages": LONG_MAX,
-    "flush.ms": LONG_MAX,
-    "index.interval.bytes": "4096",
-    "max.compaction.lag.ms": LONG_MAX,
-    "max.message.bytes": "1048588",
-    "message.timestamp.after.max.ms": "3600000",
-    "message.timestamp.before.max.ms": LONG_MAX,
-    "message.timestamp.type": "CreateTime",
-    "min.cleanable.dirty.ratio": "0.5",
-    "min.compaction.lag.ms": "0",
-    "min.insync.replicas": "2",
-    "preallocate": "false",
-    "retention.bytes": "-1",
-    "retention.ms": "604800000",
-    "segment.bytes": "1073741824",
-    "segment.index.bytes": "10485760",
-    "segment.jitter.ms": "0",
-    "segment.ms": "604800000",
-    "unclean.leader.election.enable": "false",
-}
-COMPACTION_TIMES: Final = "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms"
-FIXED: Final = frozenset({"cleanup.policy", "min.insync.replicas", "retention.ms", "unclean.leader.election.enable"})
-"""The settings of the brokers' own topics. Of the others, only a change of max.message.bytes has an effect."""
-FORMS: Final[Mapping[str, str]] = {
-    "cleanup.policy": r"(compact|delete)(, ?(compact|delete))?",
-    "compression.type": "producer|uncompressed|gzip|snappy|lz4|zstd",
-    "max.message.bytes": r"\d{1,10}",
-    "message.timestamp.type": "CreateTime",
-    "min.cleanable.dirty.ratio": r"0?\.\d+|[01](\.0*)?",
-    "min.insync.replicas": r"[1-9]\d{0,8}",
-    "preallocate": "(?i:true|false)",
-    "unclean.leader.election.enable": "(?i:true|false)",
-}
-"""What the values look like that are not just whole numbers."""
-TOPIC, BROKER = 2, 4
-SET, DELETE = 0, 1
-OF_THE_TOPIC, DEFAULT = 1, 5
+TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP = RESOURCES = 2, 4, 8, 16, 32
+SET, DELETE, APPEND, SUBTRACT = OPERATIONS = range(4)
+OF_THE_TOPIC, OF_THE_BROKER, DEFAULT = 1, 4, 5
+OF_GROUPS: Final = {name.removeprefix("group."): it for name, it in OF_BROKERS.items() if "group.consumer." in name}
 
 
-def complaint_about(config: Mapping[str, str | None]) -> str | None:
-    """What is wrong with a configuration."""
-    for name, value in config.items():
-        if name not in DEFAULTS:
-            return f"Unknown topic config name: {name}"
-        if not re.fullmatch(form := FORMS.get(name, r"-1|\d{1,19}"), value or "", re.ASCII):
-            return f"Invalid value {value} for configuration {name}: here, it must match {form}"
-    return None
+def entry_of(call: Call, name: str, setting: Setting, own: str | None, of_broker: str) -> Fields:
+    """A setting, with all that it falls to. The brokers have copied their own values into each topic."""
+    given = call.settings.given.get(of_broker)
+    sources = (name, None if own == given else own, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
+    found = [it for it in (*sources, (of_broker, setting.default, DEFAULT)) if it[1] is not None]
+    synonyms = [{"name": key, "value": value, "source": source} for key, value, source in found if key]
+    _, value, source = found[0]
+    entry = {"name": name, "value": value, "config_source": source, "config_type": setting.kind, "documentation": None}
+    return entry | {"synonyms": synonyms if call.body.get("include_synonyms") else ()}
 
 
-def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str]) -> Topic:
-    """A topic as the controller creates it. Only a retention that was asked for removes records.
-
-    Logs in memory have no segments. So compaction leaves alone what is younger than an active segment can be.
-    """
-    lag_ms, *rolls_ms = (int(config.get(it, DEFAULTS[it])) for it in COMPACTION_TIMES)
-    policy, retention_ms = config.get("cleanup.policy", "delete"), int(config.get("retention.ms", -1))
-    return Topic(
-        name,
-        partitions,
-        replicas,
-        max(min(int(config.get("min.insync.replicas", DEFAULTS["min.insync.replicas"])), replicas), 1),
-        config.get("unclean.leader.election.enable", "").lower() == "true",
-        retention_ms if retention_ms >= 0 and "delete" in policy else None,
-        "compact" in policy,
-        configs=tuple(config.items()),
-        min_compaction_lag_ms=max(lag_ms, min(rolls_ms)) if "compact" in policy else 0,
-    )
-
-
-def entries_of(config: Mapping[str, str]) -> list[Fields]:
+def entries_of_topic(call: Call, config: Mapping[str, str]) -> list[Fields]:
     """All settings of a topic."""
-    return [
-        {"name": name, "value": config.get(name, value), "config_source": OF_THE_TOPIC if name in config else DEFAULT}
-        | {"documentation": None}
-        for name, value in DEFAULTS.items()
-    ]
+    return [entry_of(call, name, it, config.get(name), it.of_broker) for name, it in OF_TOPICS.items()]
 
 
-def config_of(call: Call, resource: Fields) -> Mapping[str, str] | None:
-    """What was set for the topic that a resource names, if there is one."""
-    is_known = resource["resource_type"] == TOPIC and resource["resource_name"] in call.metadata.topics
-    return call.metadata.configs.get(resource["resource_name"], {}) if is_known else None
+def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
+    """All settings of a resource. Raises Refusal."""
+    require(kind in RESOURCES, ErrorCode.invalid_request, f"Unknown resource type {kind}.")
+    if kind == TOPIC:
+        call.require_topic(name)
+        return entries_of_topic(call, call.metadata.configs.get(name, {}))
+    if kind == BROKER and name:
+        require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
+        return [entry_of(call, key, it, None, key) | {"read_only": True} for key, it in OF_BROKERS.items()]
+    return [entry_of(call, key, it, None, f"group.{key}") for key, it in OF_GROUPS.items() if kind == GROUP]
 
 
 async def describe_configs(call: Call) -> Fields:
-    """Tell the settings of topics. A broker has none to tell."""
-    results = list[Fields]()
-    for resource in call.body["resources"]:
-        config, wanted = config_of(call, resource), resource["configuration_keys"]
-        entries = [it for it in (() if config is None else entries_of(config)) if not wanted or it["name"] in wanted]
-        is_unknown = config is None and resource["resource_type"] == TOPIC
-        error = ErrorCode.unknown_topic_or_partition if is_unknown else ErrorCode.none
-        results.append(resource | {"error_code": error, "error_message": None, "configs": entries})
-    return {"results": results}
+    """Tell settings."""
+
+    async def describe(resource: Fields) -> Fields:
+        wanted = resource["configuration_keys"]
+        entries = entries_of(call, resource["resource_type"], resource["resource_name"])
+        return {"configs": [it for it in entries if not wanted or it["name"] in wanted]}
+
+    return {"results": [it | await outcome_of(describe(it)) for it in call.body["resources"]]}
+
+
+async def list_config_resources(call: Call) -> Fields:
+    """Tell what has settings. Version 0 asks only for client metrics."""
+    kinds = call.body.get("resource_types", (CLIENT_METRICS,)) or RESOURCES
+    if not set(kinds) <= set(RESOURCES):
+        return {"error_code": ErrorCode.unsupported_version}
+    brokers = call.site.cluster.brokers
+    names = {TOPIC: call.metadata.topics, BROKER: brokers, BROKER_LOGGER: brokers}
+    found = ({"resource_type": kind, "resource_name": str(it)} for kind in set(kinds) for it in names.get(kind, ()))
+    return {"config_resources": list(found)}
 
 
 async def alter_configs(call: Call) -> Fields:
-    """Set or delete settings of topics."""
-    outcomes = [(resource, *await alter(call, resource)) for resource in call.body["resources"]]
-    return {"responses": [it | {"error_code": error, "error_message": text} for it, error, text in outcomes]}
+    """Change settings of topics. AlterConfigs replaces all that a topic has."""
+    resources = call.body["resources"]
+    counts = Counter((it["resource_type"], it["resource_name"]) for it in resources)
+
+    async def alter(kind: int, name: str, changes: list[Fields]) -> None:
+        require(counts[kind, name] == 1, ErrorCode.invalid_request, "Each resource must appear at most once.")
+        require(kind == TOPIC, ErrorCode.invalid_request, "Here, only the settings of topics can be changed.")
+        old = call.metadata.configs.get(name, {})
+        own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes)
+        new = call.settings.of_topics | own
+        require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
+        if complaint := complaint_about(new):
+            raise Refusal(ErrorCode.invalid_config, complaint)
+        call.require_topic(name)
+        fixed = ", ".join(it for it in changed(old, new) if it in OF_DURABILITY)
+        require(not fixed, ErrorCode.invalid_config, f"Here, {fixed} can only be set when a topic is created.")
+        if not call.body["validate_only"]:
+            await call.ask_controller(AlterConfigsRequest(((name, tuple((it, new.get(it)) for it in {**old, **new})),)))
+            call.site.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, old))
+
+    asked = ((it, alter(it["resource_type"], it["resource_name"], it["configs"])) for it in resources)
+    return {"responses": [it | await outcome_of(work) for it, work in asked]}
 
 
-async def alter(call: Call, resource: Fields) -> tuple[int, str | None]:
-    """Change the settings of one topic, or say why not."""
-    config, changes = config_of(call, resource), resource["configs"]
-    if resource["resource_type"] != TOPIC or any(it["config_operation"] not in (SET, DELETE) for it in changes):
-        return ErrorCode.invalid_request, "the reference cluster only sets and deletes settings of topics"
-    if config is None:
-        return ErrorCode.unknown_topic_or_partition, f"The topic '{resource['resource_name']}' does not exist."
-    new = {it["name"]: it["value"] if it["config_operation"] == SET else DEFAULTS.get(it["name"]) for it in changes}
-    fixed = [name for name, value in new.items() if name in FIXED and value != config.get(name, DEFAULTS[name])]
-    complaint = complaint_about(new) or (fixed and f"the reference cluster can't change {fixed[0]} of a topic")
-    if complaint:
-        return ErrorCode.invalid_config, complaint
-    if call.body["validate_only"]:
-        return ErrorCode.none, None
-    values = tuple((it["name"], it["value"] if it["config_operation"] == SET else None) for it in changes)
-    return (await call.ask(AlterConfigsRequest(((resource["resource_name"], values),)))).errors[0], None
+def applied(old: Mapping[str, str], changes: list[Fields]) -> dict[str, str]:
+    """A configuration after some changes. Raises Refusal."""
+    config = dict(old)
+    require(len({it["name"] for it in changes}) == len(changes), ErrorCode.invalid_request, "A setting is named twice.")
+    for change in changes:
+        name, value, operation = change["name"], change["value"], change.get("config_operation", SET)
+        require(operation in OPERATIONS, ErrorCode.invalid_request, f"Unknown operation {operation} for {name}.")
+        require(value is not None or operation == DELETE, ErrorCode.invalid_request, f"{name} needs a value.")
+        if operation in (APPEND, SUBTRACT):
+            require(name in OF_TOPICS and OF_TOPICS[name].kind == LIST, ErrorCode.invalid_config, f"{name} is no list.")
+            there, named = (re.findall(r"[^,\s]+", text) for text in (value_in(config, name), value))
+            value = ",".join(it for it in dict.fromkeys(there + named) if operation == APPEND or it not in named)
+        config[name] = value
+        if operation == DELETE:
+            del config[name]
+    return config

@@ -11,21 +11,23 @@ from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.coordinator.generations import State
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import DeleteGroupRequest
-from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.call import Call, failure
 from logproof.systems.wire.apis.membership import hosted_group
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 CLIENT_HOST = "/127.0.0.1"
+GROUP_OPERATIONS = 3400
+"""All that an ACL could allow, as bits."""
 
 
 def find(call: Call, group_id: str) -> Group | ErrorCode:
-    """A group that has had members or has offsets, or why the broker has none."""
+    """A group that has had members, awaits one or has offsets, or why the broker has none."""
     coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
     if coordinator is None or not coordinator.is_active:
         return ErrorCode.not_coordinator if coordinator is None else ErrorCode.coordinator_load_in_progress
     if (hosted := hosted_group(call, group_id)) is not None:
         group = hosted.group
-        was_used = group.generation if isinstance(group, ClassicGroup) else group.epoch
+        was_used = group.generation or group.expected if isinstance(group, ClassicGroup) else group.epoch
         if group.members or hosted.offsets.latest or was_used:
             return group
     return ErrorCode.group_id_not_found
@@ -71,6 +73,11 @@ def member_of(call: Call, number: int, instance: int | None) -> Fields:
     }
 
 
+def allowed(call: Call) -> Fields:
+    """What the client may do to a group, if it asks."""
+    return {"authorized_operations": GROUP_OPERATIONS} if call.body.get("include_authorized_operations") else {}
+
+
 async def describe_groups(call: Call) -> Fields:
     """Describe classic groups. Before version 6, any other one is called dead."""
     registry, groups = call.registry, list[Fields]()
@@ -79,31 +86,34 @@ async def describe_groups(call: Call) -> Fields:
         if not isinstance(group, ClassicGroup):
             error = group if isinstance(group, ErrorCode) else ErrorCode.group_id_not_found
             is_silent = error == ErrorCode.group_id_not_found and call.version < 6
-            groups.append({"group_id": group_id, "group_state": "Dead", "error_code": 0 if is_silent else error})
+            groups.append(
+                {"group_id": group_id, "group_state": "Dead"} | (allowed(call) if is_silent else failure(error))
+            )
             continue
         name = registry.protocols[group_id][2] if group.state is State.STABLE else ""
         members = [
             member_of(call, number, member.instance)
             | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(name, b"")}
-            | {"member_assignment": registry.assignments.values[member.assignment] if name else b""}
+            | {"member_assignment": registry.assignments.values[member.assignment]}
             for number, member in group.members.items()
         ]
-        groups.append(summary_of(call, group_id, group) | {"protocol_data": name, "members": members})
+        groups.append(summary_of(call, group_id, group) | allowed(call) | {"protocol_data": name, "members": members})
     return {"groups": groups}
 
 
 async def consumer_group_describe(call: Call) -> Fields:
     """Describe groups of KIP-848."""
-    groups = list[Fields]()
+    groups, heard = list[Fields](), call.registry.heard
     for group_id in call.body["group_ids"]:
         group = find(call, group_id)
         if not isinstance(group, ConsumerGroup):
             error = group if isinstance(group, ErrorCode) else ErrorCode.group_id_not_found
-            groups.append({"group_id": group_id, "error_code": error})
+            groups.append({"group_id": group_id} | failure(error if group_id else ErrorCode.invalid_group_id))
             continue
         members = [
             member_of(call, number, member.instance)
-            | {"member_epoch": member.epoch, "subscribed_topic_names": member.topics or (), "member_type": 1}
+            | {"member_epoch": member.epoch, "member_type": 1}
+            | {"subscribed_topic_names": heard[number].topics, "subscribed_topic_regex": heard[number].pattern}
             | {
                 name: {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
                 for name, partitions in (("assignment", member.assigned), ("target_assignment", group.target[number]))
@@ -111,14 +121,14 @@ async def consumer_group_describe(call: Call) -> Fields:
             for number, member in group.members.items()
         ]
         epochs = {"group_epoch": group.epoch, "assignment_epoch": group.target_epoch, "assignor_name": "uniform"}
-        groups.append(summary_of(call, group_id, group) | epochs | {"members": members})
+        groups.append(summary_of(call, group_id, group) | allowed(call) | epochs | {"members": members})
     return {"groups": groups}
 
 
 async def delete_groups(call: Call) -> Fields:
     """Delete groups without members, with their offsets."""
     results = list[Fields]()
-    for group_id in call.body["groups_names"]:
+    for group_id in dict.fromkeys(call.body["groups_names"]):
         error = (await call.ask(DeleteGroupRequest(group_id=group_id))).error
         results.append({"group_id": group_id, "error_code": error})
     return {"results": results}

@@ -36,15 +36,14 @@ from logproof.model.protocol import (
     LeaveGroupRequest,
     SyncGroupRequest,
 )
-from logproof.systems.wire.apis.call import Call, Offer
+from logproof.systems.wire.apis.call import Call, Offer, failure
 from logproof.systems.wire.apis.topics import is_internal
 from logproof.systems.wire.codec import ErrorCode, Fields
 
-SESSION_TIMEOUTS_MS: Final = range(6_000, 1_800_001)
-HEARTBEAT_INTERVAL_MS: Final = 200
-"""What members of KIP-848 are told. Apache Kafka tells them 5 s."""
 ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
 GROUP, TRANSACTION = 0, 1
+STRANGER: Final = "\0"
+"""The id of no member."""
 
 
 async def find_coordinator(call: Call) -> Fields:
@@ -68,10 +67,15 @@ def hosted_group(call: Call, group_id: str) -> HostedGroup | None:
     return None if coordinator is None else coordinator.groups.get(group_id)
 
 
+def classic_group(call: Call, group_id: str) -> ClassicGroup | None:
+    """The same for a classic group."""
+    hosted = hosted_group(call, group_id)
+    return hosted.group if hosted and isinstance(hosted.group, ClassicGroup) else None
+
+
 def offers_in(call: Call, group_id: str) -> dict[int, Offer]:
     """What each member of a classic group has joined with."""
-    hosted = hosted_group(call, group_id)
-    members = hosted.group.members if hosted and isinstance(hosted.group, ClassicGroup) else {}
+    members = group.members if (group := classic_group(call, group_id)) else {}
     return {number: call.registry.offers.values[member.owned] for number, member in members.items()}
 
 
@@ -88,20 +92,21 @@ async def join_group(call: Call) -> Fields:
     """Let a member join a classic group. A client of an old version need not ask for its member id first."""
     body, registry, group_id = call.body, call.registry, call.body["group_id"]
     offer = Offer(body["protocol_type"], tuple((it["name"], bytes(it["metadata"])) for it in body["protocols"]))
-    member, instance_id = registry.member(body["member_id"]), body.get("group_instance_id")
-    others = [other for number, other in offers_in(call, group_id).items() if number != member]
-    refused = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": ""}
+    (member, instance), group = identity(call, body), classic_group(call, group_id)
+    refused = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": None}
     if not group_id:
         return refused | {"error_code": ErrorCode.invalid_group_id}
-    if body["session_timeout"] not in SESSION_TIMEOUTS_MS:
+    least_ms, most_ms = (call.settings.number(f"group.{it}.session.timeout.ms") for it in ("min", "max"))
+    if not least_ms <= body["session_timeout"] <= most_ms:
         return refused | {"error_code": ErrorCode.invalid_session_timeout}
-    if elected([offer, *others]) is None:
+    is_stranger = member != NO_MEMBER and not (group and (group.members or group.expected))
+    if not is_stranger and elected([offer, *offers_in(call, group_id).values()]) is None:
         return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
-    spare = registry.new_member(instance_id or call.client_id) if member == NO_MEMBER else member
+    spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
     call.site.members.add((group_id, spare))
     registry.heard[spare].client_id = call.client_id
     request = JoinGroupRequest(
-        *(member, spare, registry.instance(instance_id), NO_GENERATION, registry.offers.number(offer)),
+        *(member, spare, instance, NO_GENERATION, registry.offers.number(offer)),
         timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
         group_id=group_id,
     )
@@ -116,12 +121,11 @@ async def join_group(call: Call) -> Fields:
 def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
     """The response to a member that has joined. All members of a generation are told the same protocol."""
     registry, group_id = call.registry, call.body["group_id"]
-    hosted = hosted_group(call, group_id)
     if registry.protocols.get(group_id, (None,))[0] != response.generation or len(response.members or ()) == 1:
         name = elected([*offers_in(call, group_id).values()] or [offer]) or ""
         registry.protocols[group_id] = response.generation, offer.protocol_type, name
     _, protocol_type, name = registry.protocols[group_id]
-    leader = hosted.group.leader if hosted and isinstance(hosted.group, ClassicGroup) else None
+    leader = group.leader if (group := classic_group(call, group_id)) else None
     if response.members is None and leader == response.member_id:
         leader = None
     members = [
@@ -143,14 +147,25 @@ def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
 
 
 def identity(call: Call, fields: Fields) -> tuple[int, int | None]:
-    """The numbers of the member id and the instance id in some fields."""
+    """The numbers of the member id and the instance id. A member that names an unknown instance is a stranger."""
     instance_id = fields.get("group_instance_id", fields.get("instance_id"))
-    return call.registry.member(fields.get("member_id")), call.registry.instance(instance_id)
+    member, instance = call.registry.member(fields.get("member_id")), call.registry.instance(instance_id)
+    group = None if instance is None else classic_group(call, call.body["group_id"])
+    is_stranger = group and instance is not None and member != NO_MEMBER and group.member_of(instance) is None
+    return call.registry.member(STRANGER) if is_stranger else member, instance
 
 
 async def sync_group(call: Call) -> Fields:
     """Take the assignments of the leader, and tell a member its own."""
     body, registry = call.body, call.registry
+    named, known = (body.get("protocol_type"), body.get("protocol_name")), registry.protocols.get(body["group_id"])
+    is_current = (
+        known and known[0] == body["generation_id"] and identity(call, body)[0] in offers_in(call, body["group_id"])
+    )
+    if call.version >= 5 and (None in named or (known and is_current and named != known[1:])):
+        return {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
+    if not body["group_id"]:
+        return {"error_code": ErrorCode.invalid_group_id}
     given = {
         registry.member(it["member_id"]): registry.assignments.number(bytes(it["assignment"]))
         for it in body["assignments"]
@@ -166,6 +181,8 @@ async def sync_group(call: Call) -> Fields:
 
 async def heartbeat(call: Call) -> Fields:
     """Tell a member of a classic group whether it must join again."""
+    if not call.body["group_id"]:
+        return {"error_code": ErrorCode.invalid_group_id}
     request = HeartbeatRequest(*identity(call, call.body), call.body["generation_id"], group_id=call.body["group_id"])
     return {"error_code": (await call.ask(request)).error}
 
@@ -173,9 +190,10 @@ async def heartbeat(call: Call) -> Fields:
 async def leave_group(call: Call) -> Fields:
     """Let members of a classic group go, by their member ids or their instance ids."""
     group_id, results = call.body["group_id"], list[Fields]()
+    if not group_id:
+        return {"error_code": ErrorCode.invalid_group_id}
     for asked in call.body.get("members", [call.body]):
-        (member, instance), hosted = identity(call, asked), hosted_group(call, group_id)
-        group = hosted.group if hosted and isinstance(hosted.group, ClassicGroup) else None
+        (member, instance), group = identity(call, asked), classic_group(call, group_id)
         if group and member == NO_MEMBER and instance is not None:
             member = found if (found := group.member_of(instance)) is not None else NO_MEMBER
         error = group.identity_error(member, instance, known=member in group.expected) if group else None
@@ -189,13 +207,11 @@ async def leave_group(call: Call) -> Fields:
 async def consumer_group_heartbeat(call: Call) -> Fields:
     """Let a member of KIP-848 join, live on or leave, and tell it its partitions."""
     body, registry = call.body, call.registry
+    if complaint := complaint_about_heartbeat(call):
+        return failure(ErrorCode.invalid_request, complaint)
     if body["server_assignor"] not in (None, *ASSIGNORS):
-        return {"error_code": ErrorCode.unsupported_assignor, "error_message": f"there are: {', '.join(ASSIGNORS)}"}
+        return failure(ErrorCode.unsupported_assignor, f"The assignors are: {', '.join(ASSIGNORS)}")
     member, instance = identity(call, body)
-    if body["member_epoch"] < (LEAVES if instance is None else LEAVES_FOR_A_WHILE):
-        return {"error_code": ErrorCode.invalid_request, "error_message": "this member can't have this epoch"}
-    if body["member_epoch"] == JOINS and (body["topic_partitions"] is None or body["topic_partitions"]):
-        return {"error_code": ErrorCode.invalid_request, "error_message": "a member joins without partitions"}
     member = registry.new_member(call.client_id) if member == NO_MEMBER else member
     try:
         topics = hear(call, member)
@@ -212,14 +228,32 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     response = await call.ask(request)
     if response.error:
         is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
-        return {"error_code": ErrorCode.group_id_not_found if is_classic else response.error}
+        return failure(ErrorCode.group_id_not_found if is_classic else response.error)
+    interval_ms = call.settings.number("group.consumer.heartbeat.interval.ms")
     assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
     return {
         "member_id": registry.member_id(member),
         "member_epoch": response.member_epoch,
-        "heartbeat_interval": HEARTBEAT_INTERVAL_MS,
+        "heartbeat_interval": interval_ms if response.member_epoch >= JOINS else 0,
         "assignment": assignment if response.member_epoch > JOINS else None,
     }
+
+
+def complaint_about_heartbeat(call: Call) -> str | None:
+    """Why no coordinator would take a heartbeat of KIP-848."""
+    body, joins = call.body, call.body["member_epoch"] == JOINS
+    has_topics = body["subscribed_topic_names"] is not None or body.get("subscribed_topic_regex") is not None
+    faults = {
+        "The member id can't be empty.": not body["member_id"] and (call.version >= 1 or not joins),
+        "The ids of the group, the instance and the rack can't be empty.": ""
+        in (body["group_id"], body["instance_id"], body["rack_id"]),
+        "This member can't have this epoch.": body["member_epoch"]
+        < (LEAVES if body["instance_id"] is None else LEAVES_FOR_A_WHILE),
+        "A member joins without partitions.": joins and body["topic_partitions"] != [],
+        "A member joins with a rebalance timeout and a subscription.": joins
+        and (body["rebalance_timeout"] == -1 or not has_topics),
+    }
+    return next((text for text, is_so in faults.items() if is_so), None)
 
 
 def hear(call: Call, member: int) -> tuple[str, ...]:

@@ -6,8 +6,9 @@ Source: OffsetMetadataManager of Apache Kafka; KIP-496, KIP-709.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.partitions import set_of
 from logproof.model.protocol import (
     NO_EPOCH,
@@ -19,47 +20,54 @@ from logproof.model.protocol import (
     PartitionOffset,
 )
 from logproof.systems.wire.apis.call import Call, RequestedPartition, by_topic
-from logproof.systems.wire.apis.membership import identity
+from logproof.systems.wire.apis.group_admin import find
+from logproof.systems.wire.apis.membership import identity, offers_in
 from logproof.systems.wire.codec import ErrorCode, Fields
 
-METADATA_MAX: Final = 4096
 
-
-def refusal_of_offset(one: RequestedPartition) -> int:
+def refusal_of_offset(call: Call, one: RequestedPartition) -> int:
     """Why an offset does not get to the coordinator, if it does not."""
     if one.partition is None:
         return one.unknown
-    return ErrorCode.offset_metadata_too_large if len(one.fields["committed_metadata"] or "") > METADATA_MAX else 0
+    is_too_large = len(one.fields["committed_metadata"] or "") > call.settings.number("offset.metadata.max.bytes")
+    return ErrorCode.offset_metadata_too_large if is_too_large else 0
 
 
-def offsets_in(named: Sequence[RequestedPartition]) -> tuple[PartitionOffset, ...]:
+def offsets_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[PartitionOffset, ...]:
     """The offsets of a commit that get to the coordinator."""
     return tuple(
         PartitionOffset(one.partition, fields["committed_offset"], fields.get("committed_leader_epoch", NO_EPOCH))
         for one in named
-        if one.partition is not None and not refusal_of_offset(one)
+        if one.partition is not None and not refusal_of_offset(call, one)
         for fields in (one.fields,)
     )
 
 
-def metadata_in(named: Sequence[RequestedPartition]) -> tuple[str, ...]:
+def metadata_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[str, ...]:
     """The metadata of the same offsets."""
-    return tuple(one.fields["committed_metadata"] or "" for one in named if not refusal_of_offset(one))
+    return tuple(one.fields["committed_metadata"] or "" for one in named if not refusal_of_offset(call, one))
 
 
-def committed(named: Sequence[RequestedPartition], error: int) -> Fields:
+def committed(call: Call, named: Sequence[RequestedPartition], error: int) -> Fields:
     """The response to a commit."""
-    return {"topics": by_topic((one, {"error_code": refusal_of_offset(one) or error}) for one in named)}
+    errors = (one.unknown if one.partition is None else error or refusal_of_offset(call, one) for one in named)
+    return {"topics": by_topic((one, {"error_code": it}) for one, it in zip(named, errors, strict=True))}
 
 
 async def offset_commit(call: Call) -> Fields:
     """Commit offsets."""
     body, named = call.body, call.partitions(call.body["topics"], "partitions")
-    generation = body["generation_id_or_member_epoch"]
-    request = OffsetCommitRequest(
-        *identity(call, body), generation, offsets_in(named), group_id=body["group_id"], metadata=metadata_in(named)
-    )
-    return committed(named, (await call.ask(request)).error)
+    generation, group_id = max(body["generation_id_or_member_epoch"], NO_GENERATION), body["group_id"]
+    (member, instance), group = identity(call, body), find(call, group_id)
+    if group is ErrorCode.group_id_not_found and generation >= 0 and not call.refusal:
+        return committed(call, named, group if call.version >= 9 else ErrorCode.illegal_generation)
+    if isinstance(group, ConsumerGroup) and member in group.members:
+        if call.version < 9:
+            return committed(call, named, ErrorCode.unsupported_version)
+        instance = group.members[member].instance
+    offsets, metadata = offsets_in(call, named), metadata_in(call, named)
+    request = OffsetCommitRequest(member, instance, generation, offsets, group_id=group_id, metadata=metadata)
+    return committed(call, named, (await call.ask(request)).error)
 
 
 async def offset_fetch(call: Call) -> Fields:
@@ -90,15 +98,27 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
         if offset != NO_OFFSET or response.error or not wants_all:
             text = texts.get(partition, "")
             fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
-            answers.append((one, fields | {"error_code": response.error}))
+            answers.append(
+                (
+                    one,
+                    fields | {"error_code": response.error if one.topic["name"] or call.version < 10 else one.unknown},
+                )
+            )
     return {"group_id": group_id, "topics": by_topic(answers)}
 
 
 async def offset_delete(call: Call) -> Fields:
     """Delete offsets of a group without members."""
+    group = find(call, group_id) if (group_id := call.body["group_id"]) else ErrorCode.invalid_group_id
+    if isinstance(group, ErrorCode):
+        return {"error_code": group}
+    if isinstance(group, ClassicGroup) and any(
+        it.protocol_type != "consumer" for it in offers_in(call, group_id).values()
+    ):
+        return {"error_code": ErrorCode.non_empty_group}
     named = call.partitions(call.body["topics"], "partitions")
     wanted = set_of(one.partition for one in named if one.partition is not None)
-    error = (await call.ask(OffsetDeleteRequest(wanted, group_id=call.body["group_id"]))).error
+    error = (await call.ask(OffsetDeleteRequest(wanted, group_id=group_id))).error
     if error and error != ErrorCode.group_subscribed_to_topic:
         return {"error_code": error}
     return {"topics": by_topic((one, {"error_code": one.unknown if one.partition is None else error}) for one in named)}

@@ -1,12 +1,13 @@
 """Produce, Fetch, ListOffsets and OffsetForLeaderEpoch.
 
 Source: KafkaApis of Apache Kafka; KIP-227 for fetches without a session; KIP-734.
-Left out: fetch sessions, fetch.min.bytes, fetching from followers, hints at the new leader.
+Left out: fetch sessions, fetching from followers, hints at the new leader.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -14,10 +15,21 @@ from typing import Final, cast
 
 from msgspec import structs
 
-from logproof.model.log.records.batch import CorruptBatch, InvalidBatch, decode, encode, read_header, records
-from logproof.model.log.records.header import LENGTH_AT, LENGTH_END
+from logproof.model.log.records.batch import (
+    NO_TIMESTAMP,
+    Compression,
+    CorruptBatch,
+    InvalidBatch,
+    decode,
+    encode,
+    read_header,
+    records,
+)
+from logproof.model.log.records.header import ATTRIBUTES_AT, COMPRESSION_MASK, LENGTH_AT, LENGTH_END, TRANSACTIONAL_BIT
 from logproof.model.log.records.record import Record
+from logproof.model.log.validation import split_batches
 from logproof.model.protocol import (
+    ACKS_ALL,
     EARLIEST,
     LATEST,
     NO_EPOCH,
@@ -36,11 +48,15 @@ from logproof.model.protocol import (
     ProduceRequest,
     TransactionalProduceRequest,
 )
-from logproof.systems.wire.apis.call import Call, Disconnect, RequestedPartition, by_topic, paired
+from logproof.systems.wire.apis.call import Call, Disconnect, RequestedPartition, by_topic, failure, paired
 from logproof.systems.wire.apis.topics import is_internal
-from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.wire.settings import value_in
 
 MAX_TIMESTAMP, EARLIEST_LOCAL = -3, -4
+SINCE_VERSION: Final = {LATEST: 0, EARLIEST: 0, MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, -5: 9, -6: 11}
+"""The first version of ListOffsets that has each special time."""
+ZSTD_SINCE: Final = 7
 FETCH_WAIT_MAX_MS: Final = 30_000
 CONCURRENT_RETRIES, CONCURRENT_BACKOFF_SECONDS = 5, 0.02
 """With transactions of version 2, the broker itself waits a little for the end of the last transaction."""
@@ -68,11 +84,13 @@ async def produce(call: Call) -> Fields | None:
         if call.refusal or any(error for _, error in named) or any(it.error for it in response.partitions):
             raise Disconnect
         return None
-    if body["transactional_id"] is None:
+    if not any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in batches):
         results = iter((await call.ask(request)).partitions)
     else:
         results = iter([await produce_in_transaction(call, *batch) for batch in batches])
-    answers = [(one, produced(call, one, Produced(error) if error else next(results))) for one, error in named]
+    answers = [
+        (one, produced(call, one, Produced(cast("Error", error)) if error else next(results))) for one, error in named
+    ]
     return {"responses": by_topic(answers, "partition_responses")}
 
 
@@ -99,24 +117,52 @@ def with_max_timestamp(data: bytes) -> bytes:
     return data
 
 
-def refusal_of_batch(call: Call, one: RequestedPartition) -> Error:
+def attributes_of(batch: bytes | None) -> int:
+    """Those of a batch that was not checked yet."""
+    return int.from_bytes((batch or b"")[ATTRIBUTES_AT : ATTRIBUTES_AT + 2])
+
+
+def refusal_of_batch(call: Call, one: RequestedPartition) -> int:
     """Why a batch does not get to the broker, if it does not."""
-    if error := call.refused_partitions.get((one.topic["name"], one.number)):
-        return cast("Error", error)
-    if one.partition is None:
-        return one.unknown
-    if is_internal(one.topic["name"]):
-        return Error.INVALID_TOPIC_EXCEPTION
     data = one.fields["records"] or b""
     is_whole = len(data) >= LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END])
-    return Error.NONE if is_whole else Error.INVALID_RECORD
+    attributes = attributes_of(data) if is_whole else 0
+    lacks_id = attributes & TRANSACTIONAL_BIT and call.body["transactional_id"] is None
+    if (error := call.refused_partitions.get((one.topic["name"], one.number))) or lacks_id:
+        return error or ErrorCode.transactional_id_authorization_failed
+    if one.partition is None or is_internal(one.topic["name"]):
+        return one.unknown if one.partition is None else Error.INVALID_TOPIC_EXCEPTION
+    if attributes & COMPRESSION_MASK == Compression.ZSTD and call.version < ZSTD_SINCE:
+        return ErrorCode.unsupported_compression_type
+    if not is_whole:
+        return Error.INVALID_RECORD
+    if call.body["acks"] not in (ACKS_ALL, 0, 1):
+        return Error.INVALID_REQUIRED_ACKS
+    return Error.NONE if has_timely_records(call, one, data) else ErrorCode.invalid_timestamp
+
+
+def has_timely_records(call: Call, one: RequestedPartition, data: bytes) -> bool:
+    """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
+    config, now = call.metadata.configs.get(one.topic["name"], {}), call.site.cluster.now
+    first, last = (int(value_in(config, f"message.timestamp.{it}.max.ms")) for it in ("before", "after"))
+    with suppress(CorruptBatch):
+        if (first < now or read_header(data).max_timestamp > now + last) and leads(call, one):
+            return all(
+                now - first <= it.timestamp <= now + last for it in records(data) if it.timestamp != NO_TIMESTAMP
+            )
+    return True
+
+
+def leads(call: Call, one: RequestedPartition) -> bool:
+    """Whether the broker believes to lead a partition."""
+    return (replica := call.replica(one.partition)) is not None and replica.leads
 
 
 def produced(call: Call, one: RequestedPartition, result: Produced) -> Fields:
     """What became of a batch."""
     if result.error:
-        return {"error_code": result.error, "base_offset": NO_OFFSET}
-    replica = call.site.cluster.model.brokers[call.broker].replicas.get(one.partition or 0)
+        return failure(result.error) | {"base_offset": NO_OFFSET}
+    replica = call.replica(one.partition)
     return {"base_offset": result.base_offset, "log_start_offset": replica.log.start_offset if replica else NO_OFFSET}
 
 
@@ -135,9 +181,31 @@ async def fetch(call: Call) -> Fields:
     )
     is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
-    response = await call.ask(FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED))
-    results = ((one, it or Fetched(one.unknown)) for one, it in paired(named, response.partitions))
-    return {"responses": by_topic((one, fetched(call, one, it)) for one, it in within(call.body["max_bytes"], results))}
+    found = await gather(call, FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED))
+    results = ((one, it or Fetched(one.unknown)) for one, it in paired(named, found))
+    bytes_max = min(call.body["max_bytes"], call.settings.number("fetch.max.bytes"))
+    return {"responses": by_topic((one, fetched(call, one, it)) for one, it in within(bytes_max, results))}
+
+
+async def gather(call: Call, request: FetchRequest) -> list[Fetched]:
+    """Fetch on from where the batches end, until there are `min_bytes` or an error, or the time is up."""
+    cluster, least = call.site.cluster, min(call.body["min_bytes"], call.site.fetch_bytes_max)
+    end_ms, parts = cluster.now + request.max_wait_ms, request.partitions
+    found = news = list((await call.ask(request)).partitions)
+    while sum(len(it.records) for it in found) < least and cluster.now < end_ms and not any(it.error for it in found):
+        ends = (max((h.next_offset for h, _ in split_batches(it.records)), default=0) for it in news)
+        parts = tuple(
+            structs.replace(p, fetch_offset=max(p.fetch_offset, at)) for p, at in zip(parts, ends, strict=True)
+        )
+        news = (await call.ask(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))).partitions
+        found = [new if new.error else continued(old, new) for old, new in zip(found, news, strict=True)]
+    return found
+
+
+def continued(old: Fetched, new: Fetched) -> Fetched:
+    """What two fetches in a row have read of a partition."""
+    aborted = tuple(dict.fromkeys(old.aborted_transactions + new.aborted_transactions))
+    return structs.replace(new, records=old.records + new.records, aborted_transactions=aborted)
 
 
 def within(
@@ -155,15 +223,23 @@ def within(
 
 def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:
     """The last stable offset of a partition."""
-    replica = call.site.cluster.model.brokers[call.broker].replicas.get(-1 if one.partition is None else one.partition)
+    replica = call.replica(one.partition)
     return high_watermark if replica is None else min(high_watermark, replica.last_stable_offset)
 
 
 def fetched(call: Call, one: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
+    if result.error:
+        aborted_transactions = () if one.partition is None else None
+        return {
+            "error_code": result.error,
+            "high_watermark": NO_OFFSET,
+            "aborted_transactions": aborted_transactions,
+            "records": b"",
+        }
     aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {
-        "error_code": result.error,
+        "error_code": Error.NONE,
         "high_watermark": result.high_watermark,
         "last_stable_offset": stable(call, one, result.high_watermark),
         "log_start_offset": result.log_start_offset,
@@ -180,24 +256,41 @@ def has_records(response: Fields | None) -> bool:
 async def list_offsets(call: Call) -> Fields:
     """Find offsets by time."""
     named = call.partitions(call.body["topics"], "partitions")
-    queries = [
-        OffsetQuery(one.partition, time_of(call, one), one.fields.get("current_leader_epoch", NO_EPOCH))
-        for one in named
-        if one.partition is not None
-    ]
-    answers = list[tuple[RequestedPartition, Fields]]()
-    for one, result in paired(named, (await call.ask(ListOffsetsRequest(tuple(queries)))).partitions):
-        found, time = result or FoundOffset(one.unknown), -1
-        if found.offset != NO_OFFSET and time_of(call, one) >= 0:
-            time = next(committed_records(call, one.partition or 0, found.offset)).timestamp
-        fields = {"error_code": found.error, "offset": found.offset, "leader_epoch": found.leader_epoch}
-        if (
-            call.body.get("isolation_level") == READ_COMMITTED
-            and (end := stable(call, one, found.offset + 1)) <= found.offset
-        ):
-            fields["offset"], time = end if time < 0 else NO_OFFSET, -1
-        answers.append((one, fields | {"timestamp": time}))
+    counts, answers = (
+        Counter((one.topic["name"], one.number) for one in named),
+        list[tuple[RequestedPartition, Fields]](),
+    )
+    for place, one in {(one.topic["name"], one.number): one for one in named}.items():
+        if counts[place] > 1:
+            answers.append((one, {"error_code": ErrorCode.invalid_request}))
+        elif (time := one.fields["timestamp"]) < 0 and call.version < SINCE_VERSION.get(time, 1 << 15):
+            answers.append((one, {"error_code": ErrorCode.unsupported_version}))
+        else:
+            answers.append((one, await offset_of(call, one)))
     return {"topics": by_topic(answers)}
+
+
+async def offset_of(call: Call, one: RequestedPartition) -> Fields:
+    """The offset for a time in one partition."""
+    if one.partition is None:
+        return {"error_code": one.unknown}
+    query = OffsetQuery(one.partition, time_of(call, one), one.fields.get("current_leader_epoch", NO_EPOCH))
+    found: FoundOffset = (await call.ask(ListOffsetsRequest((query,)))).partitions[0]
+    if found.offset == NO_OFFSET or (replica := call.replica(one.partition)) is None:
+        return {"error_code": found.error}
+    end = replica.last_stable_offset if call.body.get("isolation_level") == READ_COMMITTED else replica.high_watermark
+    if query.timestamp >= 0:
+        time = next(committed_records(call, one.partition, found.offset)).timestamp
+        return (
+            {"offset": found.offset, "timestamp": time, "leader_epoch": found.leader_epoch}
+            if found.offset < end
+            else {}
+        )
+    first = replica.log.read(found.offset, 1) if query.timestamp == EARLIEST else ()
+    return {
+        "offset": min(found.offset, end),
+        "leader_epoch": (first[0].header if first else replica.state).leader_epoch,
+    }
 
 
 def time_of(call: Call, one: RequestedPartition) -> int:
@@ -210,7 +303,7 @@ def time_of(call: Call, one: RequestedPartition) -> int:
 
 def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterator[Record]:
     """The records from an offset on that the broker knows as committed."""
-    replica = call.site.cluster.model.brokers[call.broker].replicas.get(partition)
+    replica = call.replica(partition)
     if replica is not None:
         log = replica.log
         for batch in log.read(max(offset, log.start_offset), len(log.batches), replica.high_watermark):
@@ -226,8 +319,13 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
         if one.partition is not None
     )
     results = paired(named, (await call.ask(OffsetForLeaderEpochRequest(queries))).partitions)
-    found = ((one, result or FoundOffset(one.unknown)) for one, result in results)
-    answers = (
-        (one, {"error_code": f.error, "leader_epoch": f.leader_epoch, "end_offset": f.offset}) for one, f in found
-    )
-    return {"topics": by_topic(answers)}
+    return {"topics": by_topic((one, end_of_epoch(call, one, it or FoundOffset(one.unknown))) for one, it in results)}
+
+
+def end_of_epoch(call: Call, one: RequestedPartition, found: FoundOffset) -> Fields:
+    """The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader."""
+    asked, replica = one.fields["leader_epoch"], call.replica(one.partition)
+    if found.error or replica is None or not 0 <= asked <= replica.state.leader_epoch:
+        return {"error_code": found.error}
+    is_own = asked == replica.state.leader_epoch or found.leader_epoch == NO_EPOCH
+    return {"leader_epoch": asked if is_own else found.leader_epoch, "end_offset": found.offset}

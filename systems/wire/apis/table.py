@@ -6,7 +6,17 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Final, NamedTuple
 
 from logproof.checkers.verdict import UserError
-from logproof.systems.wire.apis import configs, group_admin, membership, offsets, records, topics, transactions
+from logproof.systems.wire.apis import (
+    cluster_admin,
+    configs,
+    group_admin,
+    membership,
+    offsets,
+    records,
+    topics,
+    transaction_admin,
+    transactions,
+)
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -54,13 +64,21 @@ async def api_versions(call: Call) -> Fields:
     return {"api_keys": keys} | (features if call.version >= 4 else {})
 
 
+async def log_in(call: Call) -> Fields:
+    """Take the next step of a login."""
+    assert call.login is not None
+    if call.api == "SaslHandshake":
+        return call.login.shake_hands(call.body["mechanism"], call.version)
+    return call.login.authenticate(call.body["auth_bytes"])
+
+
 APIS: Final[Mapping[int, Api]] = {
     0: Api("Produce", 3, 13, records.produce),
     1: Api("Fetch", 4, 18, records.fetch),
     2: Api("ListOffsets", 1, 11, records.list_offsets),
     3: Api("Metadata", 0, 13, topics.metadata),
-    8: Api("OffsetCommit", 2, 9, offsets.offset_commit),
-    9: Api("OffsetFetch", 1, 9, offsets.offset_fetch),
+    8: Api("OffsetCommit", 2, 10, offsets.offset_commit),
+    9: Api("OffsetFetch", 1, 10, offsets.offset_fetch),
     10: Api("FindCoordinator", 0, 6, membership.find_coordinator),
     11: Api("JoinGroup", 0, 9, membership.join_group),
     12: Api("Heartbeat", 0, 4, membership.heartbeat),
@@ -68,6 +86,7 @@ APIS: Final[Mapping[int, Api]] = {
     14: Api("SyncGroup", 0, 5, membership.sync_group),
     15: Api("DescribeGroups", 0, 6, group_admin.describe_groups),
     16: Api("ListGroups", 0, 5, group_admin.list_groups),
+    17: Api("SaslHandshake", 0, 1, log_in),
     API_VERSIONS: Api("ApiVersions", 0, 4, api_versions),
     19: Api("CreateTopics", 2, 7, topics.create_topics),
     20: Api("DeleteTopics", 1, 6, topics.delete_topics),
@@ -78,11 +97,22 @@ APIS: Final[Mapping[int, Api]] = {
     26: Api("EndTxn", 0, 5, transactions.end_txn),
     28: Api("TxnOffsetCommit", 0, 5, transactions.txn_offset_commit),
     32: Api("DescribeConfigs", 1, 4, configs.describe_configs),
+    33: Api("AlterConfigs", 0, 2, configs.alter_configs),
+    35: Api("DescribeLogDirs", 1, 5, cluster_admin.describe_log_dirs),
+    36: Api("SaslAuthenticate", 0, 2, log_in),
     37: Api("CreatePartitions", 0, 3, topics.create_partitions),
     42: Api("DeleteGroups", 0, 2, group_admin.delete_groups),
+    43: Api("ElectLeaders", 0, 2, cluster_admin.elect_leaders),
     44: Api("IncrementalAlterConfigs", 0, 1, configs.alter_configs),
+    46: Api("ListPartitionReassignments", 0, 0, cluster_admin.list_partition_reassignments),
     47: Api("OffsetDelete", 0, 0, offsets.offset_delete),
-    60: Api("DescribeCluster", 0, 2, topics.describe_cluster),
+    55: Api("DescribeQuorum", 0, 2, cluster_admin.describe_quorum),
+    60: Api("DescribeCluster", 0, 2, cluster_admin.describe_cluster),
+    61: Api("DescribeProducers", 0, 0, transaction_admin.describe_producers),
+    65: Api("DescribeTransactions", 0, 0, transaction_admin.describe_transactions),
+    66: Api("ListTransactions", 0, 2, transaction_admin.list_transactions),
     68: Api("ConsumerGroupHeartbeat", 0, 1, membership.consumer_group_heartbeat),
     69: Api("ConsumerGroupDescribe", 0, 1, group_admin.consumer_group_describe),
+    74: Api("ListConfigResources", 0, 1, configs.list_config_resources),
+    75: Api("DescribeTopicPartitions", 0, 0, topics.describe_topic_partitions),
 }

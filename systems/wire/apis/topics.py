@@ -1,15 +1,18 @@
-"""Metadata, DescribeCluster, and the requests that create, grow and delete topics.
+"""Metadata, DescribeTopicPartitions, and the requests that create, grow and delete topics.
 
-Source: KafkaApis, ReplicationControlManager and AutoTopicCreationManager of Apache Kafka.
+Source: KafkaApis, ReplicationControlManager and AutoTopicCreationManager of Apache Kafka; KIP-966.
 Left out: different replicas for the partitions of one topic, if the client places them.
 """
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
 from logproof.model.cluster.controller import TOPIC_NAME, Controller
+from logproof.model.controller.metadata import Records
 from logproof.model.protocol import (
     NO_LEADER,
     OFFSETS_TOPIC,
@@ -19,53 +22,19 @@ from logproof.model.protocol import (
     DeleteTopicsRequest,
     Error,
     MetadataRequest,
-    Topic,
-    TopicMetadata,
+    TopicsRequest,
 )
-from logproof.systems.wire.apis.call import Call, topic_id_of
-from logproof.systems.wire.apis.configs import complaint_about, entries_of, topic_of
+from logproof.systems.wire.apis.call import CLUSTER_ID, Call, Refusal, outcome_of, require, topic_id_of
+from logproof.systems.wire.apis.configs import entries_of_topic
 from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.wire.settings import complaint_about, topic_of, warnings_about
 
-CLUSTER_ID: Final = "bG9ncHJvb2YtY2x1c3RlcQ"
-REPLICAS: Final = 3
-PARTITIONS_MAX: Final = 1_000
+PARTITIONS_MAX: Final = 20_000
 """So many partitions the cluster may have."""
-
-
-async def metadata(call: Call) -> Fields:
-    """Tell of brokers and topics. Topics that are missing are created, if the client allows that."""
-    asked = call.body["topics"]
-    wants_all = asked is None or (not asked and call.version == 0)
-    if call.body.get("allow_auto_topic_creation", True):
-        for name in [it["name"] for it in asked or () if it["name"] and it["name"] not in call.metadata.topics]:
-            await create(call, topic_of(name, 1, REPLICAS, {}))
-    response = await call.ask(MetadataRequest())
-    known = {topic.name: described(topic, response.brokers) for topic in response.topics}
-    topics = known.values() if wants_all else [known.get(call.topic_name(it)) or missing(it) for it in asked]
-    return {
-        "brokers": [call.address(broker) for broker in response.brokers],
-        "cluster_id": CLUSTER_ID,
-        "controller_id": call.broker,
-        "topics": topics,
-    }
-
-
-def described(topic: TopicMetadata, brokers: tuple[int, ...]) -> Fields:
-    """A topic in the response to Metadata."""
-    partitions = [
-        {
-            "error_code": ErrorCode.leader_not_available if it.leader.broker == NO_LEADER else ErrorCode.none,
-            "partition_index": index,
-            "leader_id": it.leader.broker,
-            "leader_epoch": it.leader.epoch,
-            "replica_nodes": it.replicas,
-            "isr_nodes": [broker for broker in it.replicas if broker in it.isr],
-            "offline_replicas": [broker for broker in it.replicas if broker not in brokers],
-        }
-        for index, it in enumerate(topic.partitions)
-    ]
-    label = {"name": topic.name, "topic_id": topic_id_of([topic.topic_id])}
-    return label | {"is_internal": is_internal(topic.name), "partitions": partitions}
+PAGE_MAX: Final = 2_000
+"""So many partitions a response to DescribeTopicPartitions has at most."""
+TOPIC_OPERATIONS, CLUSTER_OPERATIONS = 3576, 8096
+"""All that an ACL could allow, as bits."""
 
 
 def is_internal(name: str) -> bool:
@@ -73,84 +42,178 @@ def is_internal(name: str) -> bool:
     return name in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC)
 
 
-def missing(topic: Fields) -> Fields:
-    """A topic that does not exist."""
-    if topic.get("topic_id") is not None:
-        return topic | {"error_code": Error.UNKNOWN_TOPIC_ID, "name": topic["name"] or ""}
-    is_valid = TOPIC_NAME.fullmatch(topic["name"] or "")
-    error = Error.UNKNOWN_TOPIC_OR_PARTITION if is_valid else Error.INVALID_TOPIC_EXCEPTION
-    return {"error_code": error, "name": topic["name"] or ""}
+async def metadata(call: Call) -> Fields:
+    """Tell of brokers and topics. Topics that are missing are created, if the client and the brokers allow that."""
+    body, asked = call.body, call.body["topics"]
+    if asked is None or (not asked and call.version == 0):
+        asked = [{"name": name} for name in call.metadata.topics]
+    if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
+        for name in [it["name"] for it in asked if it["name"] and it["name"] not in call.metadata.topics]:
+            await outcome_of(create(call, name))
+    brokers = (await call.ask(MetadataRequest())).brokers
+    topics = {call.topic_name(it) or it.get("topic_id"): described(call, it) for it in asked}.values()
+    for topic in topics if body.get("include_topic_authorized_operations") else ():
+        if topic["name"] is not None:
+            topic["topic_authorized_operations"] = TOPIC_OPERATIONS
+    response = {"brokers": map(call.address, brokers), "cluster_id": CLUSTER_ID, "controller_id": call.broker}
+    if body.get("include_cluster_authorized_operations"):
+        response["cluster_authorized_operations"] = CLUSTER_OPERATIONS
+    return response | {"topics": list(topics)}
 
 
-async def describe_cluster(call: Call) -> Fields:
-    """Tell of the brokers."""
-    brokers = [call.address(broker) for broker in (await call.ask(MetadataRequest())).brokers]
-    return {"cluster_id": CLUSTER_ID, "controller_id": call.broker, "brokers": brokers}
+def described(call: Call, topic: Fields, indexes: slice = slice(None)) -> Fields:
+    """A topic with some of its partitions, as the broker knows them."""
+    name, known = call.topic_name(topic), call.metadata
+    if name not in known.topics:
+        if topic.get("topic_id") is not None:
+            return topic | {"error_code": Error.UNKNOWN_TOPIC_ID, "name": None}
+        error = Error.UNKNOWN_TOPIC_OR_PARTITION if TOPIC_NAME.fullmatch(name) else Error.INVALID_TOPIC_EXCEPTION
+        return {"error_code": error, "name": name}
+    partitions = [
+        {
+            "error_code": ErrorCode.leader_not_available if it.leader is None else ErrorCode.none,
+            "partition_index": it.index,
+            "leader_id": NO_LEADER if it.leader is None else it.leader,
+            "leader_epoch": it.leader_epoch,
+            "replica_nodes": it.replicas,
+            "isr_nodes": [broker for broker in it.replicas if broker in it.isr],
+            "offline_replicas": [broker for broker in it.replicas if broker in known.fenced],
+            "eligible_leader_replicas": sorted(it.elr),
+            "last_known_elr": (),
+        }
+        for it in map(known.partitions.__getitem__, known.topics[name][indexes])
+    ]
+    label = {"name": name, "topic_id": topic_id_of(known.topics[name])}
+    return label | {"is_internal": is_internal(name), "partitions": partitions}
 
 
-def has_room(call: Call, partitions: int) -> bool:
-    """Whether the cluster may have so many more partitions."""
-    return len(call.metadata.partitions) + partitions <= PARTITIONS_MAX
+async def describe_topic_partitions(call: Call) -> Fields:
+    """Tell of topics in the order of their names, a page at a time."""
+    cursor = call.body["cursor"] or {"topic_name": "", "partition_index": 0}
+    names = sorted({it["name"] for it in call.body["topics"]} or call.metadata.topics)
+    if cursor["partition_index"] < 0 or (
+        call.body["cursor"] and call.body["topics"] and cursor["topic_name"] not in names
+    ):
+        return {"topics": [{"name": name, "error_code": ErrorCode.invalid_request} for name in names]}
+    room, topics = max(min(call.body["response_partition_limit"], PAGE_MAX), 1), list[Fields]()
+    for name in (name for name in names if name >= cursor["topic_name"]):
+        first = cursor["partition_index"] if name == cursor["topic_name"] else 0
+        end = first + room
+        if room:
+            topics.append(described(call, {"name": name}, slice(first, end)))
+            topics[-1]["topic_authorized_operations"] = TOPIC_OPERATIONS
+        if not room or end < len(call.metadata.topics.get(name, ())):
+            return {"topics": topics, "next_cursor": {"topic_name": name, "partition_index": end}}
+        room -= len(topics[-1].get("partitions", ()))
+    return {"topics": topics, "next_cursor": None}
 
 
-async def create(call: Call, topic: Topic) -> int:
-    """Create a topic, or only see whether that would work. Returns the error code."""
-    if not has_room(call, topic.partitions):
-        return ErrorCode.policy_violation
-    if call.body.get("validate_only"):
-        decision = Controller(call.metadata).create_topic(topic)
-        return decision if isinstance(decision, Error) else Error.NONE
-    error: Error = (await call.ask(CreateTopicsRequest((topic,)))).errors[0]
-    return error
+async def create(
+    call: Call,
+    name: str,
+    size: tuple[int, int] = (-1, -1),
+    config: Mapping[str, str] = {},
+    placed: Sequence[Fields] = (),
+) -> Fields:
+    """Create a topic with so many partitions and replicas, where -1 is the default. Raises Refusal."""
+    require(TOPIC_NAME.fullmatch(name), Error.INVALID_TOPIC_EXCEPTION)
+    require(name not in call.metadata.topics, Error.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
+    for other in call.metadata.topics if "." in name or "_" in name else ():
+        is_distinct = other.replace(".", "_") != name.replace(".", "_")
+        require(is_distinct, Error.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
+    if complaint := complaint_about(whole := {**call.settings.of_topics, **config}):
+        raise Refusal(ErrorCode.invalid_config, complaint)
+    brokers = placement(size, placed) if placed else ()
+    size = (len(placed), len(brokers)) if placed else size
+    partitions = call.settings.number("num.partitions") if size[0] == -1 else size[0]
+    replicas = call.settings.number("default.replication.factor") if size[1] == -1 else size[1]
+    require(replicas > 0, Error.INVALID_REPLICATION_FACTOR)
+    require_room(call, partitions)
+    topic = replace(topic_of(name, partitions, replicas, whole), replicas=brokers)
+    is_dry = call.body.get("validate_only")
+    await carry_out(
+        call, CreateTopicsRequest((topic,)), Controller(call.metadata).create_topic(topic) if is_dry else None
+    )
+    call.site.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(whole) if not is_dry)
+    topic_id = topic_id_of(ids) if (ids := call.metadata.topics.get(name)) else None
+    configs = entries_of_topic(call, whole)
+    return {"topic_id": topic_id, "num_partitions": partitions, "replication_factor": replicas, "configs": configs}
+
+
+def placement(size: tuple[int, int], placed: Sequence[Fields]) -> tuple[int, ...]:
+    """The replicas that a client gives to each partition. Raises Refusal."""
+    text = "With an assignment, the numbers of partitions and of replicas must be -1."
+    require(size == (-1, -1), ErrorCode.invalid_request, text)
+    indexes, brokers = sorted(it["partition_index"] for it in placed), {tuple(it["broker_ids"]) for it in placed}
+    is_whole = indexes == list(range(len(placed))) and all(brokers)
+    require(is_whole, Error.INVALID_REPLICA_ASSIGNMENT, "The partitions from 0 on must each have replicas.")
+    text = "Here, all partitions of a topic must have the same replicas in the same order."
+    require(len(brokers) == 1, Error.INVALID_REPLICA_ASSIGNMENT, text)
+    return brokers.pop()
+
+
+def require_room(call: Call, partitions: int) -> None:
+    """Raise Refusal unless the cluster may have so many more partitions."""
+    has_room = len(call.metadata.partitions) + partitions <= PARTITIONS_MAX
+    require(has_room, ErrorCode.policy_violation, f"The cluster has room for {PARTITIONS_MAX:,} partitions.")
+
+
+async def carry_out(call: Call, request: TopicsRequest, dry_run: Records | Error | None) -> None:
+    """Ask the controller, unless the client only wants to know what it would decide. Raises Refusal."""
+    if dry_run is None:
+        await call.ask_controller(request)
+    elif isinstance(dry_run, Error):
+        raise Refusal(dry_run)
 
 
 async def create_topics(call: Call) -> Fields:
     """Create topics."""
-    results = list[Fields]()
-    for asked in call.body["topics"]:
-        name, config = asked["name"], {it["name"]: it["value"] for it in asked["configs"]}
-        placed = [tuple(it["broker_ids"]) for it in asked["assignments"]]
-        partitions = len(placed) or (1 if asked["num_partitions"] == -1 else asked["num_partitions"])
-        replicas = REPLICAS if asked["replication_factor"] == -1 else asked["replication_factor"]
-        replicas = len(placed[0]) if placed else replicas
-        if text := complaint_about(config):
-            error: int = ErrorCode.invalid_config
-        elif len(set(placed)) > 1:
-            error, text = ErrorCode.invalid_replica_assignment, "here, all partitions must have the same replicas"
-        else:
-            topic = replace(topic_of(name, partitions, replicas, config), replicas=placed[0] if placed else ())
-            error = await create(call, topic)
-        result: Fields = {"name": name, "error_code": error, "error_message": text, "configs": None}
-        if not error:
-            result |= {"num_partitions": partitions, "replication_factor": replicas, "configs": entries_of(config)}
-            result["topic_id"] = topic_id_of(ids) if (ids := call.metadata.topics.get(name)) else None
-        results.append(result)
-    return {"topics": results}
+    counts = Counter(it["name"] for it in call.body["topics"])
+
+    async def create_one(asked: Fields) -> Fields:
+        size, config = (asked["num_partitions"], asked["replication_factor"]), asked["configs"]
+        require(counts[asked["name"]] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
+        return await create(call, asked["name"], size, {it["name"]: it["value"] for it in config}, asked["assignments"])
+
+    topics = {it["name"]: it for it in call.body["topics"]}
+    return {"topics": [{"name": name} | await outcome_of(create_one(it)) for name, it in topics.items()]}
 
 
 async def create_partitions(call: Call) -> Fields:
-    """Let topics grow."""
-    results = list[Fields]()
-    for asked in call.body["topics"]:
-        name, count = asked["name"], asked["count"]
-        if not has_room(call, count - len(call.metadata.topics.get(name, ()))):
-            error: int = ErrorCode.policy_violation
-        elif asked["assignments"]:
-            error = ErrorCode.invalid_replica_assignment
-        elif call.body["validate_only"]:
-            decision = Controller(call.metadata).create_partitions(name, count)
-            error = decision if isinstance(decision, Error) else Error.NONE
-        else:
-            error = (await call.ask(CreatePartitionsRequest(((name, count),)))).errors[0]
-        results.append({"name": name, "error_code": error})
-    return {"results": results}
+    """Let topics grow. New partitions of a topic that was placed by its client get the same replicas."""
+    counts = Counter(it["name"] for it in call.body["topics"])
+
+    async def grow(name: str, count: int, placed: list[Fields] | None) -> None:
+        require(counts[name] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
+        require(ids := call.metadata.topics.get(name, ()), Error.UNKNOWN_TOPIC_OR_PARTITION)
+        require(count > len(ids), Error.INVALID_PARTITIONS, f"Topic '{name}' already has {len(ids)} partitions.")
+        require_room(call, count - len(ids))
+        if placed:
+            own = [*call.metadata.partitions[ids[0]].topic.replicas]
+            is_same = own and [it["broker_ids"] for it in placed] == [own] * (count - len(ids))
+            text = "Here, each new partition must have the replicas that its topic was created with."
+            require(is_same, Error.INVALID_REPLICA_ASSIGNMENT, text)
+        dry_run = Controller(call.metadata).create_partitions(name, count) if call.body["validate_only"] else None
+        await carry_out(call, CreatePartitionsRequest(((name, count),)), dry_run)
+
+    topics = {it["name"]: it for it in call.body["topics"]}.values()
+    return {"results": [it | await outcome_of(grow(it["name"], it["count"], it["assignments"])) for it in topics]}
 
 
 async def delete_topics(call: Call) -> Fields:
     """Delete topics."""
-    results = list[Fields]()
-    for asked in call.body.get("topics") or [{"name": name} for name in call.body.get("topic_names", ())]:
-        name = call.topic_name(asked)
-        error = (await call.ask(DeleteTopicsRequest((name,)))).errors[0] if name else Error.UNKNOWN_TOPIC_ID
-        results.append(asked | {"name": name, "error_code": error})
-    return {"responses": results}
+    asked = call.body.get("topics") or [{"name": name} for name in call.body.get("topic_names", ())]
+    counts = Counter((it["name"], it.get("topic_id")) for it in asked)
+
+    async def delete(topic: Fields) -> Fields:
+        disabled = ErrorCode.topic_deletion_disabled if call.version >= 3 else ErrorCode.invalid_request
+        require(call.settings.is_on("delete.topic.enable"), disabled, "The brokers have delete.topic.enable=false.")
+        is_clear = (topic["name"] is None) != (topic["topic_id"] is None) and counts[*topic.values()] == 1
+        require(is_clear, ErrorCode.invalid_request, "Name each topic once, by its name or by its id.")
+        ids = call.metadata.topics.get(name := call.topic_name(topic), ())
+        require(ids, Error.UNKNOWN_TOPIC_ID if topic["topic_id"] else Error.UNKNOWN_TOPIC_OR_PARTITION)
+        await call.ask_controller(DeleteTopicsRequest((name,)))
+        return {"name": name, "topic_id": topic_id_of(ids)}
+
+    topics = ({"name": name, "topic_id": topic_id} for name, topic_id in counts)
+    return {"responses": [it | await outcome_of(delete(it)) for it in topics]}

@@ -25,7 +25,6 @@ from logproof.systems.wire.apis.membership import identity
 from logproof.systems.wire.apis.offsets import committed, metadata_in, offsets_in
 from logproof.systems.wire.codec import ErrorCode, Fields
 
-TIMEOUT_MAX_MS: Final = 900_000
 COMMIT_ERRORS: Final[Mapping[int, Error]] = {
     Error.PRODUCER_FENCED: Error.INVALID_PRODUCER_EPOCH,
     Error.CONCURRENT_TRANSACTIONS: Error.COORDINATOR_LOAD_IN_PROGRESS,
@@ -48,12 +47,14 @@ async def init_producer_id(call: Call) -> Fields:
     """Give a producer its id and epoch."""
     name, refused = call.body["transactional_id"], {"producer_id": NO_PRODUCER_ID, "producer_epoch": NO_EPOCH}
     if name is not None:
-        if not name or not 0 < call.body["transaction_timeout"] <= TIMEOUT_MAX_MS:
+        if not name or not 0 < call.body["transaction_timeout"] <= call.settings.number("transaction.max.timeout.ms"):
             return refused | {
                 "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
             }
         call.site.transactional_ids.add(name)
     producer, timeout_ms = producer_in(call.body), call.body["transaction_timeout"]
+    if (producer[0] == NO_PRODUCER_ID) != (producer[1] == NO_EPOCH):
+        return refused | {"error_code": ErrorCode.invalid_request}
     response = await call.ask(
         InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
     )
@@ -89,15 +90,15 @@ async def txn_offset_commit(call: Call) -> Fields:
     request = TxnOffsetCommitRequest(
         *identity(call, body),
         body.get("generation_id", NO_GENERATION),
-        offsets_in(named),
+        offsets_in(call, named),
         body["transactional_id"],
         producer_in(body),
         call.transaction_version,
         group_id=body["group_id"],
-        metadata=metadata_in(named),
+        metadata=metadata_in(call, named),
     )
     error = (await call.ask(request)).error
-    return committed(named, call.refusal or COMMIT_ERRORS.get(error, error))
+    return committed(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
 
 
 async def end_txn(call: Call) -> Fields:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import resource
 import signal
 import socket
 import subprocess
@@ -14,7 +15,7 @@ import pytest
 from logproof.cli.main import main
 from logproof.model.log.records.record import Record
 from logproof.systems.wire.apis.table import APIS
-from logproof.systems.wire.control import Control
+from logproof.systems.wire.control import Control, until
 from logproof.systems.wire.listeners import Listeners
 from logproof.systems.wire.recording import Recording
 from tests.command_line import heed_ctrl_c
@@ -22,6 +23,7 @@ from tests.systems.wire.scripts import Client, batch, frame_of
 
 PARTITION = {"records": batch(), "partition_max_bytes": 99, "committed_metadata": ""}
 TOPIC = {"name": "t", "topic": "t", "partitions": [PARTITION], "partition_data": [PARTITION], "num_partitions": 1}
+TOPIC |= {"partition_indexes": [0], "topic_name": "__cluster_metadata"}
 FIELDS = {
     "acks": 1,
     "group_id": "g",
@@ -32,11 +34,13 @@ FIELDS = {
     "topic_data": [TOPIC],
     "resources": [{"resource_type": 2, "resource_name": "t", "configs": [{"name": "segment.ms", "value": "1"}]}],
     "members": [{}],
+    "transactional_ids": ["x"],
     "transactional_id": "x",
     "transaction_timeout": 1,
     "subscribed_topic_names": ["t"],
     **{name: ["g"] for name in ("groups_names", "group_ids", "coordinator_keys")},
 }
+OF_INDEXES = {"topics": [{"topic": "t", "partitions": [0]}]}
 
 
 async def answers_to(frames):
@@ -88,7 +92,7 @@ def test_no_damaged_request_causes_an_internal_error(rounds):
     random, frames = np.random.default_rng(rounds), []
     for api in APIS.values():
         for version in range(api.lowest, api.highest + 1) if rounds > 1 else (api.lowest, api.highest):
-            frame = frame_of(api.name, version, FIELDS)
+            frame = frame_of(api.name, version, FIELDS | (OF_INDEXES if api.name == "DescribeLogDirs" else {}))
             for _ in range(rounds):
                 damaged = bytearray(frame)
                 for at in random.integers(12, len(frame), random.integers(1, 3)):
@@ -116,7 +120,9 @@ def test_the_spec_refuses_a_broker_that_commits_too_early():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize(
+    "number", [signal.SIGTERM, *(pytest.param(it, marks=pytest.mark.deep) for it in (signal.SIGINT, signal.SIGHUP))]
+)
 def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
     out = tmp_path / "history.jsonl"
     command = [sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0", "--topic", "t:2"]
@@ -136,6 +142,45 @@ def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
     assert json.loads(capsys.readouterr().out)["verdict"] == "holds"
 
 
+@pytest.mark.slow
+def test_a_history_that_is_not_whole_does_not_get_its_name(tmp_path):
+    command = [sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0", "--out", tmp_path / "h.jsonl"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as server:  # noqa: S603
+        try:
+            client = Client(server.stdout.readline().strip().partition("=")[2], "t")
+            client.create()
+            resource.prlimit(server.pid, resource.RLIMIT_FSIZE, (500, 500))
+            with pytest.raises(ConnectionError):
+                client.produce(batch(50))
+            printed, told = server.communicate(timeout=60)
+        finally:
+            server.kill()
+    assert (server.returncode, printed, "the recording ends after event" in told) == (2, "", True)
+    assert [path.name for path in tmp_path.iterdir()] == ["h.jsonl.partial"]
+
+
+def test_unfinished_frames_share_one_limit():
+    async def run():
+        control, complaints = Control(1, {"queued.max.request.bytes": 300_000}, is_judged=False), []
+        listeners = Listeners(control.new_site(), complain=complaints.append)
+        await listeners.open()
+        frame = frame_of("Produce", 8, {"acks": 1, "topic_data": [{"partition_data": [{"records": bytes(250_000)}]}]})
+        streams = [await asyncio.open_connection(*listeners.site.addresses[0]) for _ in range(2)]
+        for _, writer in streams:
+            writer.write(frame[:-1])
+        await until(lambda: complaints, "a complaint")
+        for _, writer in streams:
+            writer.write(frame[-1:] + frame)
+        answers = await asyncio.gather(*(reader.readexactly(80) for reader, _ in streams), return_exceptions=True)
+        for _, writer in streams:
+            writer.close()
+        await listeners.close()
+        return sorted(isinstance(it, bytes) for it in answers), complaints
+
+    served, (told,) = asyncio.run(run())
+    assert (served, "exceed queued.max.request.bytes" in told) == ([False, True], True)
+
+
 def test_one_consumer_is_one_group_in_the_history_that_is_kept():
     events = []
     recording = Recording(events.append)
@@ -152,6 +197,8 @@ def test_one_consumer_is_one_group_in_the_history_that_is_kept():
         (["--topic", "a b"], "letters, digits"),
         (["--port", "70000"], "port 70000: must be 1 to 65533"),
         (["--host", "::"], "--advertise"),
+        (["--set", "num.partitions"], "an equals sign"),
+        (["--user", "alice="], "needs a name and a password"),
     ],
 )
 def test_serve_refuses_bad_arguments(arguments, message, capsys):

@@ -2,6 +2,7 @@
 
 import asyncio
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -48,6 +49,13 @@ def test_the_java_client_copies_in_transactions(tmp_path, protocol, version):
     assert control.committed("java", "in") == {0: 2}
     log = control.cluster.model.partitions[control.partition("out", 0)].replicas[0].log
     assert read_header(log.batches[-2].data).producer_epoch == (3 if version == 2 else 0)
+
+
+@pytest.mark.kafka_cluster(users={"alice": "secret"}, tls=True)
+def test_the_java_client_administers_after_a_login(kafka_cluster):
+    command = [java(), "-cp", f"{installed_jars()}/*", Path(__file__).with_name("Administer.java")]
+    printed = subprocess.check_output([*command, kafka_cluster.bootstrap_servers, kafka_cluster.ca_file], timeout=200)  # noqa: S603
+    assert printed == b"[3, 0, Ongoing, [t-0], 70, 3, 1, {}, {}, 3]\n"
 
 
 def test_kcat_writes_and_reads_in_a_group(tmp_path):

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from logproof.model.log.records.batch import read_header
+from logproof.model.log.validation import split_batches
 from logproof.systems.wire.apis.call import Call, Disconnect
 from logproof.systems.wire.apis.records import fetch, produce
 from logproof.systems.wire.control import Control
@@ -58,6 +59,27 @@ def test_a_response_keeps_both_limits_after_its_first_batch(in_all, of_each, bat
         return [len(it["records"]) / size for it in response["responses"][0]["partitions"]]
 
     assert with_topic(script, 3) == batches
+
+
+@pytest.mark.parametrize(
+    ("there", "later", "wanted", "wait_ms"), [(1, 2, 3, 20_000), (30, 0, 25, 20_000), (1, 1, 3, 20)]
+)
+def test_a_fetch_waits_for_its_min_bytes_or_until_its_time_is_up(there, later, wanted, wait_ms):
+    async def script(control):
+        batch = control.batch_of([(None, b"v")])
+        for _ in range(there):
+            await control.write("t", 0, batch)
+        parts = [{"partition": 0, "fetch_offset": 0, "partition_max_bytes": 9999}]
+        body = {"topics": [{"topic": "t", "partitions": parts}], "max_bytes": 9999, "isolation_level": 0}
+        body |= {"min_bytes": wanted * len(batch), "max_wait": wait_ms}
+        waiting = asyncio.ensure_future(fetch(Call(control.new_site(), 0, "Fetch", 11, "", body)))
+        for _ in range(later):
+            await asyncio.sleep(0)
+            await control.write("t", 0, batch)
+        data = (await asyncio.wait_for(waiting, 10))["responses"][0]["partitions"][0]["records"]
+        return [header.base_offset for header, _ in split_batches(data)]
+
+    assert with_topic(script) == list(range(there + later))
 
 
 @pytest.mark.parametrize(("config", "error"), [({}, 10), ({"max_message_bytes": 5_000_000}, 0)])

@@ -29,6 +29,8 @@ def results_on(servers):
         return json.loads(json.dumps(dict(zip(SCRIPTS, threads.map(result_of, SCRIPTS), strict=True))))
 
 
+@pytest.mark.filterwarnings("ignore:.*segment.ms=70000 has no effect")
+@pytest.mark.kafka_cluster({"group.consumer.heartbeat.interval.ms": 500})
 def test_the_reference_cluster_gives_the_recorded_results(kafka_cluster):
     assert results_on(kafka_cluster.bootstrap_servers) == json.loads(RECORDED.read_text())
 

@@ -1,0 +1,116 @@
+"""DescribeCluster, DescribeQuorum, DescribeLogDirs, ElectLeaders and ListPartitionReassignments.
+
+Source: KafkaApis and ReplicationControlManager of Apache Kafka; KIP-113, KIP-460, KIP-836, KIP-919, KIP-1073.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.model.cluster import events
+from logproof.model.events import CONTROLLER
+from logproof.model.protocol import Error
+from logproof.systems.wire.apis.call import CLUSTER_ID, Call, RequestedPartition, by_topic, outcome_of, require
+from logproof.systems.wire.apis.topics import CLUSTER_OPERATIONS
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+BROKERS, CONTROLLERS = 1, 2
+PREFERRED, UNCLEAN = 0, 1
+METADATA_LOG: Final = "__cluster_metadata", 0
+
+
+async def describe_cluster(call: Call) -> Fields:
+    """Tell of the brokers."""
+    body, fenced = call.body, call.metadata.fenced
+    if (kind := body.get("endpoint_type", BROKERS)) != BROKERS:
+        error = ErrorCode.mismatched_endpoint_type if kind == CONTROLLERS else ErrorCode.unsupported_endpoint_type
+        return {"error_code": error, "error_message": "This is the address of a broker."}
+    numbers = (it for it in call.site.cluster.brokers if it not in fenced or body.get("include_fenced_brokers"))
+    brokers = [call.address(it) | {"is_fenced": it in fenced} for it in numbers]
+    allowed = (
+        {"cluster_authorized_operations": CLUSTER_OPERATIONS} if body["include_cluster_authorized_operations"] else {}
+    )
+    return allowed | {"cluster_id": CLUSTER_ID, "controller_id": call.broker, "brokers": brokers}
+
+
+async def describe_quorum(call: Call) -> Fields:
+    """Tell of the only controller, and how far the brokers have read its log. Offsets count batches."""
+    model, now = call.site.cluster.model, call.site.cluster.now
+
+    def replica(number: int, offset: int) -> Fields:
+        at = now if offset == len(model.log) else -1
+        return {
+            "replica_id": number,
+            "log_end_offset": offset,
+            "last_fetch_timestamp": at,
+            "last_caught_up_timestamp": at,
+        }
+
+    quorum = {"leader_id": CONTROLLER, "leader_epoch": 1, "high_watermark": len(model.log)}
+    voters, observers = (
+        [replica(CONTROLLER, len(model.log))],
+        [replica(it.number, it.metadata_offset) for it in model.brokers],
+    )
+    known, unknown = (
+        quorum | {"current_voters": voters, "observers": observers},
+        {"error_code": Error.UNKNOWN_TOPIC_OR_PARTITION},
+    )
+    topics = [
+        it
+        | {
+            "partitions": [
+                p | (known if (it["topic_name"], p["partition_index"]) == METADATA_LOG else unknown)
+                for p in it["partitions"]
+            ]
+        }
+        for it in call.body["topics"]
+    ]
+    return {"topics": topics, "nodes": [{"node_id": CONTROLLER}]}
+
+
+def asked_or_all(call: Call, topics: list[Fields] | None) -> list[RequestedPartition]:
+    """The partitions of a request in which null stands for all."""
+    return call.partitions(call.as_topics(call.metadata.partitions) if topics is None else topics, "partitions")
+
+
+async def describe_log_dirs(call: Call) -> Fields:
+    """Tell the sizes of the broker's logs."""
+    sizes = [
+        (one, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)})
+        for one in {it.partition: it for it in asked_or_all(call, call.body["topics"])}.values()
+        if (replica := call.replica(one.partition)) is not None
+    ]
+    return {"results": [{"log_dir": "memory", "topics": by_topic(sizes)}]}
+
+
+async def elect_leaders(call: Call) -> Fields:
+    """Let the preferred replicas lead, or any replica where none does."""
+    cluster, kind = call.site.cluster, call.body.get("election_type", PREFERRED)
+
+    async def elect(partition: int | None) -> None:
+        require(kind in (PREFERRED, UNCLEAN), ErrorCode.invalid_request, f"Unknown election type {kind}.")
+        require(call.broker not in cluster.cut, Error.REQUEST_TIMED_OUT)
+        require(partition in cluster.model.metadata.partitions, Error.UNKNOWN_TOPIC_OR_PARTITION)
+        assert partition is not None
+        state = cluster.model.metadata.partitions[partition]
+        if kind == PREFERRED:
+            require(state.leader != state.replicas[0], ErrorCode.election_not_needed)
+            require(
+                cluster.perform(events.Elect(partition, state.replicas[0])), ErrorCode.preferred_leader_not_available
+            )
+        else:
+            require(state.leader is None, ErrorCode.election_not_needed)
+            elections = (cluster.perform(events.ElectUncleanly(partition, broker)) for broker in state.replicas)
+            require(any(elections), ErrorCode.eligible_leaders_not_available)
+
+    asked = call.body["topic_partitions"]
+    results = [
+        (it, {"partition_id": it.number} | await outcome_of(elect(it.partition))) for it in asked_or_all(call, asked)
+    ]
+    told = (it for it in results if asked is not None or it[1].get("error_code") != ErrorCode.election_not_needed)
+    return {"replica_election_results": by_topic(told, "partition_result")}
+
+
+async def list_partition_reassignments(_call: Call) -> Fields:
+    """There are none, since none can be begun."""
+    return {}

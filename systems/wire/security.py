@@ -1,0 +1,97 @@
+"""Logins by SASL with PLAIN or SCRAM, and TLS with a certificate that is made anew. They are for testing clients.
+
+Source: SaslServerAuthenticator of Apache Kafka; KIP-43, KIP-84, KIP-152; RFC 4616 for PLAIN.
+Left out: certificates of clients, logins that expire, and authorization: every user may do everything.
+"""
+
+from __future__ import annotations
+
+import hmac
+import ssl
+from collections.abc import Iterable, Mapping
+from importlib import import_module
+from typing import Any, Final
+
+from logproof.checkers.verdict import UserError
+from logproof.systems.wire.codec import ErrorCode, Fields
+
+MECHANISMS: Final = "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"
+
+
+def library(name: str) -> Any:
+    """A module that only TLS or SCRAM needs. Raises UserError."""
+    try:
+        return import_module(name)
+    except ImportError as error:
+        raise UserError(f"TLS and SASL need the extra `wire` of logproof: pip install {name}") from error
+
+
+def new_certificate(hosts: Iterable[str]) -> tuple[ssl.SSLContext, bytes]:
+    """What brokers with these names need for TLS, and the certificate of their authority as PEM."""
+    authority, context = library("trustme").CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    try:
+        authority.issue_cert(*(names := dict.fromkeys(hosts))).configure_cert(context)
+    except ValueError as error:
+        raise UserError(f"there can be no certificate for {', '.join(names)}: {error}") from error
+    return context, authority.cert_pem.bytes()
+
+
+def checked_users(users: Mapping[str, str]) -> dict[str, str]:
+    """The password of each user. Raises UserError if a login can't work."""
+    for name, password in users.items():
+        if not (isinstance(name, str) and isinstance(password, str) and name and password):  # type: ignore[redundant-expr]
+            raise UserError(f"user {name!r} needs a name and a password, both as text")
+        library("scramp")
+    return dict(users)
+
+
+class Login:
+    """That of one connection. Without users, none is needed."""
+
+    def __init__(self, users: Mapping[str, str]) -> None:
+        self.users, self.is_done = users, not users
+        self.mechanism = ""
+        self.is_raw = False
+        """Whether the next frame is a token without a header, as after version 0 of the handshake."""
+        self.failure = ""
+        """Why the connection is closed after the next response."""
+        self._scram: Any = None
+
+    def shake_hands(self, mechanism: str, version: int) -> Fields:
+        """The response to SaslHandshake."""
+        if self.is_done or self.mechanism:
+            return {"error_code": ErrorCode.illegal_sasl_state}
+        if mechanism not in MECHANISMS:
+            self.failure = f"the client asks for {mechanism!r}; there are {', '.join(MECHANISMS)}"
+            return {"error_code": ErrorCode.unsupported_sasl_mechanism, "mechanisms": MECHANISMS}
+        self.mechanism, self.is_raw = mechanism, version == 0
+        return {"mechanisms": MECHANISMS}
+
+    def authenticate(self, token: bytes) -> Fields:
+        """The response to SaslAuthenticate."""
+        if self.is_done or not self.mechanism:
+            return {"error_code": ErrorCode.illegal_sasl_state, "error_message": "No login is under way."}
+        try:
+            answer = self._check_plain(token) if self.mechanism == "PLAIN" else self._continue_scram(token.decode())
+        except (ValueError, KeyError, library("scramp").ScramException):
+            self.failure = f"Authentication failed: invalid credentials with SASL mechanism {self.mechanism}"
+            return {"error_code": ErrorCode.sasl_authentication_failed, "error_message": self.failure}
+        self.is_raw &= not self.is_done
+        return {"auth_bytes": answer.encode()}
+
+    def _check_plain(self, token: bytes) -> str:
+        acts_as, name, password = token.split(b"\0")
+        if acts_as not in (b"", name) or not hmac.compare_digest(self.users[name.decode()].encode(), password):
+            raise ValueError(name)
+        self.is_done = True
+        return ""
+
+    def _continue_scram(self, message: str) -> str:
+        if self._scram is None:
+            mechanism = library("scramp").ScramMechanism(self.mechanism)
+            self._scram = mechanism.make_server(lambda name: mechanism.make_auth_info(self.users[str(name)]))
+            self._scram.set_client_first(message)
+            return str(self._scram.get_server_first())
+        self._scram.set_client_final(message)
+        self.is_done = True
+        return str(self._scram.get_server_final())

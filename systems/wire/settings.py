@@ -1,0 +1,207 @@
+"""The settings of topics and brokers, by Kafka's names. Each has Kafka's effect, or is refused, or is warned of.
+
+Source: TopicConfig, LogConfig, ServerTopicConfigSynonyms and KafkaConfig of Apache Kafka 4.4.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from difflib import get_close_matches
+from typing import Final, NamedTuple
+
+from logproof.checkers.verdict import UserError
+from logproof.model.protocol import Topic
+
+BOOLEAN, STRING, INT, LONG, DOUBLE, LIST = 1, 2, 3, 5, 6, 7
+"""The types, as DescribeConfigs tells them."""
+INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
+
+
+class Setting(NamedTuple):
+    """Its default and type, the numbers or the pattern of its values, and the setting of brokers that it falls to."""
+
+    default: str
+    kind: int
+    values: range | str
+    of_broker: str = ""
+
+    def complaint(self, name: str, value: str | None) -> str | None:
+        """What is wrong with a value."""
+        text, values = (value or "").strip(), self.values
+        if isinstance(values, str):
+            is_right, right = value is not None and bool(re.fullmatch(values, text, re.ASCII)), f"match {values}"
+        else:
+            is_right = bool(re.fullmatch(r"[-+]?\d{1,19}", text, re.ASCII)) and int(text) in values
+            right = f"be a whole number from {values[0]} to {values[-1]}"
+        return None if is_right else f"Invalid value {value} for configuration {name}: it must {right}"
+
+
+def integer(default: int, least: int, of_broker: str = "", most: int = INT_MAX) -> Setting:
+    """A setting of 32 bits."""
+    return Setting(str(default), INT, range(least, most + 1), of_broker)
+
+
+def long(default: int, least: int, of_broker: str = "") -> Setting:
+    """A setting of 64 bits."""
+    return Setting(str(default), LONG, range(least, LONG_MAX + 1), of_broker)
+
+
+def boolean(default: str, of_broker: str = "") -> Setting:
+    """A setting that is true or false."""
+    return Setting(default, BOOLEAN, "(?i:true|false)", of_broker)
+
+
+THROTTLED: Final = Setting("", LIST, r"|\*|\d+:\d+( *, *\d+:\d+)*")
+OF_TOPICS: Final[Mapping[str, Setting]] = {
+    "cleanup.policy": Setting("delete", LIST, "|(compact|delete)( *, *(compact|delete))*", "log.cleanup.policy"),
+    "compression.gzip.level": Setting("-1", INT, "-1|[1-9]", "compression.gzip.level"),
+    "compression.lz4.level": integer(9, 1, "compression.lz4.level", 17),
+    "compression.type": Setting("producer", STRING, "producer|uncompressed|gzip|snappy|lz4|zstd", "compression.type"),
+    "compression.zstd.level": integer(3, -131_072, "compression.zstd.level", 22),
+    "delete.retention.ms": long(86_400_000, 0, "log.cleaner.delete.retention.ms"),
+    "errors.deadletterqueue.group.enable": boolean("false"),
+    "file.delete.delay.ms": long(60_000, 0, "log.segment.delete.delay.ms"),
+    "flush.messages": long(LONG_MAX, 1, "log.flush.interval.messages"),
+    "flush.ms": long(LONG_MAX, 0, "log.flush.interval.ms"),
+    "follower.replication.throttled.replicas": THROTTLED,
+    "index.interval.bytes": integer(4096, 0, "log.index.interval.bytes"),
+    "leader.replication.throttled.replicas": THROTTLED,
+    "local.retention.bytes": long(-2, -2, "log.local.retention.bytes"),
+    "local.retention.ms": long(-2, -2, "log.local.retention.ms"),
+    "max.compaction.lag.ms": long(LONG_MAX, 1, "log.cleaner.max.compaction.lag.ms"),
+    "max.decompressed.message.bytes": integer(INT_MAX - 8, 1, "max.decompressed.message.bytes"),
+    "max.message.bytes": integer(1_048_588, 0, "message.max.bytes"),
+    "message.timestamp.after.max.ms": long(3_600_000, 0, "log.message.timestamp.after.max.ms"),
+    "message.timestamp.before.max.ms": long(LONG_MAX, 0, "log.message.timestamp.before.max.ms"),
+    "message.timestamp.type": Setting("CreateTime", STRING, "CreateTime|LogAppendTime", "log.message.timestamp.type"),
+    "min.cleanable.dirty.ratio": Setting(
+        "0.5", DOUBLE, r"0?\.\d+|[01](\.0*)?|\d(\.\d+)?[Ee]-0*[1-9]\d*", "log.cleaner.min.cleanable.ratio"
+    ),
+    "min.compaction.lag.ms": long(0, 0, "log.cleaner.min.compaction.lag.ms"),
+    "min.insync.replicas": integer(2, 1, "min.insync.replicas"),
+    "preallocate": boolean("false", "log.preallocate"),
+    "remote.copy.lag.bytes": long(-1, -1, "log.remote.copy.lag.bytes"),
+    "remote.copy.lag.ms": long(0, -1, "log.remote.copy.lag.ms"),
+    "remote.log.copy.disable": boolean("false"),
+    "remote.log.delete.on.disable": boolean("false"),
+    "remote.storage.enable": Setting("false", BOOLEAN, "(?i:false)"),
+    "retention.bytes": long(-1, -LONG_MAX - 1, "log.retention.bytes"),
+    "retention.ms": long(604_800_000, -1, "log.retention.ms"),
+    "segment.bytes": integer(1 << 30, 1 << 20, "log.segment.bytes"),
+    "segment.index.bytes": integer(10 << 20, 4, "log.index.size.max.bytes"),
+    "segment.jitter.ms": long(0, 0, "log.roll.jitter.ms"),
+    "segment.ms": long(604_800_000, 1, "log.roll.ms"),
+    "unclean.leader.election.enable": boolean("false", "unclean.leader.election.enable"),
+}
+CHANGEABLE: Final = "max.message.bytes", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms"
+"""The settings of topics that have their effect at any time."""
+OF_DURABILITY: Final = "min.insync.replicas", "unclean.leader.election.enable"
+"""Those that have it when a topic is created. A change is refused, since it would make a test of faults worthless."""
+COMPACTION_TIMES: Final = "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms"
+OF_CLEANUP: Final = "cleanup.policy", "retention.ms", "delete.retention.ms", *COMPACTION_TIMES
+"""Those that have it when a topic is created. A change is warned of, as is any setting that is not named so far."""
+OF_BROKERS: Final[Mapping[str, Setting]] = {
+    "auto.create.topics.enable": boolean("true"),
+    "default.replication.factor": integer(3, 1, most=3),
+    "delete.topic.enable": boolean("true"),
+    "fetch.max.bytes": integer(55 << 20, 1024),
+    "group.consumer.heartbeat.interval.ms": integer(1_000, 1),
+    "group.consumer.session.timeout.ms": integer(45_000, 1),
+    "group.initial.rebalance.delay.ms": integer(0, 0),
+    "group.max.session.timeout.ms": integer(1_800_000, 1),
+    "group.min.session.timeout.ms": integer(6_000, 1),
+    "log.retention.check.interval.ms": long(30_000, 1),
+    "num.partitions": integer(1, 1, most=10_000),
+    "offset.metadata.max.bytes": integer(4096, 0),
+    "offsets.retention.check.interval.ms": long(600_000, 1),
+    "offsets.retention.minutes": integer(10_080, 1),
+    "offsets.topic.num.partitions": integer(1, 1, most=10_000),
+    "queued.max.request.bytes": long(256 << 20, 1),
+    "socket.request.max.bytes": integer(100 << 20, 1),
+    "transaction.max.timeout.ms": integer(900_000, 1),
+    "transactional.id.expiration.ms": integer(604_800_000, 1),
+    **{it.of_broker: it for it in OF_TOPICS.values() if it.of_broker},
+}
+
+
+class BrokerSettings:
+    """Those of all brokers. Raises UserError for a wrong one."""
+
+    def __init__(self, given: Mapping[str, object] | None = None) -> None:
+        self.given = {name: text_of(value) for name, value in (given or {}).items()}
+        for name, value in self.given.items():
+            if name not in OF_BROKERS:
+                known = get_close_matches(name, OF_BROKERS) or OF_BROKERS
+                raise UserError(f"the brokers have no setting {name!r}, but they have {', '.join(known)}")
+            if complaint := OF_BROKERS[name].complaint(name, value):
+                raise UserError(complaint)
+        self.of_topics = {
+            name: self.given[it.of_broker] for name, it in OF_TOPICS.items() if it.of_broker in self.given
+        }
+        """What a topic has unless it says otherwise."""
+
+    def number(self, name: str) -> int:
+        """The value of a number."""
+        return int(self.given.get(name, OF_BROKERS[name].default))
+
+    def is_on(self, name: str) -> bool:
+        """The value of a boolean."""
+        return self.given.get(name, OF_BROKERS[name].default).lower() == "true"
+
+
+def text_of(value: object) -> str:
+    """A value of Python as that of a setting."""
+    return str(value).lower() if isinstance(value, bool) else str(value).strip()
+
+
+def value_in(config: Mapping[str, str], name: str) -> str:
+    """A setting of a topic, or its default."""
+    return config.get(name, OF_TOPICS[name].default).strip()
+
+
+def complaint_about(config: Mapping[str, str | None]) -> str | None:
+    """What is wrong with the configuration of a topic."""
+    for name, value in config.items():
+        if name not in OF_TOPICS:
+            return f"Unknown topic config name: {name}"
+        if complaint := OF_TOPICS[name].complaint(name, value):
+            return complaint
+    least, most = (int(config.get(name) or OF_TOPICS[name].default) for name in COMPACTION_TIMES[:2])
+    return f"min.compaction.lag.ms is {least}, above max.compaction.lag.ms, {most}" if least > most else None
+
+
+def changed(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:
+    """The settings that have other values in another configuration."""
+    return [name for name in {**old, **new} if value_in(old, name).lower() != value_in(new, name).lower()]
+
+
+def warnings_about(config: Mapping[str, str], before: Mapping[str, str] | None = None) -> list[str]:
+    """The settings that have no effect, of a new topic or of one that has had others."""
+    effective = (*CHANGEABLE, *OF_DURABILITY, *(OF_CLEANUP if before is None else ()))
+    return [
+        f"{name}={value_in(config, name)} has no effect here{' once a topic exists' * (name in OF_CLEANUP)}"
+        for name in changed(before or {}, config)
+        if name not in effective
+    ]
+
+
+def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str]) -> Topic:
+    """A topic as the controller creates it. Only a retention that was asked for removes records.
+
+    Logs in memory have no segments. So compaction leaves alone what is younger than an active segment can be.
+    """
+    lag_ms, *rolls_ms = (int(value_in(config, it)) for it in COMPACTION_TIMES)
+    policy, retention_ms = value_in(config, "cleanup.policy"), int(config.get("retention.ms", -1))
+    return Topic(
+        name,
+        partitions,
+        replicas,
+        max(min(int(value_in(config, "min.insync.replicas")), replicas), 1),
+        value_in(config, "unclean.leader.election.enable").lower() == "true",
+        retention_ms if retention_ms >= 0 and "delete" in policy else None,
+        "compact" in policy,
+        delete_retention_ms=int(config["delete.retention.ms"]) if "delete.retention.ms" in config else None,
+        configs=tuple(config.items()),
+        min_compaction_lag_ms=max(lag_ms, min(rolls_ms)) if "compact" in policy else 0,
+    )

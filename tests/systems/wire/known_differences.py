@@ -1,0 +1,70 @@
+"""Where the responses of the served cluster differ from those of Apache Kafka 4.4.0, and why."""
+
+import re
+from typing import NamedTuple
+
+
+class Known(NamedTuple):
+    """A pattern for the API and a line of `player.differences`. If the states then differ, too, a comparison ends."""
+
+    pattern: str
+    reason: str
+    diverges: bool = False
+    after: str = ""
+    """A pattern for an earlier API and one of Apache Kafka's error codes, without which it is not this difference."""
+
+    def matches(self, line, earlier):
+        return re.fullmatch(self.pattern, line) and (
+            not self.after or any(re.fullmatch(self.after, it) for it in earlier)
+        )
+
+
+KNOWN = (
+    # meant
+    Known(r".*error_message: false there, true here", "more errors have a text here"),
+    Known(r"FindCoordinator .error_message: true there, false here", "Apache Kafka's text for no error is NONE"),
+    Known(
+        r"InitProducerId .error_code: 0 there, 49 here",
+        "only a new producer gets a transactional id that is unknown or has expired (KAFKA-18019)",
+        diverges=True,
+    ),
+    Known(r".*configs\[min.insync.replicas\].(config_source|synonyms).*", "2 is the default here, and a setting there"),
+    Known(
+        r"DescribeConfigs .results.configs\[(flush|retention|segment|segment.jitter).ms\].synonyms: .*",
+        "brokers have their defaults in ms here, and in hours or not at all there",
+    ),
+    Known(r'.*\[min.cleanable.dirty.ratio\].*value: "(\d).0" there, "\1" here', "a value is told as it was set"),
+    Known(r'CreateTopics .topics.topic_id: "another" there, null here', "a topic that is only validated gets no id"),
+    Known(
+        r'(DescribeProducers|OffsetFetch) .*topics: \[\{[^{}]*"partitions": \[\]\}\] there, \[\] here',
+        "a topic that is named without partitions is left out of the response",
+    ),
+    # the model lacks it
+    Known(
+        r"ConsumerGroup\w+ .*(member|group|assignment)_epoch: [1-9]\d* there, [1-9]\d* here",
+        "the epochs of a group of KIP-848 begin at 1, not at 2",
+    ),
+    Known(r"ConsumerGroupHeartbeat .assignment: null there, .*", "each response has the assignment, changed or not"),
+    Known(
+        r"(DeleteGroups|OffsetDelete|OffsetCommit) .*error_code: (0|25) there, (69|22) here|ListGroups .groups: .*"
+        r'|DescribeGroups .groups.(group_state: .*"Dead".*|error_code: (0|69) there, (0|69) here)',
+        "a JoinGroup that is refused creates a group there, which shows only after the coordinator's next write",
+        diverges=True,
+        after="JoinGroup (23|79)",
+    ),
+    Known(
+        r"OffsetDelete .topics.partitions.error_code: 0 there, 86 here",
+        "a group with members refuses to delete any offset, not only those of its topics",
+        diverges=True,
+    ),
+    Known(
+        r"Produce .*(log_start_offset: 0 there, -1|record_errors: .* there, \[\]) here",
+        "a refusal tells neither the start of the log nor the record",
+    ),
+    Known(r"Produce .*log_append_time: \d+ there, -1 here", "the response to a duplicate has no timestamp"),
+    Known(
+        r"(Incremental)?AlterConfigs .responses.error_code: 0 there, 40 here",
+        "min.insync.replicas and unclean.leader.election.enable of a topic can't change",
+        diverges=True,
+    ),
+)

@@ -1,0 +1,91 @@
+"""Real clients log in by SASL, and speak TLS."""
+
+import socket
+
+import kafka
+import pytest
+from confluent_kafka import Producer
+
+from logproof.systems.kafka_client.requests import exchange
+from logproof.testing.kafka_cluster import KafkaCluster
+from tests.systems.wire.scripts import SECONDS, eventually
+
+USERS = {"alice": "sec=ret"}
+
+
+def login(mechanism, name="alice", password=USERS["alice"]):
+    return {"sasl.mechanism": mechanism, "sasl.username": name, "sasl.password": password}
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        pytest.param(
+            login("PLAIN") | {"security.protocol": "SASL_PLAINTEXT"}, marks=pytest.mark.kafka_cluster(users=USERS)
+        ),
+        pytest.param({"security.protocol": "SSL"}, marks=[pytest.mark.kafka_cluster(tls=True), pytest.mark.slow]),
+        pytest.param(
+            login("SCRAM-SHA-512") | {"security.protocol": "SASL_SSL"},
+            marks=pytest.mark.kafka_cluster(users=USERS, tls=True),
+        ),
+    ],
+)
+def test_librdkafka_writes(kafka_cluster, settings):
+    trust = {"ssl.ca.location": kafka_cluster.ca_file} if kafka_cluster.ca_file else {}
+    producer = Producer({"bootstrap.servers": kafka_cluster.bootstrap_servers} | settings | trust)
+    producer.produce("t", b"a")
+    assert producer.flush(SECONDS) == 0
+    assert [it.value for it in kafka_cluster.read("t")] == [b"a"]
+
+
+@pytest.mark.slow
+@pytest.mark.kafka_cluster(users=USERS, tls=True)
+def test_kafka_python_writes(kafka_cluster):
+    producer = kafka.KafkaProducer(
+        bootstrap_servers=kafka_cluster.bootstrap_servers.split(","),
+        security_protocol="SASL_SSL",
+        ssl_cafile=kafka_cluster.ca_file,
+        sasl_mechanism="SCRAM-SHA-256",
+        sasl_plain_username="alice",
+        sasl_plain_password=USERS["alice"],
+    )
+    assert producer.send("t", b"a").get(SECONDS).offset == 0
+    producer.close()
+
+
+@pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256"])
+@pytest.mark.parametrize("wrong", [{"password": "x"}, {"name": "bob"}])
+def test_wrong_credentials_are_refused(tmp_path, mechanism, wrong):
+    cluster, errors = KafkaCluster(tmp_path / "history", users=USERS), []
+    own = {"security.protocol": "SASL_PLAINTEXT", "log_level": 0, "error_cb": lambda it: errors.append(it.name())}
+    producer = Producer({"bootstrap.servers": cluster.bootstrap_servers} | own | login(mechanism, **wrong))
+    assert eventually(lambda: producer.poll(0) >= 0 and "_AUTHENTICATION" in errors)
+    producer.close()
+    with pytest.warns(UserWarning, match=f"invalid credentials with SASL mechanism {mechanism}"):
+        cluster.close(keep=False)
+
+
+def address_of(cluster):
+    host, port = cluster.bootstrap_servers.split(",")[0].split(":")
+    return host, int(port)
+
+
+@pytest.mark.parametrize(("options", "text"), [({"users": USERS}, "without a login"), ({"tls": True}, "TLS fails")])
+def test_a_plain_client_is_not_served(tmp_path, options, text):
+    cluster = KafkaCluster(tmp_path / "history", **options)
+    with (
+        socket.create_connection(address_of(cluster), SECONDS) as connection,
+        pytest.raises((ConnectionError, ValueError)),
+    ):
+        exchange(connection, "Metadata", 1, {})
+    with pytest.warns(UserWarning, match=text):
+        cluster.close(keep=False)
+
+
+@pytest.mark.kafka_cluster(users=USERS)
+def test_after_a_handshake_of_version_0_the_token_has_no_header(kafka_cluster):
+    with socket.create_connection(address_of(kafka_cluster), SECONDS) as connection:
+        assert not exchange(connection, "SaslHandshake", 0, {"mechanism": "PLAIN"})["error_code"]
+        connection.sendall(b"\0\0\0\x0e\0alice\0sec=ret")
+        assert connection.recv(4) == bytes(4)
+        assert len(exchange(connection, "Metadata", 1, {})["brokers"]) == 3

@@ -1,0 +1,148 @@
+"""A setting has Kafka's effect, or is refused, or is warned of."""
+
+import asyncio
+import re
+from pathlib import Path
+
+import pytest
+
+from logproof import UserError
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.record import Record
+from logproof.systems.kafka_client.requests import errors_in
+from logproof.systems.wire import settings
+from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.table import APIS
+from logproof.systems.wire.codec import API_KEYS, Header, decode_request, encode_request
+from logproof.systems.wire.control import Control
+from logproof.testing.kafka_cluster import KafkaCluster
+from tests.systems.wire.scripts import Client, batch
+
+TOPIC = {"resource_type": 2, "resource_name": "t"}
+
+
+def responses(given, *requests, config=None):
+    """Those of brokers with some settings and a topic t, and their warnings. Each request goes to who can answer it."""
+
+    async def ask(control, api, version, fields):
+        header = Header(API_KEYS[api], version, 0)
+        body = decode_request(header, encode_request(header, "", fields)[4:])[1]
+        topic = (
+            "__transaction_state" if api == "InitProducerId" else "__consumer_offsets" if "group_id" in body else "t"
+        )
+        site = control.new_site()
+        site.addresses += [("", 0)] * 3
+        return await APIS[header.api_key].handle(Call(site, control.leader(topic, 0), api, version, "", body))
+
+    async def run():
+        control, warnings = Control(1, given, is_judged=False), []
+        control.cluster.warn = warnings.append
+        await control.start()
+        await control.create_topic("t", config=config)
+        found = [await ask(control, *request) for request in requests]
+        control.cluster.close()
+        return found, warnings
+
+    return asyncio.run(run())
+
+
+def write(data):
+    return "Produce", 9, {"acks": 1, "topic_data": [{"name": "t", "partition_data": [{"records": data}]}]}
+
+
+def alter(name, value, operation=0):
+    changes = [{"name": name, "value": value, "config_operation": operation}]
+    return "IncrementalAlterConfigs", 1, {"resources": [TOPIC | {"configs": changes}]}
+
+
+JOIN = {"group_id": "g", "session_timeout": 9000, "protocol_type": "c", "protocols": [{"name": "a"}]}
+COMMIT = {"group_id": "g", "topics": [{"name": "t", "partitions": [{"committed_metadata": "abc"}]}]}
+FUTURE = encode(Batch(0, [Record(0, 1 << 42, None, b"")]))
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "asked", "errors"),
+    [
+        ("auto.create.topics.enable", False, ("Metadata", 9, {"topics": [{"name": "u"}]}), (0, 3)),
+        ("delete.topic.enable", "FALSE", ("DeleteTopics", 4, {"topic_names": ["t"]}), (0, 73)),
+        ("num.partitions", 2, ("CreatePartitions", 1, {"topics": [{"name": "t", "count": 2}]}), (0, 37)),
+        ("message.max.bytes", 61, write(batch()), (0, 10)),
+        ("log.message.timestamp.before.max.ms", 1000, write(batch()), (0, 32)),
+        ("log.message.timestamp.after.max.ms", 1 << 50, write(FUTURE), (32, 0)),
+        ("log.cleanup.policy", "compact", write(encode(Batch(0, [Record(0, 0, None, b"")]))), (0, 87)),
+        ("group.min.session.timeout.ms", 9001, ("JoinGroup", 5, JOIN), (79, 26)),
+        ("group.max.session.timeout.ms", 8999, ("JoinGroup", 5, JOIN), (79, 26)),
+        ("offset.metadata.max.bytes", 2, ("OffsetCommit", 8, COMMIT), (0, 12)),
+        (
+            "transaction.max.timeout.ms",
+            8,
+            ("InitProducerId", 1, {"transactional_id": "x", "transaction_timeout": 9}),
+            (0, 50),
+        ),
+    ],
+)
+def test_a_setting_of_brokers_has_its_effect(name, value, asked, errors):
+    found = (responses(given, asked)[0][0] for given in ({}, {name: value}))
+    assert tuple(next(errors_in(it), 0) for it in found) == errors
+
+
+def test_a_topic_gets_the_default_number_of_replicas():
+    (found,), _ = responses({"default.replication.factor": 2}, ("Metadata", 9, {"topics": [{"name": "u"}]}))
+    assert len(found["topics"][0]["partitions"][0]["replica_nodes"]) == 2
+
+
+def test_a_topic_falls_back_to_the_setting_of_the_brokers():
+    describe = "DescribeConfigs", 4, {"resources": [TOPIC | {"configuration_keys": ["max.message.bytes"]}]}
+    steps = write(batch()), describe, alter("max.message.bytes", None, 1), write(batch()), describe
+    found, warnings = responses({"message.max.bytes": 61}, *steps, config={"max.message.bytes": "999"})
+    entries = [found[n]["results"][0]["configs"][0] for n in (1, 4)]
+    assert [(it["value"], it["config_source"]) for it in entries] == [("999", 1), ("61", 4)]
+    assert (list(errors_in(found)), warnings) == ([10], [])
+
+
+@pytest.mark.parametrize(
+    ("config", "change", "error", "warnings"),
+    [
+        ({"retention.ms": "1", "flush.ms": str(2**63 - 1)}, ("max.message.bytes", "9"), 0, []),
+        ({"retention.bytes": "9"}, ("retention.bytes", "9"), 0, ["topic t: retention.bytes=9 has no effect here"]),
+        ({}, ("retention.ms", "9"), 0, ["topic t: retention.ms=9 has no effect here once a topic exists"]),
+        ({}, ("min.insync.replicas", "1"), 40, []),
+    ],
+)
+def test_what_has_no_effect_is_refused_or_warned_of(config, change, error, warnings):
+    found, told = responses({}, alter(*change), config=config)
+    assert (next(errors_in(found), 0), told) == (error, warnings)
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [({"num.partition": 4}, "but they have num.partitions"), ({"num.partitions": "x"}, "a whole number from 1 to")],
+)
+def test_the_fixture_refuses_a_wrong_setting(tmp_path, given, message):
+    with pytest.raises(UserError, match=message):
+        KafkaCluster(tmp_path / "history", given)
+    assert not list(tmp_path.iterdir())
+
+
+def test_the_fixture_warns_of_a_setting_without_effect(tmp_path):
+    cluster = KafkaCluster(tmp_path / "history")
+    cluster.create_topic("t", config={"preallocate": True})
+    with pytest.warns(UserWarning, match="topic t: preallocate=true has no effect"):
+        cluster.close(keep=False)
+
+
+@pytest.mark.kafka_cluster({"num.partitions": 4, "offsets.topic.num.partitions": 5})
+def test_a_marker_configures_the_fixture(kafka_cluster):
+    kafka_cluster.create_topic("t")
+    client = Client(kafka_cluster.bootstrap_servers, "t")
+    topics = client.admin.list_topics(timeout=20).topics
+    assert len(topics["t"].partitions) == 4
+    assert (len(topics["__consumer_offsets"].partitions), client.commit()) == (5, 0)
+
+
+def test_the_manual_lists_the_settings_that_have_an_effect():
+    page = (Path(__file__).parents[3] / "docs/served-cluster.md").read_text("utf-8")
+    own = settings.OF_BROKERS.keys() - {it.of_broker for it in settings.OF_TOPICS.values()}
+    assert {*own, *settings.CHANGEABLE, *settings.OF_DURABILITY, *settings.OF_CLEANUP} <= {
+        *re.findall(r"`([a-z.]+)`", page)
+    }
