@@ -114,10 +114,8 @@ async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> int:
     from logproof.systems.wire.listeners import Listeners, pass_through  # noqa: PLC0415
     from logproof.systems.wire.recording import Recording  # noqa: PLC0415
 
-    control, tell = (
-        Control(arguments.transaction_version, pairs_in("--set", arguments.set)),
-        partial(print, file=sys.stderr),
-    )
+    control = Control(arguments.transaction_version, pairs_in("--set", arguments.set))
+    tell = partial(print, file=sys.stderr)
     cluster, listeners = control.cluster, Listeners(control.new_site(), complain=tell)
     cluster.warn = lambda text: tell(f"warning: {text}")
     listeners.require_login(pairs_in("--user", arguments.user))

@@ -10,7 +10,7 @@ from typing import Final
 from logproof.model.cluster import events
 from logproof.model.events import CONTROLLER
 from logproof.model.protocol import Error
-from logproof.systems.wire.apis.call import CLUSTER_ID, Call, RequestedPartition, by_topic, outcome_of, require
+from logproof.systems.wire.apis.call import CLUSTER_ID, Call, RequestedPartition, by_topic, failure, outcome_of, require
 from logproof.systems.wire.apis.topics import CLUSTER_OPERATIONS
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -27,44 +27,29 @@ async def describe_cluster(call: Call) -> Fields:
         return {"error_code": error, "error_message": "This is the address of a broker."}
     numbers = (it for it in call.site.cluster.brokers if it not in fenced or body.get("include_fenced_brokers"))
     brokers = [call.address(it) | {"is_fenced": it in fenced} for it in numbers]
-    allowed = (
-        {"cluster_authorized_operations": CLUSTER_OPERATIONS} if body["include_cluster_authorized_operations"] else {}
-    )
-    return allowed | {"cluster_id": CLUSTER_ID, "controller_id": call.broker, "brokers": brokers}
+    response = {"cluster_id": CLUSTER_ID, "controller_id": call.broker, "brokers": brokers}
+    if body["include_cluster_authorized_operations"]:
+        response["cluster_authorized_operations"] = CLUSTER_OPERATIONS
+    return response
 
 
 async def describe_quorum(call: Call) -> Fields:
     """Tell of the only controller, and how far the brokers have read its log. Offsets count batches."""
     model, now = call.site.cluster.model, call.site.cluster.now
+    end = len(model.log)
 
     def replica(number: int, offset: int) -> Fields:
-        at = now if offset == len(model.log) else -1
-        return {
-            "replica_id": number,
-            "log_end_offset": offset,
-            "last_fetch_timestamp": at,
-            "last_caught_up_timestamp": at,
-        }
+        times = dict.fromkeys(("last_fetch_timestamp", "last_caught_up_timestamp"), now if offset == end else -1)
+        return {"replica_id": number, "log_end_offset": offset, **times}
 
-    quorum = {"leader_id": CONTROLLER, "leader_epoch": 1, "high_watermark": len(model.log)}
-    voters, observers = (
-        [replica(CONTROLLER, len(model.log))],
-        [replica(it.number, it.metadata_offset) for it in model.brokers],
-    )
-    known, unknown = (
-        quorum | {"current_voters": voters, "observers": observers},
-        {"error_code": Error.UNKNOWN_TOPIC_OR_PARTITION},
-    )
-    topics = [
-        it
-        | {
-            "partitions": [
-                p | (known if (it["topic_name"], p["partition_index"]) == METADATA_LOG else unknown)
-                for p in it["partitions"]
-            ]
-        }
-        for it in call.body["topics"]
-    ]
+    def described(topic: Fields, partition: Fields) -> Fields:
+        if (topic["topic_name"], partition["partition_index"]) != METADATA_LOG:
+            return partition | failure(Error.UNKNOWN_TOPIC_OR_PARTITION)
+        observers = [replica(it.number, it.metadata_offset) for it in model.brokers]
+        nodes = {"leader_id": CONTROLLER, "current_voters": [replica(CONTROLLER, end)], "observers": observers}
+        return partition | nodes | {"leader_epoch": 1, "high_watermark": end}
+
+    topics = [it | {"partitions": [described(it, one) for one in it["partitions"]]} for it in call.body["topics"]]
     return {"topics": topics, "nodes": [{"node_id": CONTROLLER}]}
 
 

@@ -12,7 +12,7 @@ from logproof.model.group.coordinator.generations import State
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import DeleteGroupRequest
 from logproof.systems.wire.apis.call import Call, failure
-from logproof.systems.wire.apis.membership import hosted_group
+from logproof.systems.wire.apis.membership import exists, hosted_group
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 CLIENT_HOST = "/127.0.0.1"
@@ -21,16 +21,12 @@ GROUP_OPERATIONS = 3400
 
 
 def find(call: Call, group_id: str) -> Group | ErrorCode:
-    """A group that has had members, awaits one or has offsets, or why the broker has none."""
+    """A group, or why the broker has none."""
     coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
     if coordinator is None or not coordinator.is_active:
         return ErrorCode.not_coordinator if coordinator is None else ErrorCode.coordinator_load_in_progress
-    if (hosted := hosted_group(call, group_id)) is not None:
-        group = hosted.group
-        was_used = group.generation or group.expected if isinstance(group, ClassicGroup) else group.epoch
-        if group.members or hosted.offsets.latest or was_used:
-            return group
-    return ErrorCode.group_id_not_found
+    hosted = hosted_group(call, group_id)
+    return hosted.group if hosted and exists(hosted) else ErrorCode.group_id_not_found
 
 
 def state_of(group: Group) -> str:

@@ -67,6 +67,15 @@ def hosted_group(call: Call, group_id: str) -> HostedGroup | None:
     return None if coordinator is None else coordinator.groups.get(group_id)
 
 
+def exists(hosted: HostedGroup | None) -> bool:
+    """Whether a group has had members, awaits one or has offsets."""
+    if hosted is None:
+        return False
+    group = hosted.group
+    was_used = group.generation or group.expected if isinstance(group, ClassicGroup) else group.epoch
+    return bool(group.members or hosted.offsets.latest or was_used)
+
+
 def classic_group(call: Call, group_id: str) -> ClassicGroup | None:
     """The same for a classic group."""
     hosted = hosted_group(call, group_id)
@@ -92,14 +101,14 @@ async def join_group(call: Call) -> Fields:
     """Let a member join a classic group. A client of an old version need not ask for its member id first."""
     body, registry, group_id = call.body, call.registry, call.body["group_id"]
     offer = Offer(body["protocol_type"], tuple((it["name"], bytes(it["metadata"])) for it in body["protocols"]))
-    (member, instance), group = identity(call, body), classic_group(call, group_id)
+    member, instance = identity(call, body)
     refused = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": None}
     if not group_id:
         return refused | {"error_code": ErrorCode.invalid_group_id}
     least_ms, most_ms = (call.settings.number(f"group.{it}.session.timeout.ms") for it in ("min", "max"))
     if not least_ms <= body["session_timeout"] <= most_ms:
         return refused | {"error_code": ErrorCode.invalid_session_timeout}
-    is_stranger = member != NO_MEMBER and not (group and (group.members or group.expected))
+    is_stranger = member != NO_MEMBER and not exists(hosted_group(call, group_id))
     if not is_stranger and elected([offer, *offers_in(call, group_id).values()]) is None:
         return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
@@ -159,10 +168,9 @@ async def sync_group(call: Call) -> Fields:
     """Take the assignments of the leader, and tell a member its own."""
     body, registry = call.body, call.registry
     named, known = (body.get("protocol_type"), body.get("protocol_name")), registry.protocols.get(body["group_id"])
-    is_current = (
-        known and known[0] == body["generation_id"] and identity(call, body)[0] in offers_in(call, body["group_id"])
-    )
-    if call.version >= 5 and (None in named or (known and is_current and named != known[1:])):
+    is_member = identity(call, body)[0] in offers_in(call, body["group_id"])
+    is_other = is_member and known and known[0] == body["generation_id"] and known[1:] != named
+    if call.version >= 5 and (None in named or is_other):
         return {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     if not body["group_id"]:
         return {"error_code": ErrorCode.invalid_group_id}
@@ -228,7 +236,9 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     response = await call.ask(request)
     if response.error:
         is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
-        return failure(ErrorCode.group_id_not_found if is_classic else response.error)
+        is_unknown = response.error == Error.UNKNOWN_MEMBER_ID and not call.refusal
+        is_missing = is_unknown and not exists(hosted_group(call, body["group_id"]))
+        return failure(ErrorCode.group_id_not_found if is_classic or is_missing else response.error)
     interval_ms = call.settings.number("group.consumer.heartbeat.interval.ms")
     assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
     return {

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.partitions import set_of
 from logproof.model.protocol import (
@@ -98,12 +97,8 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
         if offset != NO_OFFSET or response.error or not wants_all:
             text = texts.get(partition, "")
             fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
-            answers.append(
-                (
-                    one,
-                    fields | {"error_code": response.error if one.topic["name"] or call.version < 10 else one.unknown},
-                )
-            )
+            is_unknown_id = call.version >= 10 and not one.topic["name"]
+            answers.append((one, fields | {"error_code": one.unknown if is_unknown_id else response.error}))
     return {"group_id": group_id, "topics": by_topic(answers)}
 
 
@@ -112,9 +107,7 @@ async def offset_delete(call: Call) -> Fields:
     group = find(call, group_id) if (group_id := call.body["group_id"]) else ErrorCode.invalid_group_id
     if isinstance(group, ErrorCode):
         return {"error_code": group}
-    if isinstance(group, ClassicGroup) and any(
-        it.protocol_type != "consumer" for it in offers_in(call, group_id).values()
-    ):
+    if any(it.protocol_type != "consumer" for it in offers_in(call, group_id).values()):
         return {"error_code": ErrorCode.non_empty_group}
     named = call.partitions(call.body["topics"], "partitions")
     wanted = set_of(one.partition for one in named if one.partition is not None)

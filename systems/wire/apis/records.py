@@ -181,18 +181,21 @@ async def fetch(call: Call) -> Fields:
     )
     is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
-    found = await gather(call, FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED))
-    results = ((one, it or Fetched(one.unknown)) for one, it in paired(named, found))
+    request = FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED)
     bytes_max = min(call.body["max_bytes"], call.settings.number("fetch.max.bytes"))
+    found = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.site.fetch_bytes_max))
+    results = ((one, it or Fetched(one.unknown)) for one, it in paired(named, found))
     return {"responses": by_topic((one, fetched(call, one, it)) for one, it in within(bytes_max, results))}
 
 
-async def gather(call: Call, request: FetchRequest) -> list[Fetched]:
-    """Fetch on from where the batches end, until there are `min_bytes` or an error, or the time is up."""
-    cluster, least = call.site.cluster, min(call.body["min_bytes"], call.site.fetch_bytes_max)
+async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetched]:
+    """Fetch on from where the batches end, until there are so many bytes or an error, or the time is up."""
+    cluster = call.site.cluster
     end_ms, parts = cluster.now + request.max_wait_ms, request.partitions
     found = news = list((await call.ask(request)).partitions)
-    while sum(len(it.records) for it in found) < least and cluster.now < end_ms and not any(it.error for it in found):
+    while sum(len(it.records) for it in found) < bytes_min and cluster.now < end_ms:
+        if any(it.error for it in news) or not any(it.records for it in news):
+            break
         ends = (max((h.next_offset for h, _ in split_batches(it.records)), default=0) for it in news)
         parts = tuple(
             structs.replace(p, fetch_offset=max(p.fetch_offset, at)) for p, at in zip(parts, ends, strict=True)
@@ -230,13 +233,8 @@ def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:
 def fetched(call: Call, one: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
     if result.error:
-        aborted_transactions = () if one.partition is None else None
-        return {
-            "error_code": result.error,
-            "high_watermark": NO_OFFSET,
-            "aborted_transactions": aborted_transactions,
-            "records": b"",
-        }
+        refused = {"error_code": result.error, "high_watermark": NO_OFFSET, "records": b""}
+        return refused | {"aborted_transactions": () if one.partition is None else None}
     aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {
         "error_code": Error.NONE,
@@ -256,10 +254,8 @@ def has_records(response: Fields | None) -> bool:
 async def list_offsets(call: Call) -> Fields:
     """Find offsets by time."""
     named = call.partitions(call.body["topics"], "partitions")
-    counts, answers = (
-        Counter((one.topic["name"], one.number) for one in named),
-        list[tuple[RequestedPartition, Fields]](),
-    )
+    counts = Counter((one.topic["name"], one.number) for one in named)
+    answers = list[tuple[RequestedPartition, Fields]]()
     for place, one in {(one.topic["name"], one.number): one for one in named}.items():
         if counts[place] > 1:
             answers.append((one, {"error_code": ErrorCode.invalid_request}))
@@ -281,16 +277,11 @@ async def offset_of(call: Call, one: RequestedPartition) -> Fields:
     end = replica.last_stable_offset if call.body.get("isolation_level") == READ_COMMITTED else replica.high_watermark
     if query.timestamp >= 0:
         time = next(committed_records(call, one.partition, found.offset)).timestamp
-        return (
-            {"offset": found.offset, "timestamp": time, "leader_epoch": found.leader_epoch}
-            if found.offset < end
-            else {}
-        )
+        fields = {"offset": found.offset, "timestamp": time, "leader_epoch": found.leader_epoch}
+        return fields if found.offset < end else {}
     first = replica.log.read(found.offset, 1) if query.timestamp == EARLIEST else ()
-    return {
-        "offset": min(found.offset, end),
-        "leader_epoch": (first[0].header if first else replica.state).leader_epoch,
-    }
+    epoch = first[0].header.leader_epoch if first else replica.state.leader_epoch
+    return {"offset": min(found.offset, end), "leader_epoch": epoch}
 
 
 def time_of(call: Call, one: RequestedPartition) -> int:

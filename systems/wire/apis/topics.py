@@ -47,6 +47,8 @@ async def metadata(call: Call) -> Fields:
     body, asked = call.body, call.body["topics"]
     if asked is None or (not asked and call.version == 0):
         asked = [{"name": name} for name in call.metadata.topics]
+    if call.version < 12 and any(it.get("topic_id") or it["name"] is None for it in asked):
+        return {"topics": [it | {"error_code": ErrorCode.invalid_request} for it in asked]}
     if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
         for name in [it["name"] for it in asked if it["name"] and it["name"] not in call.metadata.topics]:
             await outcome_of(create(call, name))

@@ -29,7 +29,6 @@ COMMIT_ERRORS: Final[Mapping[int, Error]] = {
     Error.PRODUCER_FENCED: Error.INVALID_PRODUCER_EPOCH,
     Error.CONCURRENT_TRANSACTIONS: Error.COORDINATOR_LOAD_IN_PROGRESS,
     Error.STALE_MEMBER_EPOCH: Error.ILLEGAL_GENERATION,
-    Error.TRANSACTION_ABORTABLE: Error.INVALID_TXN_STATE,
 }
 
 
@@ -98,6 +97,7 @@ async def txn_offset_commit(call: Call) -> Fields:
         metadata=metadata_in(call, named),
     )
     error = (await call.ask(request)).error
+    error = Error.INVALID_TXN_STATE if error == Error.TRANSACTION_ABORTABLE and call.version < 4 else error
     return committed(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
 
 

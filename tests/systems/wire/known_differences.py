@@ -12,11 +12,11 @@ class Known(NamedTuple):
     diverges: bool = False
     after: str = ""
     """A pattern for an earlier API and one of Apache Kafka's error codes, without which it is not this difference."""
+    versions: range = range(99)
 
-    def matches(self, line, earlier):
-        return re.fullmatch(self.pattern, line) and (
-            not self.after or any(re.fullmatch(self.after, it) for it in earlier)
-        )
+    def matches(self, line, version, earlier):
+        is_after = not self.after or any(re.fullmatch(self.after, it) for it in earlier)
+        return is_after and version in self.versions and re.fullmatch(self.pattern, line)
 
 
 KNOWN = (
@@ -34,12 +34,22 @@ KNOWN = (
         "brokers have their defaults in ms here, and in hours or not at all there",
     ),
     Known(r'.*\[min.cleanable.dirty.ratio\].*value: "(\d).0" there, "\1" here', "a value is told as it was set"),
-    Known(r'CreateTopics .topics.topic_id: "another" there, null here', "a topic that is only validated gets no id"),
+    Known(r'CreateTopics .topics.topic_id: "[\w ]+" there, null here', "a topic that is only validated gets no id"),
     Known(
         r'(DescribeProducers|OffsetFetch) .*topics: \[\{[^{}]*"partitions": \[\]\}\] there, \[\] here',
         "a topic that is named without partitions is left out of the response",
     ),
+    Known(
+        r"Fetch .*records: \[(.*)\] there, \[\1, \[\d+, 1, 48, .*",
+        "a fetch ends with its segment there, and a marker begins a new one after records of 1970",
+    ),
     # the model lacks it
+    Known(
+        r"Produce .responses.partition_responses.error_code: 45 there, 0 here",
+        "the first batch of a producer may have any sequence, also in a transaction of version 2",
+        diverges=True,
+        versions=range(12, 14),
+    ),
     Known(
         r"ConsumerGroup\w+ .*(member|group|assignment)_epoch: [1-9]\d* there, [1-9]\d* here",
         "the epochs of a group of KIP-848 begin at 1, not at 2",
@@ -47,6 +57,7 @@ KNOWN = (
     Known(r"ConsumerGroupHeartbeat .assignment: null there, .*", "each response has the assignment, changed or not"),
     Known(
         r"(DeleteGroups|OffsetDelete|OffsetCommit) .*error_code: (0|25) there, (69|22) here|ListGroups .groups: .*"
+        r"|JoinGroup .error_code: 23 there, 25 here"
         r'|DescribeGroups .groups.(group_state: .*"Dead".*|error_code: (0|69) there, (0|69) here)',
         "a JoinGroup that is refused creates a group there, which shows only after the coordinator's next write",
         diverges=True,

@@ -49,7 +49,7 @@ def produce(transactional_id=None, **batch):
     own = {"count": any_of(1, 2), "time": mostly(1000, 2000, 1 << 50), "codec": mostly(0, 1, 4)}
     records = {"$batch": own | {"damage": mostly("", "crc", "cut", "twice")} | batch}
     data = [topic(partition_data=[partition(records=records)])]
-    acks = mostly(-1, 1, 2)
+    acks = mostly(-1, 1) if "is_transactional" in batch else mostly(-1, 1, 2)
     return {"transactional_id": transactional_id, "acks": acks, "timeout": 30_000, "topic_data": data}
 
 
