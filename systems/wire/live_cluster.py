@@ -59,6 +59,8 @@ SETTINGS: Final = replace(
 LOSS_SECONDS: Final = 0.2
 """After so long, a node notices that a message is lost."""
 JUDGEMENT_SECONDS: Final = 1.0
+ROUTINE: Final = events.SendHeartbeat, events.CheckSessions, events.CheckLogs
+"""The events of an idle cluster. If they change a partition, others follow."""
 MAY_SLEEP: Final = events.CheckParked, events.CheckIsr
 
 
@@ -112,7 +114,7 @@ class LiveCluster:
         self._arrivals = deque[Message]()
         self._asleep: dict[PartitionId, list[tuple[Timer, int]]] = {}
         """The timers of partitions at rest, each with the life of its broker."""
-        self._is_closed = False
+        self._is_closed = self._has_news = False
         self._settle()
         self._judge_regularly()
 
@@ -132,7 +134,7 @@ class LiveCluster:
     def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
         """Take a request to a broker. Cancel the future if no response is to come."""
         request_id, answer = RequestId(OUTSIDE, next(self._numbers)), self.loop.create_future()
-        self._waiting[request_id] = answer
+        self._waiting[request_id], self._has_news = answer, True
         answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))
         if broker not in self.down:
             if self._is_judged and isinstance(request, GroupRequest):
@@ -147,6 +149,7 @@ class LiveCluster:
     def perform(self, event: Event) -> bool:
         """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
         is_possible = self._nodes.perform(event, self.now)
+        self._has_news |= not isinstance(event, ROUTINE)
         self._settle()
         return is_possible
 
@@ -276,7 +279,9 @@ class LiveCluster:
 
     def _judge_regularly(self) -> None:
         if not self._is_closed:
-            self.judges.judge()
+            if self._has_news:
+                self._has_news = False
+                self.judges.judge()
             if len(self._asleep) > len(self.model.partitions):  # some were deleted
                 self._asleep = {p: timers for p, timers in self._asleep.items() if p in self.model.partitions}
             self.loop.call_later(JUDGEMENT_SECONDS, self._judge_regularly)

@@ -58,7 +58,12 @@ def test_records_for_each_cpu_second(benchmark, records, in_a_batch):
 
     with ExitStack() as stack:
         pid, servers = serve(stack, "--topic", "t:8")
-        own = {"batch.num.messages": in_a_batch, "linger.ms": 500, "queue.buffering.max.messages": records}
+        own = {
+            "log_level": 0,
+            "batch.num.messages": in_a_batch,
+            "linger.ms": 500,
+            "queue.buffering.max.messages": records,
+        }
         producer = Producer({"bootstrap.servers": servers} | own)
         write(1)
         pause(2)
