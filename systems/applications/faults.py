@@ -232,6 +232,8 @@ class Planner:
 
     def _combined(self, points: Sequence[Point]) -> Iterator[Scenario]:
         """A second instance joins, or takes over from one whose request arrives late. Or one fault follows another."""
+        if (offsets := Point("TxnOffsetCommit", 1)) in points:  # the next transaction may commit what was aborted
+            yield Fault("refuse", offsets, "GROUP_AUTHORIZATION_FAILED"), Fault("kill after", Point("EndTxn", 2))
         totals = Counter(point.api for point in self.requests)
         often = [it for it in points if it.api in WRITES or (it.api in COMMITS and not self._commits_rarely)]
         yield from ((Fault("add instance", point),) for point in points if point in often or point.api == "Fetch")

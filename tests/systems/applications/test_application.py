@@ -181,6 +181,12 @@ def test_an_outage_outlasts_the_commit_interval_and_the_time_outs():
     assert longest(is_thorough=True) > 300
 
 
+def test_a_process_dies_after_the_transaction_that_follows_an_abort():
+    requests = [Point(api, 1) for api in ("Fetch", "Produce", "TxnOffsetCommit", "EndTxn")]
+    planned = [[(it.action, it.at) for it in script.rounds[0]] for script in Planner(requests, IN_A_GROUP).plan()]
+    assert [("refuse", ("TxnOffsetCommit", 1)), ("kill after", ("EndTxn", 2))] in planned
+
+
 def test_transactions_of_version_2_are_also_tried_with_version_1():
     for traits, versions in ((IN_A_GROUP, {2}), (IN_A_GROUP | {"transactions of version 2"}, {1, 2})):
         assert {script.transaction_version for script in Planner(REQUESTS, traits).plan()} == versions
