@@ -174,33 +174,3 @@ def plant(mutant):
     for member in (member for file in model_files() for member in members_of(module_of(file))):
         getattr(member, "cache_clear", int)()
     return before
-
-
-class Probes(ast.NodeTransformer):
-    """Lets each statement of the model count how often it runs."""
-
-    def __init__(self):
-        self.places, self.numbers, self.before = [], {}, {}
-        trees = {file: ast.parse(source_of(file)) for file in model_files()}
-        for file, tree in trees.items():
-            for statement in (it for function in functions_of(tree).values() for it in statements_of(function)):
-                self.numbers[id(statement)] = len(self.places)
-                self.places.append((file, statement.lineno))
-        self.hits = [0] * len(self.places)
-        for file, tree in trees.items():
-            module_of(file).HITS = self.hits
-            self.before |= install(file, self.visit(tree))
-
-    def visit(self, node):
-        number = self.numbers.get(id(node)) if isinstance(node, ast.stmt) else None
-        self.generic_visit(node)
-        if number is None:
-            return node
-        target = ast.Subscript(ast.Name("HITS", ast.Load()), ast.Constant(number), ast.Store())
-        return [ast.copy_location(ast.AugAssign(target, ast.Add(), ast.Constant(1)), node), node]
-
-    def take(self):
-        """The files and lines of the statements that have run since the last call, and how often."""
-        reached = {place: hits for place, hits in zip(self.places, self.hits, strict=True) if hits}
-        self.hits[:] = [0] * len(self.hits)
-        return reached

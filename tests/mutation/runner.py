@@ -14,7 +14,8 @@ from typing import NamedTuple
 import pytest
 from _pytest.runner import runtestprotocol
 
-from tests.mutation.mutants import ROOT, Probes, plant, restore
+from tests.mutation.mutants import ROOT, plant, restore
+from tests.mutation.probes import Probes
 
 CAUGHT, CRASH, TIME_OUT, SURVIVES, NOT_REACHED = "caught", "crash", "time-out", "survives", "not reached"
 SLOWDOWN_MAX, SPARE_SECONDS = 3, 10
@@ -55,7 +56,7 @@ class MutationRunner:
     def __init__(self, mutants, report, seconds_max=math.inf):
         self.mutants, self.report, self.seconds_max, self.results = mutants, report, seconds_max, {}
         self.seconds, self.tests_at, self.failure = {}, defaultdict(dict), None
-        self.statements, self.confirmed = [], set()
+        self.statements, self.compared, self.confirmed = [], set(), set()
 
     def pytest_configure(self, config):
         config.option.shrink = False
@@ -95,8 +96,9 @@ class MutationRunner:
         return True
 
     def tests_for(self, mutant):
-        """Those that reach it. Kinds of tests take turns, and a kind begins with those that run its statement most."""
-        hits, spent, turns = self.tests_at.get((mutant.file, mutant.line), {}), Counter(), {}
+        """Those in which it matters. Kinds of tests take turns, and a kind begins with those in which it does most."""
+        place = mutant if mutant in self.compared else (mutant.file, mutant.line)
+        hits, spent, turns = self.tests_at.get(place, {}), Counter(), {}
         costs = {item: self.seconds[item] / math.log(1 + count) for item, count in hits.items()}
         for item in sorted(costs, key=costs.get):
             kind = item.path, item.originalname, getattr(item, "callspec", None) and item.callspec.params.get("profile")
@@ -114,7 +116,7 @@ class MutationRunner:
 
     def run_without_mutants(self, items):
         """Find the statements that each test runs, and compile the specs for the forked processes."""
-        probes = Probes()
+        probes = Probes(self.mutants)
         for item in items:
             start = cpu_seconds()
             if failure := self.failure_of(item):
@@ -123,7 +125,7 @@ class MutationRunner:
             for place, hits in probes.take().items():
                 self.tests_at[place][item] = hits
         restore(probes.before)
-        self.statements = sorted(set(probes.places))
+        self.statements, self.compared = probes.statements, set(probes.places) - set(probes.statements)
 
     def run_in_child(self, mutant, items):
         reader, writer = os.pipe()
