@@ -27,7 +27,7 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, UnexpectedOffset
 
-IDEMPOTENT, TRANSACTIONAL = (0, 2), (3, 4)
+IDEMPOTENT, TRANSACTIONAL = (0, 2), (3, 4, 5)
 """The ids of the producers."""
 SEQUENCES: Final = 1 << 31
 COORDINATOR_EPOCH: Final = 1
@@ -94,7 +94,7 @@ class LogClients:
             self.append(self.next_batch(producer))
 
     def end_transaction(self) -> None:
-        """The marker of producer 3 has the next epoch, as in version 2, and that of producer 4 the same."""
+        """The marker of producer 3 has the next epoch, as in version 2, and those of the others the same."""
         producer = self.choices.pick(TRANSACTIONAL, "producer")
         if (seen := self.subject.writer.producer(producer)) is not None:
             self.append(self.marker(producer, seen.epoch + (producer == TRANSACTIONAL[0])))

@@ -17,7 +17,9 @@ from logproof.checkers.crash_consistency.expected_compaction import Cleanings
 from logproof.checkers.crash_consistency.failing_log import FailingLog, Mismatch, require_equal, require_refusal
 from logproof.checkers.crash_consistency.log_clients import LogClients
 from logproof.checkers.simulation.choices import Choices, choices_from_seed
+from logproof.model.log.compaction.cleaner import LogCleaner
 from logproof.model.log.partition_log import OffsetOutOfRange
+from logproof.model.log.producers.snapshot import snapshot_offsets
 
 Focus = Literal["faults", "reads", "compaction", "producers"]
 Operation = Callable[[], None]
@@ -61,6 +63,17 @@ class Program:
         expected_reads.compare_offsets(self.subject)
         log = self.subject.log
         require_equal("the size of the log", log.size_bytes, sum(len(data) for data in self.stored()))
+        self.compare_notes()
+
+    def compare_notes(self) -> None:
+        """No snapshot and no checkpoint of the cleaner speaks of records that are gone. Later ones would inherit it."""
+        disk, log, writer = self.subject.disk, self.subject.log, self.subject.writer
+        if max(snapshot_offsets(disk, log.directory), default=0) > log.log_end_offset:
+            raise Mismatch("a snapshot of the producers is beyond the end of the log")
+        if LogCleaner(disk, log).first_dirty_offset > max(
+            writer.compacted_to, log.segments[0].base_offset, log.log_start_offset
+        ):
+            raise Mismatch("the cleaner takes records for clean that it has never read")
 
     def stored(self) -> list[bytes]:
         """The batches in the files."""

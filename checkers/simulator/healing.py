@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
 from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS
@@ -16,7 +17,9 @@ from logproof.checkers.simulator.links import both_ways, draw_order
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scheduler import LATENCY_MS_MAX
 from logproof.checkers.violation import Property, Violation
-from logproof.model.client.events import Vanish
+from logproof.model.client.events import CreateTopic, DeleteTopic, GrowTopic, Vanish
+from logproof.model.deployment import OUTSIDE
+from logproof.model.protocol import DeleteTopicsRequest, Error, RequestId, TopicsResponse
 from logproof.model.quorum import events
 from logproof.model.quorum.node import Node
 
@@ -25,6 +28,8 @@ Advance = Callable[[int, Callable[[], bool]], bool]
 EVENTS_MAX, EVENTS_PER_PARTITION, QUORUM_EVENTS_MAX = 15_000, 3_000, 3_000
 """So many events without faults must be enough to converge."""
 MEMBERS_LEFT_MIN: Final = 2
+ATTEMPTS: Final = 5
+SERVED = Property("REP-8", "healthy_clusters_serve", "without faults, the cluster serves its users", "convergence")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,9 +80,27 @@ class ClusterHealing:
         events_max = events_max or EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
         is_right = self.advance(events_max, lambda: (pending := self.pending(missing)) is None or is_late(pending))
         run.connect(links)
-        if not is_right or (pending := self.pending(missing)) is None:
+        pending = self.pending(missing) if is_right else None
+        if is_right and pending is None and not missing:
+            pending = self.ask_controller()
+        if pending is None:
             return None
         return replace(pending, check="time" if is_late(pending) else "convergence", event=start, missing=missing)
+
+    def ask_controller(self) -> Violation | None:
+        """The operator does not try again. So if it has asked for anything, a request must now reach the controller."""
+        run, request = self.run, DeleteTopicsRequest(("no.such.topic",))
+        answers = run.deployment.answers
+        if not any(isinstance(event, CreateTopic | GrowTopic | DeleteTopic) for event, _ in run.events):
+            return None
+        for _ in range(ATTEMPTS):
+            request_id = RequestId(OUTSIDE, len(run.events))
+            run.cluster.handle(0, request_id, request, run.now + run.scheduler.clocks.get(0, 0))
+            if not self.advance(EVENTS_MAX, partial(bool, answers)):
+                return None
+            if answers and answers.pop().response == TopicsResponse(Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,)):
+                return None
+        return SERVED.violated("no request about topics gets the controller's decision")
 
     def find_excuses(self) -> dict[str, str]:
         """What has not converged and need not, with the faults that explain it."""

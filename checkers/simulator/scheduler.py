@@ -144,6 +144,10 @@ class Scheduler:
         self._number += 1
         heappush(self._heap, (self.now + delay_ms, self._number, node, ANY_LIFE, action, None))
 
+    def timers(self) -> set[Event]:
+        """The events that nodes have set timers for since they last started."""
+        return {it for _, _, node, life, it, _ in self._heap if isinstance(it, Event) and life == self._lives[node]}
+
     def _notice_loss(self, number: int, loss: Event | None) -> None:
         """Only clients do nothing about a loss while they are away."""
         if loss is not None:

@@ -22,6 +22,7 @@ from logproof.checkers.simulator.plan import Plan, Settles, Step
 from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, Stage, checks_for
 from logproof.checkers.simulator.scenario import Checks
 from logproof.checkers.violation import Violation
+from logproof.model.client.events import ClientEvent
 from logproof.model.cluster.events import CheckSessions, ReadMetadata
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT, CONTROLLER
@@ -139,7 +140,7 @@ def settle(steps: tuple[Step, ...], level: Settles) -> tuple[Step, ...]:
 
 def client_of(step: Step) -> int | None:
     """The client at which a step happens, if any."""
-    return step.event.actor if step.event.actor >= CLIENT else None
+    return step.event.client if isinstance(step.event, ClientEvent) and step.event.client >= CLIENT else None
 
 
 def partition_of(step: Step) -> int | None:

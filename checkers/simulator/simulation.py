@@ -229,12 +229,14 @@ class Simulation:
         return bool(self._refused or self.state.violations)
 
     def _is_idle(self) -> bool:
+        """Whether the cluster had not started when the faults ended, or has not by now."""
         has_started = not self.state.has_cluster or any(broker.metadata_offset for broker in self.cluster.brokers)
         return self._was_idle or not has_started
 
-    def _is_drawn_in_vain(self) -> bool:
-        """Whether a drawn run of a cluster has committed nothing. For a written one, `_find_unpromised` says so."""
-        return self.scenario.is_drawn and self.state.has_cluster and not self.state.ledger.batches
+    def _has_no_records(self) -> bool:
+        """Whether a cluster has committed nothing in the topics that its users write to."""
+        ledger = self.state.ledger
+        return self.state.has_cluster and not any(ledger.ends[number] for number in ledger.keys)
 
     def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
         """What is wrong with what the clients have seen so far. `is_drained`: they could read everything."""
@@ -290,7 +292,7 @@ class Simulation:
             followed=count * len(judges) - sum(count - max(states.earlier, default=0) for states in stopped),
             followed_in_part=sum(count - since for since, _ in in_part),
             narrowings=Counter(dict.fromkeys((why for _, why in in_part), 1)),
-            idle_runs=int(self._is_idle() or self._is_drawn_in_vain()),
+            idle_runs=int(self._is_idle() or (self.scenario.is_drawn and self._has_no_records())),
             stalled_runs=int(bool(self.state.excuses)),
             stopped_runs=int(bool(stopped)),
             stalls=Counter(dict.fromkeys(self.state.excuses.values(), 1)),
@@ -314,7 +316,7 @@ class Simulation:
     def _find_unpromised(self) -> Iterator[NotExamined]:
         """What the author of a scenario may take for checked, although no check had anything to say of it."""
         ledger, rule = self.state.ledger, "Apache Kafka does not promise it"
-        if not any(ledger.ends[number] for number in ledger.keys):
+        if self._has_no_records():
             yield NotExamined("the guarantees about records", "no record was committed")
         if any(producer.acks != ACKS_ALL for producer in self.state.system.producers):
             yield NotExamined("that acknowledged records are kept, and once", "a producer has no acks=all", rule)

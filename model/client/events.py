@@ -27,6 +27,11 @@ class HandleRequest(ClientEvent, frozen=True):
     correlation_id: Number
     broker: Number
 
+    @property
+    def actor(self) -> int:
+        """The broker."""
+        return self.broker
+
 
 class TakeAnswer(ClientEvent, frozen=True):
     """The response to a request arrives."""

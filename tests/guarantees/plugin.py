@@ -17,12 +17,23 @@ BROKEN = "breaks this guarantee"
 MISSED = "has not reached these"
 """The property of a test that shares some goals with others: how many such tests there are, and what it has missed."""
 
+LONGER = 20
+"""So many times as many runs a long session has."""
+
 settings.register_profile("long", max_examples=200, stateful_step_count=80, derandomize=False)
 
 
 def is_long(config):
     """Whether there is time for many random runs."""
     return config.getoption("hypothesis_profile") == "long"
+
+
+def seeds_of(config, first, count):
+    """The seeds of a test. A long session has more, which count from its own."""
+    if not is_long(config):
+        return range(first, first + count)
+    first = int(config.option.hypothesis_seed) + LONGER * first
+    return range(first, first + LONGER * count)
 
 
 @pytest.hookimpl(tryfirst=True)

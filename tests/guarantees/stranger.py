@@ -13,9 +13,11 @@ from msgspec import structs
 from logproof.checkers.refinement.groups.follower import GroupFollower
 from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.checks.deadlines import DEADLINE, MEMBER_DEADLINE, Deadlines
 from logproof.checkers.simulator.checks.services import Services
 from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs, ShareSpecs
 from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED, Transactions
+from logproof.checkers.simulator.healing import SERVED
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.requests import NAMES
@@ -31,7 +33,6 @@ from logproof.model.protocol import ACKS_ALL, EARLIEST, LATEST, NO_EPOCH, Error,
 
 ANSWERED = Property("REP-8", "requests_are_answered", "a broker that keeps running answers each request once")
 REFUSED = Property("LOG-1", "wrong_batches_are_refused", "a leader refuses what no producer may send, and says why")
-SERVED = Property("REP-8", "healthy_clusters_serve", "without faults, a topic can be created, written and read")
 ROUNDS, EVENTS_BETWEEN = 80, 25
 TWISTED = protocol.GroupRequest, protocol.TransactionRequest, protocol.ShareRequest, protocol.ProduceRequest
 MAY_WAIT = protocol.JoinGroupRequest, protocol.SyncGroupRequest
@@ -81,17 +82,30 @@ class Eavesdropper(Check):
             self.heard[type(request)].append((broker, request))
 
 
+class AnyTransactions(Transactions):
+    """The same rules for the transactions of strangers."""
+
+    @classmethod
+    def applies_to(cls, run):
+        return run.system.cluster.transactions is not None
+
+
+CHECKS = PartitionSpecs, GroupSpecs, ShareSpecs, AnyTransactions, Deadlines, Services, Eavesdropper
+
+
+def scenario_of(seed, profile):
+    scenario = draw_scenario(seed, RunOptions(profile), CHECKS)
+    cluster = scenario.system.cluster
+    if profile == "share_groups" and seed % 2:  # too few of these runs draw retention
+        cluster = replace(cluster, topics=(replace(cluster.topics[0], retention_ms=50), *cluster.topics[1:]))
+    return replace(scenario, system=replace(scenario.system, cluster=cluster))
+
+
 class Stranger:
     """Takes part in the run of a seed."""
 
-    def __init__(self, seed, profile):
-        checks = PartitionSpecs, GroupSpecs, ShareSpecs, Transactions, Services, Eavesdropper
-        scenario = draw_scenario(seed, RunOptions(profile), checks)
-        if profile == "share_groups" and seed % 2:  # too few of these runs draw retention
-            cluster = scenario.system.cluster
-            topics = replace(cluster.topics[0], retention_ms=50), *cluster.topics[1:]
-            scenario = replace(scenario, system=replace(scenario.system, cluster=replace(cluster, topics=topics)))
-        self.run = Simulation(scenario, seed)
+    def __init__(self, seed, profile, scenario=None):
+        self.run = Simulation(scenario or scenario_of(seed, profile), seed)
         self.choices, self.sent = choices_from_seed(seed), []
         self.errors = {}
         """Those that a leader must give to some requests, by their numbers."""
@@ -155,7 +169,7 @@ class Stranger:
             protocol.AlterConfigsRequest(((name, (("max.message.bytes", pick(None, "800")),)),)),
         )
 
-    def visit(self, group_id):
+    def visit(self, group_id, *, joins=True):
         """Look at the offsets of a group, or change them. In its own group, the stranger is a member, too."""
         pick, offsets = self.pick, (protocol.PartitionOffset(self.pick(0, 1), self.pick(0, 1)),)
         requests = [
@@ -164,7 +178,7 @@ class Stranger:
             protocol.OffsetDeleteRequest(pick(1, 2, 3)),
             protocol.DeleteGroupRequest(),
         ]
-        if group_id == GROUP:
+        if group_id == GROUP and joins:
             requests[:5] = (
                 protocol.JoinGroupRequest(pick(-1, 0), 0, None, -1, 0),
                 protocol.JoinGroupRequest(-1, pick(1, 2), 0, -1, 0),
@@ -220,7 +234,11 @@ class Stranger:
             if heard:
                 number, request = self.pick(*self.pick(*heard.values()))
                 self.send(number, self.twist(request))
-        about_brokers = DECIDED.name, LOADED.name
+        return self.finish()
+
+    def finish(self):
+        """Returns what is wrong."""
+        run, about_brokers = self.run, [it.name for it in (DECIDED, LOADED, DEADLINE, MEMBER_DEADLINE)]
         unanswered = self.wait_for_responses() or self.use_a_new_topic()
         found = [it for it in run.violations if it.check != "rule" or it.property in about_brokers]
         return [*map(run.explain, found), *unanswered, *self.find_accepted()]

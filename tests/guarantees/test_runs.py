@@ -14,13 +14,14 @@ from logproof.checkers.simulator.profiles import draw_scenario, simulate
 from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.result import Result
 from logproof.model.group.assignors.catalogue import CATALOGUE
-from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, is_long
+from tests.guarantees.crowd import Crowd
+from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, seeds_of
 from tests.guarantees.stranger import FORMS, Eavesdropper, Stranger
 
 OF_BROKERS = "REP-1 REP-2 REP-3 REP-4 REP-5 REP-6 REP-7 REP-8"
 PROFILES = {
     "replication": (12, OF_BROKERS),
-    "controllers": (12, "QUO-1 QUO-2 QUO-3 QUO-4 QUO-5 QUO-6"),
+    "controllers": (24, "QUO-1 QUO-2 QUO-3 QUO-4 QUO-5 QUO-6"),
     "cluster": (48, f"{OF_BROKERS} LOG-1 LOG-6 LOG-7 LOG-9 OFF-4 TXN-1"),
     "groups": (40, "GRP-1 GRP-2 GRP-3 GRP-4 OFF-1 OFF-2 OFF-3"),
     "transactions": (14, "TXN-1 TXN-2 TXN-3 TXN-4 TXN-5"),
@@ -29,13 +30,20 @@ PROFILES = {
 """How many runs each has, and the guarantees that its checks decide."""
 WITH_A_STRANGER = {
     "cluster": (16, "LOG-9 OFF-4 REP-2 QUO-2"),
-    "groups": (16, "GRP-1 OFF-1 OFF-3"),
-    "transactions": (16, "TXN-2 TXN-3"),
-    "share_groups": (8, "GRP-6"),
+    "groups": (8, "GRP-1 OFF-1 OFF-3"),
+    "transactions": (8, "TXN-2 TXN-3"),
+    "share_groups": (4, "GRP-6"),
 }
-RUNS_OF_A_TEST, LONGER = 2, 20
+WITH_A_CROWD = {
+    "groups": (16, "GRP-1 GRP-4 OFF-1"),
+    "transactions": (16, "TXN-2 TXN-3 TXN-5"),
+    "share_groups": (4, "GRP-6"),
+}
+RUNS_OF_A_TEST = 2
 FOLLOWED_SHARE_MIN = 0.95
-TESTS = sum(runs for runs, _ in (*PROFILES.values(), *WITH_A_STRANGER.values())) // RUNS_OF_A_TEST
+TESTS = (
+    sum(runs for runs, _ in (*PROFILES.values(), *WITH_A_STRANGER.values(), *WITH_A_CROWD.values())) // RUNS_OF_A_TEST
+)
 GOALS = sorted({state.value for state in RareState} | FORMS)
 """What these tests must reach between them."""
 FIXED = {
@@ -56,14 +64,6 @@ def cases_of(profiles):
     ]
 
 
-def seeds_of(config, first):
-    """The seeds of a test. Those of a long session count from the session's own."""
-    if not is_long(config):
-        return range(first, first + RUNS_OF_A_TEST)
-    first = int(config.option.hypothesis_seed) + LONGER * first
-    return range(first, first + LONGER * RUNS_OF_A_TEST)
-
-
 def note_success(request, states, forms=()):
     """Tell the plugin what a test has not reached."""
     missed = set(GOALS) - {state.value for state in states} - set(forms)
@@ -73,7 +73,7 @@ def note_success(request, states, forms=()):
 @pytest.mark.parametrize(("profile", "first"), cases_of(PROFILES))
 def test_seeded_runs(profile, first, request, fail_with_run):
     total = Result()
-    for seed in seeds_of(request.config, first):
+    for seed in seeds_of(request.config, first, RUNS_OF_A_TEST):
         print(f"to repeat, in Python: simulate({seed}, RunOptions({profile!r}))")
         result = simulate(seed, RunOptions(profile)).result
         if result.violation is not None:
@@ -83,17 +83,26 @@ def test_seeded_runs(profile, first, request, fail_with_run):
     note_success(request, total.coverage.states)
 
 
+def serve(kind, profile, first, request):
+    states, forms = set(), set()
+    for seed in seeds_of(request.config, first, RUNS_OF_A_TEST):
+        clients = kind(seed, profile)
+        if violations := clients.take_part():
+            request.node.user_properties.append((BROKEN, violations[0].guarantee))
+            pytest.fail(f"{violations[0]}\nto repeat: {kind.__name__}({seed}, {profile!r}).take_part()", pytrace=False)
+        states.update(clients.run.state.rare_states.counts)
+        forms |= clients.run.check(Eavesdropper).forms
+    note_success(request, states, forms)
+
+
 @pytest.mark.parametrize(("profile", "first"), cases_of(WITH_A_STRANGER))
 def test_brokers_serve_a_stranger(profile, first, request):
-    states, forms = set(), set()
-    for seed in seeds_of(request.config, first):
-        stranger = Stranger(seed, profile)
-        if violations := stranger.take_part():
-            request.node.user_properties.append((BROKEN, violations[0].guarantee))
-            pytest.fail(f"{violations[0]}\nto repeat: Stranger({seed}, {profile!r}).take_part()", pytrace=False)
-        states.update(stranger.run.state.rare_states.counts)
-        forms |= stranger.run.check(Eavesdropper).forms
-    note_success(request, states, forms)
+    serve(Stranger, profile, first, request)
+
+
+@pytest.mark.parametrize(("profile", "first"), cases_of(WITH_A_CROWD))
+def test_coordinators_serve_a_crowd(profile, first, request):
+    serve(Crowd, profile, first, request)
 
 
 def collect_settings(value, found):

@@ -131,7 +131,8 @@ class MutationRunner:
         reader, writer = os.pipe()
         if not (child := os.fork()):
             try:
-                self.run_with(mutant, items, os.fdopen(writer, "w", buffering=1))
+                with os.fdopen(writer, "w", buffering=1) as pipe:
+                    self.run_with(mutant, items, pipe)
             finally:
                 os._exit(0)
         os.close(writer)

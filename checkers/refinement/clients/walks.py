@@ -229,8 +229,9 @@ class ConsumerWalk:
             max(query.fetch_offset + choices.between(-1, 1, "offsets"), 0), query.current_leader_epoch
         )
 
-    def some_batches(self, offset: int, epoch: int) -> Fetched:
+    def some_batches(self, offset: int, last_epoch: int) -> Fetched:
         """Plain batches, and those of the transactions of two producers with their markers."""
+        epoch = max(last_epoch - 2, 0)
         data, aborted, is_open = b"", list[tuple[int, int]](), dict[int, bool]()
         for _ in range(self.choices.choose(6, "batches")):
             producer = self.choices.choose(3, "producer")
@@ -242,7 +243,7 @@ class ConsumerWalk:
             elif producer and producer not in is_open:
                 is_open[producer] = self.choices.flag("aborted")
                 aborted += [(producer, offset)] * is_open[producer]
-            sender = batch.Producer(producer, 0, 0)
+            sender, epoch = batch.Producer(producer, 0, 0), min(epoch + self.choices.choose(2, "epochs"), last_epoch)
             data += batch.encode(
                 batch.Batch(offset, records, epoch, sender, is_transactional=producer > 0, is_control=is_marker)
             )

@@ -17,7 +17,7 @@ from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Group, HostedGroup
-from logproof.model.group.coordinator.generations import State
+from logproof.model.group.coordinator.generations import Generations, State
 from logproof.model.group.coordinator.log import decode_batch
 from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -99,6 +99,8 @@ def is_in_log(group: Group, values: Values) -> bool:
             and assignments == {n: it[:5] for n, it in of_kind(values, Kind.CURRENT).items()}
         )
     stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if group.last_generation < values.get(Key(Kind.GENERATION), 0):
+        return False
     if group.state not in (State.STABLE, State.EMPTY) or stored is None:
         return group.state is not State.STABLE and (group.state is not State.EMPTY or not group.generation)
     return (
@@ -107,6 +109,22 @@ def is_in_log(group: Group, values: Values) -> bool:
         and {n: (it.instance, it.assignment, it.topics) for n, it in group.members.items()}
         == {it.member: (it.instance, it.assignment, it.topics) for it in stored.members}
     )
+
+
+def has_timeouts(group: Group, values: Values) -> bool:
+    """Whether classic members have the timeouts of a record that was just written or read. A JoinGroup changes them."""
+    stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if isinstance(group, ConsumerGroup) or stored is None:
+        return True
+    return all(
+        it.timeouts_ms == group.members[it.member].timeouts_ms for it in stored.members if it.member in group.members
+    )
+
+
+def is_in_generation(group: Generations, member_id: int, instance: int | None, generation: int) -> bool:
+    """Whether a consumer is a member of the present generation, and no other one has its instance id."""
+    rivals = (n for n, it in group.members.items() if instance is not None and it.instance == instance)
+    return member_id in group.members and generation == group.generation and all(n == member_id for n in rivals)
 
 
 def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
@@ -119,8 +137,26 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
             return False
         held = member.assigned | member.pending_revocation
         return all(held >> it[0] & 1 and member.since.get(it[0], 0) <= request.generation for it in request.offsets)
-    is_member = request.member_id in group.members and request.generation == group.generation
+    is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
     return is_member and group.state is not State.COMPLETING_REBALANCE
+
+
+def must_accept(group: Group | None, request: GroupRequest) -> bool | None:
+    """Whether a group must accept a request or refuse it. None for the requests that its spec judges."""
+    if type(request) is protocol.OffsetCommitRequest:
+        return request.generation < 0 if group is None else may_commit(group, request)
+    if isinstance(request, protocol.OffsetDeleteRequest):
+        return group is None or not group.members
+    if isinstance(request, protocol.DeleteGroupRequest) and group is not None and group.members:
+        return False
+    if isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
+        is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
+        return is_member and group.state is not State.PREPARING_REBALANCE
+    if isinstance(request, protocol.OffsetFetchRequest) and not request.require_stable:
+        if not isinstance(group, ConsumerGroup) or max(request.member_id, request.generation) < 0:
+            return True
+        return request.member_id in group.members and group.members[request.member_id].epoch == request.generation
+    return None
 
 
 def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
@@ -161,8 +197,6 @@ class GroupRules:
         self.confirmed: dict[tuple[int, int, int], int] = {}
         """Up to where responses have told that a log is committed, by broker, partition and leader epoch."""
         self.handling: Call[GroupRequest] | None = None
-        self.may_commit = False
-        """Whether the commit that is being handled may be accepted."""
 
     def hosted(self, broker: int, group_id: str) -> HostedGroup | None:
         """A group as an active coordinator has it."""
@@ -173,33 +207,35 @@ class GroupRules:
         """A request arrives."""
         self.handling, request = call, call.request
         self.compare_memory(call)
-        if type(request) is protocol.OffsetCommitRequest:
-            hosted = self.hosted(call.broker, request.group_id)
-            self.may_commit = request.generation < 0 if hosted is None else may_commit(hosted.group, request)
+        hosted = self.hosted(call.broker, request.group_id)
+        call.is_right = must_accept(None if hosted is None else hosted.group, request)
 
     def finish(self, call: Call[GroupRequest]) -> None:
         """A commit is written if it may be, and nothing else with it."""
         request = call.request
-        self.compare_memory(call)
+        self.compare_memory(call, is_forced=call.log is not None and not call.log.replica.accepts_acks_all())
         if type(request) is protocol.OffsetCommitRequest and call.end > call.end_before:
             keys = [record.key for batch in call.written for record in decode_batch(batch.data).records]
-            if not self.may_commit:
+            if not call.is_right:
                 self.complain("OFF-1", "commits_are_fenced", "a commit of a fenced member is written")
             elif keys != [Key(Kind.OFFSET, it[0]) for it in request.offsets]:
                 self.complain("OFF-1", "commits_change_nothing_else", "a commit writes other keys than it names")
 
-    def compare_memory(self, call: Call[GroupRequest]) -> None:
-        """A coordinator that has loaded or written its log must have what that says."""
+    def compare_memory(self, call: Call[GroupRequest], *, is_forced: bool = False) -> None:
+        """A coordinator that has loaded or written its log, or could not write, must have what that says."""
         log, group_id = call.log, call.request.group_id
         assert log is not None
-        version = log.replica.state.leader_epoch, log.replica.log.end_offset
-        if self.compared.get((call.broker, group_id)) == version or not (hosted := self.hosted(call.broker, group_id)):
+        last, version = (
+            self.compared.get((call.broker, group_id)),
+            (log.replica.state.leader_epoch, log.replica.log.end_offset),
+        )
+        if (last == version and not is_forced) or not (hosted := self.hosted(call.broker, group_id)):
             return
-        self.compared[call.broker, group_id] = version
+        self.compared[call.broker, group_id], is_loaded = version, last is None or last[0] != version[0]
         values = self.groups.at(log, version[1]).of(group_id)
         if hosted.offsets.latest != of_kind(values, Kind.OFFSET):
             self.complain("OFF-1", "memory_is_the_log", "a group coordinator has other offsets than its log")
-        elif not is_in_log(hosted.group, values):
+        elif not is_in_log(hosted.group, values) or (is_loaded and not has_timeouts(hosted.group, values)):
             self.complain("GRP-4", "memory_is_the_log", "a group coordinator has another group than its log")
 
     def respond(self, call: Call[GroupRequest], response: Response) -> None:
@@ -207,6 +243,9 @@ class GroupRules:
         log, request = call.log, call.request
         if log is None or response.error in ELSEWHERE:
             return
+        if call.is_right is bool(response.error):
+            problem = f"a coordinator responds to a {type(request).__name__} with {response.error.name}"
+            self.complain("GRP-4", "refusals_have_causes", problem)
         replica, end = log.replica, call.end
         coordinator = call.broker, replica.partition, replica.state.leader_epoch
         if isinstance(request, protocol.OffsetFetchRequest) and isinstance(response, protocol.OffsetFetchResponse):
@@ -259,6 +298,8 @@ class GroupRules:
         found, broker = decode_batch(batch.data), self.logs.cluster.brokers[log.replica.number]
         removed = [key for key, value in found.records if key.kind is Kind.OFFSET and value is None]
         hosted, request = self.hosted(broker.number, found.group_id), self.handling and self.handling.request
+        if hosted is not None and not has_timeouts(hosted.group, dict(found.records)):
+            self.complain("GRP-4", "memory_is_the_log", "a group coordinator writes other timeouts than members have")
         for key in (key for key in removed if not broker.metadata.is_deleted(key.item)):
             assert hosted is not None
             old = self.groups.at(log, batch.header.base_offset).of(found.group_id).get(key)

@@ -109,6 +109,8 @@ class Call(Generic[T]):
     """The end of that log when the request arrived."""
     end_after: int | None = None
     """Its end when the broker had handled the request. None until then."""
+    is_right: bool | None = None
+    """Whether it must be accepted or refused, if a rule knows that."""
 
     @property
     def end(self) -> int:

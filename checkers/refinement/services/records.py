@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs, ReplicaLog
@@ -17,7 +18,7 @@ from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.record_service import FETCH_BATCHES_MAX
 from logproof.model.cluster.replica import Replica
-from logproof.model.log.records.batch import BatchHeader, records
+from logproof.model.log.records.batch import Batch, BatchHeader, CorruptBatch, decode, encode, records
 from logproof.model.log.records.control import ControlType, EndTransaction, decode_control
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import ACKS_ALL, NO_EPOCH, OFFSETS_TOPIC, Error, Fetched, FoundOffset, Produced
@@ -27,6 +28,7 @@ REMEMBERED: Final = 5
 MESSAGE_BYTES_MAX: Final = (1 << 20) + 12
 CRC_AT: Final = 17
 """From this byte on, a batch is in the log as its producer has sent it."""
+MALFORMED: Final = frozenset({Error.INVALID_RECORD, Error.CORRUPT_MESSAGE, Error.INVALID_TXN_STATE})
 
 
 class Producers(NamedTuple):
@@ -156,10 +158,8 @@ class RecordRules:
             found = (it.header for it in replica.log.batches if it.data[CRC_AT:] == data[CRC_AT:])
             if any(header.next_offset > replica.high_watermark for header in found):
                 self.complain("REP-1", "responses_follow_commits", "a retry is confirmed before its batch is committed")
-        if result.error is Error.MESSAGE_TOO_LARGE and len(data) <= self.bytes_max(replica):
-            self.complain(
-                "LOG-9", "refusals_have_causes", f"a leader refuses a batch of {len(data)} bytes as too large"
-            )
+        if result.error and not self.may_refuse(replica, data, result.error):
+            self.complain("LOG-9", "refusals_have_causes", f"a broker refuses a batch with {result.error.name}")
         if result.error:
             return
         batch = log.batch_at(result.base_offset)
@@ -169,6 +169,16 @@ class RecordRules:
             self.complain("REP-1", "responses_follow_commits", "a batch is acknowledged before it is committed")
         elif is_replicated and len(replica.state.isr) < replica.state.topic.min_insync_replicas:
             self.complain("REP-6", "enough_replicas_acknowledge", "a batch is acknowledged below min.insync.replicas")
+
+    def may_refuse(self, replica: Replica, data: bytes, error: Error) -> bool:
+        """Whether an error that says that nothing was appended fits a replica and a batch."""
+        if error is Error.MESSAGE_TOO_LARGE:
+            return len(data) > self.bytes_max(replica)
+        if error is Error.NOT_ENOUGH_REPLICAS:
+            return len(replica.state.isr) < replica.state.topic.min_insync_replicas
+        if error is Error.NOT_LEADER_OR_FOLLOWER:
+            return not replica.leads
+        return error not in MALFORMED or not is_well_formed(data, is_compacted=replica.state.topic.is_compacted)
 
     # -- consumers
 
@@ -311,6 +321,17 @@ class RecordRules:
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
                 if not topic.is_compacted or not (may_expire or is_replaced):
                     self.complain("LOG-6", "last_values_survive", "compaction has removed the last value of a key")
+
+
+def is_well_formed(data: bytes, *, is_compacted: bool) -> bool:
+    """Whether some bytes are a batch of records without a transaction, as a producer's library writes it."""
+    try:
+        found = decode(data)
+    except CorruptBatch:
+        return False
+    plain = replace(Batch(0, found.records), producer=found.producer, leader_epoch=found.leader_epoch)
+    has_keys = not is_compacted or all(record.key is not None for record in found.records)
+    return has_keys and [it.offset for it in found.records] == [*range(len(found.records))] and encode(plain) == data
 
 
 def is_short(result: Fetched, following: Sequence[EncodedBatch], end: int, bytes_max: int) -> bool:

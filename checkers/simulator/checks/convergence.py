@@ -149,7 +149,7 @@ def members_of(system: Deployment, group: GroupSettings) -> Iterable[GroupMember
 
 
 def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> Violation | None:
-    """None once the group has a coordinator, and each partition has an owner that has processed all."""
+    """None once the group has a coordinator, and each partition has an owner that has processed and committed all."""
     cluster, name, log = run.cluster, group.group_id, run.cluster.offsets_partition(group.group_id)
     if log is not None and log.id in stalled:
         return None
@@ -165,6 +165,8 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
         reached = owners[partition].processed.get(partition)
         if reached is None or reached.offset != end_of(cluster.partitions[partition]):
             return PROCESSED.violated("not all are processed", replace(run.ledger.places[partition], group=name))
+        if group.enable_auto_commit and owners[partition].committed.get(partition, -1) < reached.offset:
+            return PROCESSED.violated("not all are committed", replace(run.ledger.places[partition], group=name))
     return None
 
 

@@ -1,11 +1,12 @@
 """Timers of groups and transactions. Their specs have no time, and let a timer end at any step.
 
-Each rule compares two readings of one node's clock. That a timer ends at all is a matter of convergence.
+Each rule compares two readings of one node's clock. A deadline must not be too late either. That its timer ends
+is a matter of convergence.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from logproof.checkers.simulator.checks.check import Check
@@ -15,6 +16,7 @@ from logproof.model import protocol
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.events import TimedEvent
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.coordinator.generations import State as GroupState
@@ -24,9 +26,34 @@ from logproof.model.transactions.coordinator import decode_records
 from logproof.model.transactions.metadata import State, TransactionMetadata
 
 Group = Generations | ConsumerGroup
+TIMEOUT_MS_MAX = 1 << 31
+"""A member that had a longer rebalance timeout may have left or changed it, but no request can name more than this."""
 SESSION = Property("GRP-3", "members_keep_their_sessions", "a coordinator removes only a member whose time is up")
 POLLS = Property("GRP-5", "heartbeats_need_polls", "a member leaves when it has not polled for max.poll.interval.ms")
 TIMEOUT = Property("TXN-6", "transactions_get_their_time", "a transaction or its id ends only after its timeout")
+MEMBER_DEADLINE = Property("GRP-5", "members_have_deadlines", "a member has no more time than its timeouts give it")
+DEADLINE = Property("TXN-6", "transactions_keep_their_deadline", "the timeout of a transaction counts from its start")
+
+
+def has_gone_back(events: Sequence[TimedEvent]) -> bool:
+    """Whether the clocks of a run have jumped, or differ."""
+    return any(one[1] > two[1] for one, two in pairwise(events))
+
+
+def overdue_members(group: Group, now: int) -> Iterator[int]:
+    """The members for which a coordinator would wait for too long."""
+    if isinstance(group, ConsumerGroup):
+        for number, it in group.members.items():
+            revocation_end = now + (it.rebalance_timeout_ms or group.settings.max_poll_interval_ms)
+            is_endless = it.pending_revocation and it.revocation_end > max(revocation_end, now + TIMEOUT_MS_MAX)
+            if is_endless or it.session_end > now + group.settings.session_timeout_ms:
+                yield number
+        return
+    for number, member in group.members.items():
+        is_awaited = member.must_sync or (group.state is GroupState.PREPARING_REBALANCE and member.join is None)
+        is_endless = is_awaited and group.rebalance_end > now + max(group.rebalance_timeout_ms, TIMEOUT_MS_MAX)
+        if is_endless or member.session_end > now + (member.timeouts_ms or group.settings.timeouts_ms)[0]:
+            yield number
 
 
 class GroupDeadlines(GroupObserver):
@@ -98,6 +125,8 @@ class Deadlines(Check):
         """Whether a broker is handling a request."""
         self.written: dict[tuple[str, int, int], tuple[TransactionMetadata, int]] = {}
         """The last record of each transactional id by the coordinator of a partition and epoch, since when, or 0."""
+        self.began: dict[tuple[str, int, int], int] = {}
+        """Since when each of these coordinators counts the time of an open transaction."""
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -109,14 +138,39 @@ class Deadlines(Check):
         return self.groups.get(group_id) or GroupObserver()
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
-        """Observers of groups are not told of classic heartbeats."""
-        del request_id, now
+        """Look at the deadlines of its coordinator. Observers of groups are not told of classic heartbeats."""
+        del request_id
         self.is_handling = True
-        if isinstance(request, protocol.HeartbeatRequest) and (rules := self.groups.get(request.group_id)):
+        if isinstance(request, protocol.TransactionRequest):
+            self.check_transactions(broker)
+        elif isinstance(request, protocol.GroupRequest):
             coordinator = self.run.cluster.brokers[broker].groups.coordinator_of(request.group_id)
             hosted = coordinator.groups.get(request.group_id) if coordinator and coordinator.is_active else None
-            if hosted is not None and isinstance(hosted.group, Generations):
-                rules.hear(hosted.group, request)
+            if hosted is not None:
+                self.check_group(broker, hosted.group, request, now)
+
+    def check_group(self, broker: int, group: Group, request: protocol.GroupRequest, now: int) -> None:
+        """A deadline may be later if the clock was set back."""
+        rules = self.groups.get(request.group_id)
+        if rules and isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
+            rules.hear(group, request)
+        for member in overdue_members(group, now):
+            if now >= self.run.events[-1][1] and not has_gone_back(self.run.events):
+                place = Place(group=request.group_id, member=f"member {member}")
+                self.run.report(MEMBER_DEADLINE.violated(f"broker {broker} would wait longer for it", place))
+
+    def check_transactions(self, broker: int) -> None:
+        """Nothing that a transaction does gives it more time."""
+        service = self.run.cluster.brokers[broker].transactions
+        for coordinator in service.coordinators.values() if service else ():
+            for name, entry in coordinator.entries.items():
+                key, is_open = (
+                    (name, coordinator.log.partition_id, coordinator.epoch),
+                    entry.current.state is State.ONGOING,
+                )
+                if is_open and (since_ms := self.began.setdefault(key, entry.since_ms)) != entry.since_ms:
+                    found = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
+                    self.run.report(DEADLINE.violated(found, Place(member=f"transactional id {name}")))
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """What follows is done by a timer."""
@@ -133,11 +187,13 @@ class Deadlines(Check):
             old, since_ms = self.written.get(key, (None, 0))
             goes_on = new.state is State.ONGOING and (old is None or old.state is State.ONGOING)
             self.written[key] = new, since_ms if goes_on else now
+            if not goes_on:
+                self.began.pop(key, None)
             if old is None or old.is_ending or self.is_handling or not since_ms:
                 continue
             timeout_ms = old.timeout_ms or settings.transaction_timeout_ms
             limit_ms = timeout_ms if old.state is State.ONGOING else settings.transactional_id_expiration_ms
-            if now - since_ms < limit_ms and all(one[1] <= two[1] for one, two in pairwise(self.run.events)):
+            if now - since_ms < limit_ms and not has_gone_back(self.run.events):
                 found = f"it goes from {old.state.name} to {new.state.name} after {now - since_ms} of {limit_ms} ms"
                 self.run.report(TIMEOUT.violated(found, Place(member=f"transactional id {name}")))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from logproof.checkers.simulator.checks.check import Check
@@ -73,14 +72,6 @@ class Rules(Check):
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note where epochs begin."""
         self.epoch_starts.setdefault((partition.id, batch.header.leader_epoch), batch.header.base_offset)
-
-    def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
-        """The log must not start beyond a batch that is young."""
-        retention_ms = replica.state.topic.retention_ms
-        for header in (batch.header for batch in before if retention_ms is not None):
-            if header.next_offset <= replica.log.start_offset and now - header.max_timestamp <= (retention_ms or 0):
-                found = f"offset {header.base_offset} was removed after {now - header.max_timestamp} ms"
-                self.run.report(RETENTION.violated(found, self.run.ledger.places[replica.partition]))
 
     def truncate_position(self, position: Position) -> None:
         """The epoch of the position must have begun before it."""

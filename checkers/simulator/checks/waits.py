@@ -8,21 +8,24 @@ Source: replica.lag.time.max.ms (KIP-16); DelayedProduce and DelayedFetch of Apa
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
-from logproof.checkers.violation import Place, Property
+from logproof.checkers.violation import Place, Property, Violation
 from logproof.model import protocol
+from logproof.model.cluster import events
 from logproof.model.cluster.messages import FetchRequest, ParkedFetch
 from logproof.model.cluster.replica import Replica
-from logproof.model.events import NEVER
+from logproof.model.events import NEVER, Event
 from logproof.model.protocol import Error, Request, RequestId, Response
 
 LAG: Final = Property("REP-8", "followers_get_their_time", "a follower leaves the ISR if and only if it lags for long")
 PROMPT: Final = Property("QUE-2", "nothing_due_waits", "a broker commits and responds as soon as it can")
 PATIENT: Final = Property("QUE-2", "requests_get_their_time", "a broker gives a request up only when its time is over")
+REGULAR: Final = Property("REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence")
 
 
 class LastFetch(NamedTuple):
@@ -54,6 +57,19 @@ class Waits(Check):
         """Note that a replica breaks a rule."""
         place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
         self.run.report(rule.violated(found, place))
+
+    def pending(self, stalled: Collection[int]) -> Violation | None:
+        """Nothing else shows a timer that has stopped, until the fault comes that it is there for."""
+        del stalled
+        cluster, timers = self.run.cluster, self.run.scheduler.timers()
+        due: list[Event] = [
+            kind(it.number) for it in cluster.brokers for kind in (events.SendHeartbeat, events.CheckLogs)
+        ]
+        leaders = (it for broker in cluster.brokers for it in broker.replicas.values() if it.leads)
+        due += [events.CheckIsr(it.partition, it.number) for it in leaders]
+        if (active := cluster.controllers.active(cluster.controllers.newest)) is not None:
+            due.append(events.CheckSessions(cluster.controllers.newest, active.epoch))
+        return next((REGULAR.violated(f"no timer runs for {it}") for it in due if it not in timers), None)
 
     # -- followers
 

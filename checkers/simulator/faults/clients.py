@@ -97,8 +97,7 @@ class DeliverLate(Action):
         late = list(self.late_requests(run))
         if not late:
             return False
-        arrival = run.choices.pick(late, "late request")
-        return run.scheduler.perform(arrival, arrival.broker)  # by the broker's clock
+        return run.scheduler.perform(run.choices.pick(late, "late request"))
 
     def late_requests(self, run: Run) -> Iterator[events.HandleRequest]:
         """The arrivals from which one is drawn. Those of members go to their present coordinator."""

@@ -137,7 +137,7 @@ class DelayRequest(Action):
         """See `Action`."""
         event, run.arriving = run.arriving, None
         if event is not None:
-            run.begin_fault("delayed a request", self.delay_ms, partial(run.scheduler.perform, event, event.broker))
+            run.begin_fault("delayed a request", self.delay_ms, partial(run.scheduler.perform, event))
         return event is not None
 
 

@@ -104,11 +104,12 @@ def draw_quorum_faults(choices: Choices, settings: QuorumSettings) -> tuple[Acti
         Isolate(anyone, range(50, 1000), Role.CONTROLLERS, when=swarm.every(100, 1000)),
         Isolate(anyone, range(50, 1000), anyone, "sent", when=swarm.every(50, 300)),
     )
-    changes = swarm.some(
-        ChangeVoters(anyone, when=operator),
-        ChangeVoters(anyone, adds=False, when=operator),
-        TakeSnapshot(anyone, when=operator),
-    )
+    change_ms = choices.pick((2, 10, 50, 500), "interval of changes in ms")
+    voters = ChangeVoters(anyone, when=Every(change_ms)), ChangeVoters(anyone, adds=False, when=Every(4 * change_ms))
+    changes = [
+        *voters * (choices.choose(4, "voters change") > 0),
+        *swarm.some(TakeSnapshot(anyone, when=Every(2 * change_ms))),
+    ]
     return *swarm.of_all_nodes((Role.CONTROLLERS,)), *crashes, Resign(anyone, when=operator), *changes
 
 
