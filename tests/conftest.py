@@ -16,15 +16,16 @@ pytest_plugins = ("tests.guarantees.plugin",)
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""
-SELECTIONS = ("keyword", "lf", "trace", "benchmark_only")
+SELECTIONS = ("keyword", "lf", "trace", "mutant", "benchmark_only")
 """Options that select a few tests, or tests that need the machine for themselves."""
 CASE_NAME_MAX = 60
 """How many characters of a value are part of the name of a test."""
 
 
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
-    """Share the whole suite. Tests that are selected, print or need real brokers run one after the other, in here."""
-    is_whole = config.args_source is pytest.Config.ArgsSource.TESTPATHS
+    """Share the whole suite or the gate. Tests that are selected, print or need real brokers run in this process."""
+    is_gate = [Path(it).resolve() for it in config.args] == [Path(__file__).with_name("guarantees")]
+    is_whole = is_gate or config.args_source is pytest.Config.ArgsSource.TESTPATHS
     is_selection = any(config.getoption(name, default=None) for name in SELECTIONS)
     needs_terminal = config.option.capture == "no"
     return PROCESSES if is_whole and not (is_selection or needs_terminal or config.option.markexpr == "real") else 0

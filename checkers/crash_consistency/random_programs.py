@@ -17,7 +17,7 @@ from logproof.checkers.crash_consistency.expected_compaction import Cleanings
 from logproof.checkers.crash_consistency.failing_log import FailingLog, Mismatch, require_equal, require_refusal
 from logproof.checkers.crash_consistency.log_clients import LogClients
 from logproof.checkers.simulation.choices import Choices, choices_from_seed
-from logproof.model.log.compaction.cleaner import LogCleaner
+from logproof.model.log.disk.checkpoints import CLEANER, OffsetCheckpoint
 from logproof.model.log.partition_log import OffsetOutOfRange
 from logproof.model.log.producers.snapshot import snapshot_offsets
 
@@ -70,9 +70,8 @@ class Program:
         disk, log, writer = self.subject.disk, self.subject.log, self.subject.writer
         if max(snapshot_offsets(disk, log.directory), default=0) > log.log_end_offset:
             raise Mismatch("a snapshot of the producers is beyond the end of the log")
-        if LogCleaner(disk, log).first_dirty_offset > max(
-            writer.compacted_to, log.segments[0].base_offset, log.log_start_offset
-        ):
+        checkpoints = OffsetCheckpoint(disk, "", CLEANER).read().values()
+        if max(checkpoints, default=0) > max(writer.compacted_to, log.log_start_offset):
             raise Mismatch("the cleaner takes records for clean that it has never read")
 
     def stored(self) -> list[bytes]:
@@ -111,7 +110,7 @@ class Program:
 
     def truncate_fully(self) -> None:
         """Begin anew, a little before or after the end."""
-        offset = max(self.subject.expected.end + self.choices.between(-5, 5, "offsets"), 0)
+        offset = max(self.subject.expected.end + self.choices.between(-10, 5, "offsets"), 0)
         self.cleanings.is_thorough = False
         self.subject.do(self.subject.writer.truncate_fully_to(offset), is_readable=False)
 

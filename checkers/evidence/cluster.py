@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.evidence.trial import add_runs, bug_checks, outcome_of
+from logproof.checkers.evidence.trial import bug_checks, run_all_steps
 from logproof.checkers.simulator.bugs import bug_names
 from logproof.checkers.simulator.options import RunOptions
 
@@ -26,11 +26,7 @@ SEEDS = range(40)
 
 def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
     """Run the cluster as it should be; its clients' histories are checked, too."""
-    total, seed = add_runs(RunOptions("replication"), seeds)
-    outcome, never_taken = outcome_of(total, seed), total.coverage.steps_never_taken
-    if outcome.verdict == "holds" and never_taken:
-        return Outcome("unknown", "", f"the runs never took these steps of the spec: {', '.join(never_taken)}")
-    return outcome
+    return run_all_steps(RunOptions("replication"), seeds)
 
 
 def checks() -> Iterator[Check]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
-from logproof.checkers.evidence.trial import bug_checks, run_seeds
+from logproof.checkers.evidence.trial import bug_checks, run_all_steps
 from logproof.checkers.simulator.options import RunOptions
 
 SUBJECT: Final = "controllers"
@@ -35,7 +35,7 @@ CATCHES: Final[Mapping[str, tuple[str, ...]]] = {
 
 def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
     """Run the quorum as it should be."""
-    return run_seeds(RunOptions("controllers"), seeds)
+    return run_all_steps(RunOptions("controllers"), seeds)
 
 
 def checks() -> Iterator[Check]:

@@ -95,6 +95,15 @@ def run_seeds(options: RunOptions, seeds: Sequence[int]) -> Outcome:
     return outcome_of(*add_runs(options, seeds))
 
 
+def run_all_steps(options: RunOptions, seeds: Sequence[int]) -> Outcome:
+    """The same, for runs that must take every step of their spec."""
+    total, seed = add_runs(options, seeds)
+    outcome, never_taken = outcome_of(total, seed), total.coverage.steps_never_taken
+    if outcome.verdict == "holds" and never_taken:
+        return Outcome("unknown", "", f"the runs never took these steps of the spec: {', '.join(never_taken)}")
+    return outcome
+
+
 def find_bug(mutant: str) -> Outcome:
     """Repeat the run that is kept of a known bug, in which a check must find it."""
     saved = known_run(mutant)

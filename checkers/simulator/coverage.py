@@ -45,13 +45,14 @@ class Coverage:
         return sorted(event for event in self.events if not self.changes[event])
 
 
-def coverage_of_run(judges: Iterable[SpecJudge], events: Sequence[TimedEvent], states: Iterable[RareState]) -> Coverage:
-    """The coverage of one run. Steps count for the specs of partitions."""
+def coverage_of_run(judges: Sequence[SpecJudge], events: Sequence[TimedEvent], states: Iterable[RareState]) -> Coverage:
+    """The coverage of one run. Steps count for the specs of partitions, or without these for that of the quorum."""
+    has_cluster = any(judge.system == "cluster" for judge in judges)
     kinds, changing = [type(event) for event, _ in events], set[int]()
     coverage = Coverage(states=Counter(dict.fromkeys(states, 1)))
     for judge in judges:
         changing.update(judge.states.earlier)
-        if judge.system == "cluster":
+        if judge.system == ("cluster" if has_cluster else "quorum"):
             coverage.steps.update(judge.judgement.steps_by_action())
     for counter, found in (
         (coverage.events, kinds),

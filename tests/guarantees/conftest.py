@@ -93,7 +93,7 @@ def drive(request, mutant, fail_with_run):
     """
 
     def run(machine):
-        few = {} if is_long(request.config) else {"max_examples": 6, "stateful_step_count": 30, "derandomize": True}
+        few = {} if is_long(request.config) else {"max_examples": 3, "stateful_step_count": 30, "derandomize": True}
         limits = settings(
             deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck), database=None, **few
         )

@@ -35,17 +35,18 @@ def scenario_of(seed, profile):
     scenario = draw_scenario(seed, RunOptions(profile, size=SIZES[profile]), CHECKS)
     cluster, anyone, briefly = scenario.system.cluster, AnyOf(0, 1, 2), range(1, 100)
     topics = tuple(it for it in cluster.topics if it.name == "t" or (seed % 3 and it.name.startswith("__")))
+    log = LOGS[profile] if seed % 3 else OFFSETS_TOPIC
     cluster = replace(cluster, topics=topics, disk=None, quorum=None, load_batches=(1, 4)[seed % 2])
     faults = (
         Network(2, timeout_ms=20),
         ElectLeader(Leader(None, None), when=Every(60)),
-        ElectLeader(Leader(LOGS[profile], None), None, briefly, when=Every(300)),
+        ElectLeader(Leader(log, None), None, briefly, when=Every(300)),
         Isolate(anyone, range(1, 3 * cluster.replica_lag_time_max_ms), Role.BROKERS, when=Every(700)),
         Isolate(anyone, briefly, Role.BROKERS, when=Every(150)),
-        Isolate(anyone, briefly, Role.CONTROLLERS, when=Every(300)),
+        Isolate(anyone, range(1, 300), Role.CONTROLLERS, "received", when=Every(200)),
         Stop(anyone, briefly, when=Every(1500)),
         Kill(0, briefly, "unflushed", when=Every(1500)),
-        *(CleanLog(it, when=Every(100)) for it in dict.fromkeys(("t", OFFSETS_TOPIC, LOGS[profile]))),
+        *(CleanLog(it, when=Every(100)) for it in dict.fromkeys(("t", OFFSETS_TOPIC, log))),
     )
     return replace(scenario, system=type(scenario.system)(cluster), workload=(), faults=faults)
 
@@ -162,7 +163,7 @@ class Crowd:
             asking = pick(NOBODY, producer) if producer[0] >= 0 else NOBODY
             self.send(broker, protocol.InitTransactionsRequest(name, asking, pick(None, 300), version=version))
         elif entry.current.partitions and pick(0, 0, 1):
-            self.send(broker, protocol.EndTxnRequest(name, producer, pick(True, True, False), version=version))
+            self.send(broker, protocol.EndTxnRequest(name, producer, pick(0, 1, 2) > 0, version=version))
         else:
             pick(self.write, self.stage)(broker, name, producer, version)
         pick(self.look_around, self.look_around, self.look_at_offsets, self.change_topics)()

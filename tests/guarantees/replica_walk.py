@@ -162,9 +162,22 @@ class ReplicaWalk:
 
     def clean(self):
         for replica in self.choices.subset([self.leader, *self.followers[self.is_away :]], "replica"):
-            self.perform(events.CleanLog(replica.number, 0))
+            self.perform(self.pick(events.CleanLog(replica.number, 0), events.CheckLogs(replica.number)))
+            if replica.log.files is None:
+                self.check_removal(replica)
             self.compacted_to = max(self.compacted_to, replica.log.cleaned_offset)
             self.compare(replica)
+
+    def check_removal(self, replica):
+        """A log in memory has no segments that would keep what may go."""
+        log, topic = replica.log, self.topic
+        held = log.read(log.start_offset, len(log.batches), replica.high_watermark)
+        if not topic.is_compacted:
+            assert all(self.now - it.header.max_timestamp <= topic.retention_ms for it in held), "LOG-7: old ones go"
+        elif not topic.min_compaction_lag_ms:
+            stable = (it for it in held if it.header.next_offset <= replica.last_stable_offset)
+            keys = [key for _, key, _ in contents(it for it in stable if not it.header.is_control)]
+            assert len(keys) == len(set(keys)), "LOG-6: compaction leaves one record of each key"
 
     def compare(self, replica):
         log, seen = replica.log, self.seen[replica.number]
@@ -181,7 +194,9 @@ class ReplicaWalk:
         known = replica.producers
         for number, latest in right.latest.items():
             entry, sent = known.states.entries.get(number), [it for it in latest if not it.is_control]
-            assert entry and entry.epoch == latest[-1].producer_epoch, "TXN-2: a replica knows the producers' epochs"
+            assert getattr(entry, "epoch", None) == latest[-1].producer_epoch, (
+                "TXN-2: a replica knows the producers' epochs"
+            )
             found = [it and it.first_offset for it in map(known.find_duplicate, sent)]
             assert found == [it.base_offset for it in sent], "TXN-1: a replica recognises the last batches"
         assert {number: first for first, number in known.states.ongoing.items()} == right.open, "TXN-3: open ones"

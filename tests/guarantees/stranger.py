@@ -16,7 +16,7 @@ from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.deadlines import DEADLINE, MEMBER_DEADLINE, Deadlines
 from logproof.checkers.simulator.checks.services import Services
 from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs, ShareSpecs
-from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED, Transactions
+from logproof.checkers.simulator.checks.transactions import DECIDED, FENCED, LOADED, STABLE, Transactions
 from logproof.checkers.simulator.healing import SERVED
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
@@ -238,7 +238,7 @@ class Stranger:
 
     def finish(self):
         """Returns what is wrong."""
-        run, about_brokers = self.run, [it.name for it in (DECIDED, LOADED, DEADLINE, MEMBER_DEADLINE)]
+        run, about_brokers = self.run, [it.name for it in (DECIDED, FENCED, LOADED, STABLE, DEADLINE, MEMBER_DEADLINE)]
         unanswered = self.wait_for_responses() or self.use_a_new_topic()
         found = [it for it in run.violations if it.check != "rule" or it.property in about_brokers]
         return [*map(run.explain, found), *unanswered, *self.find_accepted()]

@@ -28,7 +28,7 @@ def is_pure(expression):
 
 
 def alternative(node, replacement):
-    """An expression, and what a mutant has in its place; None unless both are pure. A dropped assignment keeps a value."""
+    """An expression and the mutant's, if both are pure. A dropped assignment keeps the old value."""
     if isinstance(node, ast.Assign) and isinstance(replacement, ast.Pass) and len(node.targets) == 1:
         (target,) = node.targets
         node, replacement = (node.value, target) if isinstance(target, ast.Attribute) else (node, replacement)
@@ -85,7 +85,7 @@ class Probes(ast.NodeTransformer):
         return [ast.copy_location(ast.AugAssign(target, ast.Add(), ast.Constant(1)), node), node]
 
     def take(self):
-        """The statements that have run since the last call and the mutants that would have mattered, with the counts."""
+        """How often each statement has run since the last call, and how often each mutant would have mattered."""
         reached = {place: hits for place, hits in zip(self.places, self.hits, strict=True) if hits}
         self.hits[:] = [0] * len(self.hits)
         return reached

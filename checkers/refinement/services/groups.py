@@ -145,10 +145,9 @@ def must_accept(group: Group | None, request: GroupRequest) -> bool | None:
     """Whether a group must accept a request or refuse it. None for the requests that its spec judges."""
     if type(request) is protocol.OffsetCommitRequest:
         return request.generation < 0 if group is None else may_commit(group, request)
-    if isinstance(request, protocol.OffsetDeleteRequest):
-        return group is None or not group.members
-    if isinstance(request, protocol.DeleteGroupRequest) and group is not None and group.members:
-        return False
+    if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
+        may_be_unknown = None if isinstance(request, protocol.DeleteGroupRequest) else True
+        return False if group is not None and group.members else may_be_unknown
     if isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
         is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
         return is_member and group.state is not State.PREPARING_REBALANCE
@@ -169,11 +168,20 @@ def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
         return assigned.get(request.member_id) == response.assignment and stored.generation == request.generation  # type: ignore[union-attr]
     if isinstance(request, protocol.ConsumerGroupHeartbeatRequest):
         assert isinstance(response, protocol.ConsumerGroupHeartbeatResponse)
-        member = values.get(Key(Kind.CURRENT, request.member_id))
+        member: Any = values.get(Key(Kind.CURRENT, request.member_id))
         if request.member_epoch < JOINS:
             is_away = request.member_epoch == LEAVES_FOR_A_WHILE
             return (member and member.epoch) == (LEAVES_FOR_A_WHILE if is_away else None)
-        return member is not None and (member.epoch, member.assigned) == (response.member_epoch, response.assignment)
+        about = values.get(Key(Kind.MEMBER, request.member_id))
+        is_as_told = (
+            about
+            and about.topics == request.topics
+            and request.rebalance_timeout_ms in (None, about.rebalance_timeout_ms)
+        )
+        return bool(is_as_told and member) and (member.epoch, member.assigned) == (
+            response.member_epoch,
+            response.assignment,
+        )
     return confirms_offsets(values, request)
 
 
@@ -212,14 +220,27 @@ class GroupRules:
 
     def finish(self, call: Call[GroupRequest]) -> None:
         """A commit is written if it may be, and nothing else with it."""
-        request = call.request
-        self.compare_memory(call, is_forced=call.log is not None and not call.log.replica.accepts_acks_all())
+        request, is_read_only = call.request, call.log is not None and not call.log.replica.accepts_acks_all()
+        self.compare_memory(call, is_forced=is_read_only)
+        if isinstance(request, protocol.JoinGroupRequest) and not is_read_only:
+            self.check_join(call.broker, request)
         if type(request) is protocol.OffsetCommitRequest and call.end > call.end_before:
             keys = [record.key for batch in call.written for record in decode_batch(batch.data).records]
             if not call.is_right:
                 self.complain("OFF-1", "commits_are_fenced", "a commit of a fenced member is written")
             elif keys != [Key(Kind.OFFSET, it[0]) for it in request.offsets]:
                 self.complain("OFF-1", "commits_change_nothing_else", "a commit writes other keys than it names")
+
+    def check_join(self, broker: int, request: protocol.JoinGroupRequest) -> None:
+        """A member has the timeouts of its last JoinGroup."""
+        hosted, is_restart = (
+            self.hosted(broker, request.group_id),
+            request.member_id < 0 and request.instance_id is not None,
+        )
+        members = hosted.group.members if hosted and isinstance(hosted.group, Generations) else {}
+        member = members.get(request.spare if is_restart else request.member_id)
+        if member is not None and member.instance == request.instance_id and member.timeouts_ms != request.timeouts_ms:
+            self.complain("GRP-3", "members_have_their_timeouts", "a member has other timeouts than it has asked for")
 
     def compare_memory(self, call: Call[GroupRequest], *, is_forced: bool = False) -> None:
         """A coordinator that has loaded or written its log, or could not write, must have what that says."""

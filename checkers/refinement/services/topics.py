@@ -96,6 +96,8 @@ class TopicRules:
                 self.configs = {key: value for key, value in self.configs.items() if key[0] != record.name}
                 yield Change(record.name)
             elif isinstance(record, ConfigChange):
+                if record.topic not in self.topics:
+                    self.complain(GUARANTEE, "nothing_else_changes", "a topic that does not exist gets a setting")
                 self.configs[record.topic, record.name] = record.value
                 yield Change(record.topic, setting=(record.name, record.value))
 
@@ -146,6 +148,8 @@ class TopicRules:
         causes = {
             Error.TOPIC_ALREADY_EXISTS: change.created and there,
             Error.UNKNOWN_TOPIC_OR_PARTITION: not (change.created or there),
+            Error.INVALID_TOPIC_EXCEPTION: not change.name.isalnum(),
+            Error.INVALID_REPLICA_ASSIGNMENT: not change.created or change.created.replicas,
             Error.INVALID_PARTITIONS: not len(there) < change.partitions <= PARTITIONS_MAX,
         }
         return bool(causes.get(error, True))

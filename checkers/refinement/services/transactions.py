@@ -39,7 +39,8 @@ def confirms(stored: TransactionMetadata, request: TransactionRequest, response:
     if isinstance(request, protocol.EndTxnRequest):
         return COMMITS.get(stored.state) is request.committed
     if isinstance(request, protocol.InitTransactionsRequest):
-        return stored.producer == (response.producer_id, response.producer_epoch)
+        has_timeout = request.producer[0] >= 0 or (stored.timeout_ms or None) == request.transaction_timeout_ms
+        return has_timeout and stored.producer == (response.producer_id, response.producer_epoch)
     is_added = not isinstance(request, protocol.AddPartitionsToTxnRequest) or stored.partitions >> request.partition & 1
     return stored.state is State.ONGOING and stored.producer == request.producer and bool(is_added)
 

@@ -48,7 +48,7 @@ CLOCK_ERROR_MS = 500
 """So much wrong is a clock after a jump."""
 ABOUT_OFFSETS = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
 """The properties that expired offsets break."""
-ABOUT_SKIPS = frozenset({"lost_write", "unseen"})
+ABOUT_SKIPS = frozenset({"lost_write", "unseen", "missed_by_group"})
 """Those that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
 
 

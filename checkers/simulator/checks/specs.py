@@ -33,6 +33,7 @@ from logproof.model.share.coordinator import SNAPSHOTS
 from logproof.model.share.share_partition import ShareObserver
 
 ANSWERED = Property("QUO-6", "held_fetches_are_answered", "a deposed controller refuses the fetches that it holds back")
+CHECK_QUORUM = Property("QUO-3", "leaders_need_a_majority", "a leader gets more time only when a majority has fetched")
 COORDINATOR = Property(
     "GRP-1", "coordinators_keep_to_the_spec", "each step of a coordinator is one that the spec allows", "service"
 )
@@ -63,11 +64,30 @@ class WatchedQuorum(QuorumStates):
     def __init__(self, run: Run, settings: QuorumSettings) -> None:
         super().__init__(oracle_for(settings.voters), run.events)
         self.run, self.waiting = run, dict[int, Fetch]()
+        self.contacts: dict[tuple[int, int], tuple[int, set[int]]] = {}
+        """For each epoch and Voters record, when the time of the leader ends, and who has fetched since it began."""
 
     def park_fetch(self, leader: int, follower: int) -> None:
         """A fetch waits."""
-        del leader
         self.waiting[follower] = self.quorum.fetches[follower]
+        self.hear(leader, follower)
+
+    def handle_fetch(self, leader: int, follower: int) -> None:
+        """A leader has counted or answered a fetch."""
+        super().handle_fetch(leader, follower)
+        self.hear(leader, follower)
+
+    def hear(self, leader: int, follower: int) -> None:
+        """The spec has no time, and lets a leader stay for as long as it likes."""
+        node = self.quorum.nodes[leader]
+        key, voters = (node.epoch, node.log.voters_offset), node.log.voters
+        end_ms, heard = self.contacts.setdefault(key, (node.timer, {leader}))
+        heard |= set() if self.quorum.fetches[follower].request.is_impostor else {follower}
+        if node.timer != end_ms:
+            self.contacts[key] = node.timer, {leader}
+            if 2 * len(heard & voters) <= len(voters):
+                found = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
+                self.run.report(CHECK_QUORUM.violated(found, Place(member=f"controller {leader}")))
 
     def write(self, action: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
         """Append a step, after which a leader may be none any more."""

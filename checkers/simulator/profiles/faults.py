@@ -93,23 +93,23 @@ class Swarm:
 
 
 def draw_quorum_faults(choices: Choices, settings: QuorumSettings) -> tuple[Action, ...]:
-    """The faults of controllers without brokers. At most one loses its disk."""
+    """The faults of controllers without brokers. At most one loses its disk, and seldom if a majority needs it."""
     swarm, anyone = Swarm(choices), AnyOf(Role.CONTROLLERS)
     operator = Every(choices.between(20, 2000, "interval of operations in ms"))
+    change_ms, has_changes = choices.pick((2, 10, 50, 500), "interval of changes in ms"), choices.flag("voters change")
+    has_spare = (settings.voters > 2 and not has_changes) or (
+        settings.nodes > 1 and choices.happens("reckless", once_in=12)
+    )
     crashes = swarm.some(
         Kill(anyone, USUAL, "unflushed", when=swarm.every(50, 1000)),
         Kill(anyone, USUAL, when=swarm.every(200, 2000)),
         Kill(Role.CONTROLLERS, USUAL, "unflushed", when=swarm.every(500, 4000)),
-        Kill(anyone, USUAL, "disk", when=Every(2000, times=1)) if settings.nodes > 1 else Resign(anyone, when=operator),
+        Kill(anyone, USUAL, "disk", when=Every(1000, times=1)) if has_spare else Resign(anyone, when=operator),
         Isolate(anyone, range(50, 1000), Role.CONTROLLERS, when=swarm.every(100, 1000)),
         Isolate(anyone, range(50, 1000), anyone, "sent", when=swarm.every(50, 300)),
     )
-    change_ms = choices.pick((2, 10, 50, 500), "interval of changes in ms")
     voters = ChangeVoters(anyone, when=Every(change_ms)), ChangeVoters(anyone, adds=False, when=Every(4 * change_ms))
-    changes = [
-        *voters * (choices.choose(4, "voters change") > 0),
-        *swarm.some(TakeSnapshot(anyone, when=Every(2 * change_ms))),
-    ]
+    changes = *voters * has_changes, *swarm.some(TakeSnapshot(anyone, when=Every(2 * change_ms)))
     return *swarm.of_all_nodes((Role.CONTROLLERS,)), *crashes, Resign(anyone, when=operator), *changes
 
 
@@ -163,7 +163,7 @@ def draw_crashes(swarm: Swarm, system: System, brokers: tuple[int, ...]) -> Iter
     ]
     count = min((topic.min_insync_replicas - 1 for topic in clean), default=len(brokers))
     first = choices.choose(len(brokers), "first broker that may lose data")
-    is_reckless = choices.happens("any may lose data", once_in=40 if system.producers or system.consumers else 8)
+    is_reckless = choices.happens("any may lose data", once_in=40 if system.producers or system.consumers else 16)
     fragile = (brokers * 2)[first : first + (len(brokers) if is_reckless else count)]
     yield from swarm.some(Stop(AnyOf(*mortals), USUAL, when=swarm.every(100, 1000)))
     if choices.happens("all nodes stop at once", once_in=8):
