@@ -22,6 +22,7 @@ from logproof.model.group.settings import Protocol
 SIZES = Sizes(members=2, topics=2, partitions=4)
 SIZES_OF_CLAIMED = Sizes(members=2, topics=2, partitions=3)
 SIZES_OF_DISPUTED = Sizes(members=3, topics=1, partitions=2)
+"""If three members claim a partition, only the promises about owners hold: who keeps it depends on their order."""
 
 
 def checks() -> Iterator[Check]:
@@ -48,11 +49,12 @@ def try_assignor(name: str) -> Outcome:
     groups, broken = tried.groups, tried.broken
     if broken is None and entry.is_sticky and entry.protocol is not Protocol.CONSUMER:  # only consumers make claims
         equal = entry.protocol is Protocol.COOPERATIVE
-        sizes = SIZES_OF_CLAIMED, SIZES_OF_DISPUTED
-        claimed = try_all(assignor, promises, (it for one in sizes for it in groups_with_claims(one, equal=equal)))
+        claimed = try_all(assignor, promises, groups_with_claims(SIZES_OF_CLAIMED, equal=equal))
         which = f"{claimed.groups:,}{' of equal subscriptions' if equal else ''}"
-        summary += f"; and for {which} of {' or '.join(map(describe_sizes, sizes))} with any claims of 2 generations"
+        summary += f"; and for {which} of {describe_sizes(SIZES_OF_CLAIMED)} with any claims of 2 generations"
         groups, broken = groups + claimed.groups, claimed.broken
+        of_owners = {name: it for name, it in promises.items() if name.startswith(("ASSIGN-1", "ASSIGN-5"))}
+        broken = broken or try_all(assignor, of_owners, groups_with_claims(SIZES_OF_DISPUTED, equal=True)).broken
     return Outcome(
         verdict="holds" if broken is None else "violated",
         summary=f"{summary}; without racks and static members",

@@ -159,8 +159,9 @@ class Crowd:
         broker, coordinator = pick(*found)
         entry = coordinator.entries.get(name)
         producer, version = entry.current.producer if entry else NOBODY, 1 if name == "a" else 2
-        if producer[0] < 0 or pick(*[0] * 20, 1):
-            asking = pick(NOBODY, producer) if producer[0] >= 0 else NOBODY
+        is_given = producer[0] >= 0 and producer[1] < coordinator.settings.max_epoch  # the last epoch only fences
+        if not is_given or pick(*[0] * 20, 1):
+            asking = pick(NOBODY, producer) if is_given else NOBODY
             self.send(broker, protocol.InitTransactionsRequest(name, asking, pick(None, 300), version=version))
         elif entry.current.partitions and pick(0, 0, 1):
             self.send(broker, protocol.EndTxnRequest(name, producer, pick(0, 1, 2) > 0, version=version))

@@ -196,7 +196,8 @@ class Stranger:
 
     def twist(self, request):
         """A request as it was, or with one field that is a little different."""
-        changes, pick = [{}], self.pick
+        changes, pick, transactions = [{}], self.pick, self.run.cluster.settings.transactions
+        last_epoch = transactions and transactions.max_epoch  # no producer is ever told that one
         if isinstance(request, protocol.SyncGroupRequest):  # it may be the leader's now, who always brings assignments
             request = structs.replace(request, assignments=request.assignments or {})
         for name, value in structs.asdict(request).items():
@@ -209,7 +210,7 @@ class Stranger:
             elif name in OTHER_VALUES:
                 changes.append({name: OTHER_VALUES[name]})
             elif name == "producer" and value[1] >= 0:
-                changes.append({name: (value[0], max(value[1] + pick(-1, 1), 0))})
+                changes.append({name: (value[0], max(value[1] + pick(-1, 1), 0) % last_epoch)})
         forms, kind = self.run.check(Eavesdropper).forms, type(request).__name__
         unheard = [it for it in changes if any(f"{kind} with {name}" in FORMS - forms for name in it)]
         return structs.replace(request, **pick(*changes, *unheard * len(changes)))

@@ -146,8 +146,8 @@ def must_accept(group: Group | None, request: GroupRequest) -> bool | None:
     if type(request) is protocol.OffsetCommitRequest:
         return request.generation < 0 if group is None else may_commit(group, request)
     if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
-        may_be_unknown = None if isinstance(request, protocol.DeleteGroupRequest) else True
-        return False if group is not None and group.members else may_be_unknown
+        is_due = isinstance(request, protocol.OffsetDeleteRequest) and (group is None or group.is_empty)
+        return False if group is not None and group.members else is_due or None
     if isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
         is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
         return is_member and group.state is not State.PREPARING_REBALANCE
