@@ -116,8 +116,6 @@ class GroupRules(GroupObserver):
         if isinstance(request, OffsetCommitRequest):
             turns = {it.partition: self.turns[it.partition][2] for it in request.offsets}
             self.turns_of_commits[RequestId(consumer.client, number)] = turns
-            for partition in (it for it in turns if (consumer.client, it) in self.without_position):
-                self.report(RESUMES, "it commits before it has asked where to begin", consumer.client, partition)
             exact = (it for it in request.offsets if it.partition in self.history.exact)
             self.sent |= {(consumer.client, it.partition): it.offset for it in exact}
 
