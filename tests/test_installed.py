@@ -20,6 +20,8 @@ from logproof.cli import program
 from tests.tree import ROOT, files_of_the_tree
 
 PACKAGES = ("logproof", "checkers", "model", "reports", "specs", "systems")
+INSTALL = "-m", "pip", "install", "--no-compile"
+"""Most modules of the libraries are never imported."""
 SPEC = '''"""A counter that never passes its limit, unless the guard is off."""
 
 from logproof import Int, Record, Spec, ablation, action, bound
@@ -146,7 +148,7 @@ def create_environment(folder: Path, *requirements: object) -> Path:
     """The Python of a new virtual environment."""
     run(folder, sys.executable, "-m", "venv", "venv")
     python = folder / "venv" / "bin" / "python"
-    run(folder, python, "-m", "pip", "install", *requirements)
+    run(folder, python, *INSTALL, *requirements)
     return python
 
 
@@ -175,13 +177,13 @@ OLD_PROGRAM = "from model.log.batch import Batch; from specs.language import Spe
 @pytest.mark.parametrize("kind", KINDS)
 def test_an_install_works_in_another_folder(sources: Path, python: Path, project: Path, kind: str) -> None:
     run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
-    run(project, python, "-m", "pip", "install", *KINDS[kind](sources))
+    run(project, python, *INSTALL, *KINDS[kind](sources))
     use(python, project)
     command = python.with_name("logproof")
     run(project, command, "explore", "replication")
     run(project, command, "replay", "replication-kip_279-strong_isr", "--html", "lost.html", code=1)
     if kind in ("wheel", "editable clone without links"):  # pip builds the same wheel from the others
-        run(project, command, "verify", "--quick", "--fresh", "--workers", 2, "REP-1")
+        run(project, command, "verify", "--quick", "--fresh", "--workers", 2, "QUO-4")
     run(project, command, "findings", "returning-leader", "--html", "finding.html")
     run(project, command, "init")
     assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")
@@ -190,7 +192,7 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
 @pytest.mark.release
 def test_an_editable_install_works_where_links_cannot_be_made(sources: Path, python: Path, project: Path) -> None:
     run(sources, "git", "clone", "repository", "unlinked")
-    run(project, python, "-m", "pip", "install", "-e", sources / "unlinked")
+    run(project, python, *INSTALL, "-e", sources / "unlinked")
     links = [path for path in (sources / "unlinked").rglob("*") if path.is_symlink()]
     assert len(links) == len(PACKAGES)
     for link in links:
@@ -201,7 +203,7 @@ def test_an_editable_install_works_where_links_cannot_be_made(sources: Path, pyt
 @pytest.mark.release
 def test_a_wheel_is_the_same_after_an_editable_install(sources: Path, python: Path, project: Path) -> None:
     run(sources, "git", "clone", "repository", "linked")
-    run(project, python, "-m", "pip", "install", "-e", sources / "linked")
+    run(project, python, *INSTALL, "-e", sources / "linked")
     run(sources, sys.executable, "-m", "build", "--wheel", "--outdir", "again", "linked")
     first, again = (next(sources.glob(f"{folder}/*.whl")) for folder in ("dist", "again"))
     with zipfile.ZipFile(first) as one, zipfile.ZipFile(again) as other:

@@ -64,8 +64,8 @@ class WatchedQuorum(QuorumStates):
     def __init__(self, run: Run, settings: QuorumSettings) -> None:
         super().__init__(oracle_for(settings.voters), run.events)
         self.run, self.waiting = run, dict[int, Fetch]()
-        self.contacts: dict[tuple[int, int], tuple[int, set[int]]] = {}
-        """For each epoch and Voters record, when the time of the leader ends, and who has fetched since it began."""
+        self.contacts: dict[int, tuple[int, set[int]]] = {}
+        """For each epoch, when the time of the leader ends, and who has fetched since it began."""
 
     def park_fetch(self, leader: int, follower: int) -> None:
         """A fetch waits."""
@@ -80,11 +80,11 @@ class WatchedQuorum(QuorumStates):
     def hear(self, leader: int, follower: int) -> None:
         """The spec has no time, and lets a leader stay for as long as it likes."""
         node = self.quorum.nodes[leader]
-        key, voters = (node.epoch, node.log.voters_offset), node.log.voters
-        end_ms, heard = self.contacts.setdefault(key, (node.timer, {leader}))
+        voters = node.log.voters
+        end_ms, heard = self.contacts.setdefault(node.epoch, (node.timer, {leader}))
         heard |= set() if self.quorum.fetches[follower].request.is_impostor else {follower}
         if node.timer != end_ms:
-            self.contacts[key] = node.timer, {leader}
+            self.contacts[node.epoch] = node.timer, {leader}
             if 2 * len(heard & voters) <= len(voters):
                 found = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
                 self.run.report(CHECK_QUORUM.violated(found, Place(member=f"controller {leader}")))
@@ -93,6 +93,8 @@ class WatchedQuorum(QuorumStates):
         """Append a step, after which a leader may be none any more."""
         super().write(action, arguments, *parts)
         quorum = self.quorum
+        if action in ("leader_add_voter", "leader_remove_voter"):  # its time begins anew
+            self.contacts.pop(quorum.nodes[CONTROLLER + arguments[0]].epoch, None)
         for follower in [n for n, fetch in self.waiting.items() if not quorum.nodes[fetch.receiver].leads]:
             fetch, refusal = self.waiting.pop(follower), RefuseFetch(follower)
             is_refused = any(isinstance(it, Message) and it.delivery == refusal for it in quorum.effects[-50:])

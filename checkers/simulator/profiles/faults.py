@@ -108,7 +108,7 @@ def draw_quorum_faults(choices: Choices, settings: QuorumSettings) -> tuple[Acti
         Isolate(anyone, range(50, 1000), Role.CONTROLLERS, when=swarm.every(100, 1000)),
         Isolate(anyone, range(50, 1000), anyone, "sent", when=swarm.every(50, 300)),
     )
-    voters = ChangeVoters(anyone, when=Every(change_ms)), ChangeVoters(anyone, adds=False, when=Every(4 * change_ms))
+    voters = ChangeVoters(anyone, when=Every(change_ms)), ChangeVoters(anyone, adds=False, when=Every(10 * change_ms))
     changes = *voters * has_changes, *swarm.some(TakeSnapshot(anyone, when=Every(2 * change_ms)))
     return *swarm.of_all_nodes((Role.CONTROLLERS,)), *crashes, Resign(anyone, when=operator), *changes
 

@@ -208,7 +208,7 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
     least = int(is_modern and choices.flag("two consumers with the same instance id"))
     if members_max > 3 and choices.flag("no room for more members"):
         group = replace(group, group_max_size=members if is_modern else max(2, members - 1))
-    if choices.happens("an empty group is removed", once_in=8):
+    if choices.happens("an empty group is removed", once_in=12):
         group = replace(group, is_removed_when_empty=True, offsets_retention_ms=choices.between(20, 200, "retention"))
     reset = choices.pick(RESETS, "auto.offset.reset")
     consumer = ConsumerSettings(
@@ -288,7 +288,8 @@ def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members
         system = add_group(choices, system, bugs, members_max)
     others = replace(draw_group(choices, "", (), bugs), protocol=Protocol.EAGER, assignor="range")
     system = replace(system, cluster=replace(system.cluster, group_defaults=others))
-    return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=6))
+    odds = 24 if any(it.protocol is Protocol.CONSUMER for it in system.cluster.groups) else 6  # see `GroupRules.void`
+    return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=odds))
 
 
 def draw_system(choices: Choices, options: RunOptions) -> System:

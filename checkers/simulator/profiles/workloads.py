@@ -39,7 +39,7 @@ def draw_workload(choices: Choices, system: System, profile: Profile) -> tuple[A
     if (
         system.cluster.groups
         and not system.processors
-        and choices.happens("the logs of groups are deleted", once_in=60)
+        and choices.happens("the logs of groups are deleted", once_in=120)
     ):
         actions.append(DeleteTopic(when=Every(1000)))
     return tuple(actions)
