@@ -15,6 +15,8 @@ from logproof.model import protocol
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import State
 from logproof.model.log.records.batch import Batch, Producer, encode
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import ACKS_ALL, NO_MEMBER, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, Topic
 from logproof.simulator import AnyOf, ElectLeader, Every, Isolate, Kill, Leader, Network, Role, Stop
@@ -167,7 +169,14 @@ class Crowd:
             self.send(broker, protocol.EndTxnRequest(name, producer, pick(0, 1, 2) > 0, version=version))
         else:
             pick(self.write, self.stage)(broker, name, producer, version)
-        pick(self.look_around, self.look_around, self.look_at_offsets, self.change_topics)()
+        pick(
+            self.look_around,
+            self.look_around,
+            self.look_at_offsets,
+            self.look_at_offsets,
+            self.change_topics,
+            self.write_everywhere,
+        )()
 
     def write(self, coordinator, name, producer, version):
         if (leader := self.leader_of("x") if self.pick(0, 1) else None) or (leader := self.leader_of("t")):
@@ -188,6 +197,13 @@ class Crowd:
         commit = protocol.TxnOffsetCommitRequest(-1, None, -1, self.offsets(), name, producer, version, group_id=GROUP)
         self.send(self.group_at(GROUP)[0], commit)
 
+    def write_everywhere(self):
+        """One request for several partitions, whose time may be up when only some have replicated it."""
+        broker, data = self.pick(*self.cluster.brokers), encode(Batch(0, [Record(0, self.run.now, b"c", b"")]))
+        batches = tuple((p, data) for p, it in broker.replicas.items() if it.state.topic.name in ("t", "x"))
+        if len(batches) > 1:
+            self.stranger.send(broker.number, protocol.ProduceRequest(ACKS_ALL, self.pick(1, 50), batches))
+
     def look_around(self):
         if leader := self.leader_of("t"):
             for request in self.stranger.read(leader):
@@ -205,21 +221,31 @@ class Crowd:
     # -- share groups
 
     def share_groups(self):
-        """Three members take records, and accept or release some that they hold."""
-        pick, member = self.pick, self.pick(1, 2, 3)
+        """Three members take records, and accept or release some that they hold. Some groups begin late."""
+        pick, member, name = self.pick, self.pick(1, 2, 3), f"s{self.pick(0, len(self.past) // 40)}"
         if (leader := self.leader_of("t")) is None:
             return
-        data = encode(Batch(0, [Record(n, self.run.now, pick(b"a", b"b"), b"") for n in range(pick(1, 2))]))
-        share = self.cluster.brokers[leader.number].shares.shares.get(("s", leader.partition))
+        share = self.cluster.brokers[leader.number].shares.shares.get((name, leader.partition))
         held = [offset for offset, lock in share.locks.items() if lock.member == member] if share else []
         if held and pick(0, 1):
-            kinds = [pick("accepted", "accepted", "released", "gaps", "") for _ in held]
-            parts = (
-                tuple(it for it, k in zip(held, kinds, strict=True) if k == kind)
-                for kind in ("accepted", "released", "gaps")
-            )
-            self.send(leader.number, protocol.ShareAcknowledgeRequest("s", member, leader.partition, *parts))
+            parts = [], [], [], []  # accepted, released, gaps, and left as they are
+            for offset in held:
+                parts[pick(0, 0, 1, 2, 3)].append(offset)
+            request = protocol.ShareAcknowledgeRequest(name, member, leader.partition, *map(tuple, parts[:3]))
         else:
-            self.send(leader.number, protocol.ShareFetchRequest("s", member, leader.partition, pick(1, 3)))
+            request = protocol.ShareFetchRequest(name, member, leader.partition, pick(1, 3))
+        self.send(leader.number, request)
         if pick(0, 1):
-            self.stranger.send(leader.number, protocol.ProduceRequest(ACKS_ALL, 50, ((leader.partition, data),)))
+            self.cluster.partitions[leader.partition].append(
+                leader, EncodedBatch.of(encode(self.next_batch(leader))), 1
+            )
+
+    def next_batch(self, leader):
+        """A batch of a producer whose transactions need no coordinator, or a marker."""
+        entry = leader.producers.states.entries.get(0)
+        if entry and entry.transaction_start is not None and self.pick(0, 0, 1):
+            end = EndTransaction(self.pick(ControlType.COMMIT, ControlType.ABORT), 0)
+            record = Record(0, self.run.now, *encode_control(end))
+            return Batch(0, [record], producer=Producer(0, 0, -1), is_transactional=True, is_control=True)
+        found = [Record(n, self.run.now, self.pick(b"a", b"b"), b"") for n in range(self.pick(1, 2))]
+        return Batch(0, found, producer=Producer(0, 0, entry.last_sequence + 1 if entry else 0), is_transactional=True)

@@ -6,6 +6,7 @@ what it shows to readers must follow from the batches that it has got.
 """
 
 from functools import lru_cache
+from itertools import pairwise
 
 from logproof.checkers.refinement.services.records import SEQUENCES, Producers
 from logproof.checkers.simulation.choices import choices_from_seed
@@ -38,6 +39,15 @@ def contents(batches):
 
 def last_values(found):
     return {key: value for key, value in {key: value for _, key, value in found}.items() if value is not None}
+
+
+def last_batches(log):
+    """The last epoch of each producer, and its last batch of records in that, as far as the log tells."""
+    found = {}
+    for it in log.headers():
+        last = it.producer_epoch, -1 if it.is_control else it.base_offset
+        found[it.producer_id] = max(last, found.get(it.producer_id, last))
+    return found
 
 
 class ReplicaWalk:
@@ -162,7 +172,10 @@ class ReplicaWalk:
 
     def clean(self):
         for replica in self.choices.subset([self.leader, *self.followers[self.is_away :]], "replica"):
+            before = last_batches(replica.log)
             self.perform(self.pick(events.CleanLog(replica.number, 0), events.CheckLogs(replica.number)))
+            if self.topic.is_compacted:
+                assert last_batches(replica.log) == before, "TXN-2: compaction keeps what a new replica must learn"
             if replica.log.files is None:
                 self.check_removal(replica)
             self.compacted_to = max(self.compacted_to, replica.log.cleaned_offset)
@@ -186,6 +199,11 @@ class ReplicaWalk:
         for header in log.headers():
             epoch = max(it for it, start in starts if start <= header.last_offset)
             assert epoch == header.leader_epoch, "REP-4: the leader epochs are those of the batches"
+        for one, two in pairwise(it.header for it in seen):
+            is_late = two.leader_epoch > one.leader_epoch and dict(starts).get(two.leader_epoch, 0) > max(
+                one.next_offset, log.start_offset
+            )
+            assert not is_late, "REP-4: a gap belongs to the later leader epoch"
         self.compare_producers(replica, self.fold(seen))
         self.compare_reads(replica, [it for it in seen if it.header.next_offset <= replica.high_watermark])
 

@@ -13,7 +13,7 @@ from msgspec import structs
 from logproof.checkers.refinement.groups.follower import GroupFollower
 from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.checks.deadlines import DEADLINE, MEMBER_DEADLINE, Deadlines
+from logproof.checkers.simulator.checks.deadlines import DEADLINE, MEMBER_DEADLINE, RETENTION, Deadlines
 from logproof.checkers.simulator.checks.services import Services
 from logproof.checkers.simulator.checks.specs import GroupSpecs, PartitionSpecs, ShareSpecs
 from logproof.checkers.simulator.checks.transactions import DECIDED, FENCED, LOADED, STABLE, Transactions
@@ -239,7 +239,10 @@ class Stranger:
 
     def finish(self):
         """Returns what is wrong."""
-        run, about_brokers = self.run, [it.name for it in (DECIDED, FENCED, LOADED, STABLE, DEADLINE, MEMBER_DEADLINE)]
+        run, about_brokers = (
+            self.run,
+            [it.name for it in (DECIDED, FENCED, LOADED, STABLE, DEADLINE, MEMBER_DEADLINE, RETENTION)],
+        )
         unanswered = self.wait_for_responses() or self.use_a_new_topic()
         found = [it for it in run.violations if it.check != "rule" or it.property in about_brokers]
         return [*map(run.explain, found), *unanswered, *self.find_accepted()]

@@ -208,7 +208,11 @@ class ConsumerWalk:
             queries: Sequence[Query] = request.partitions
             results = tuple(self.result_of(query) for query in queries)
             kind = protocol.FetchResponse if isinstance(request, protocol.FetchRequest) else protocol.OffsetsResponse
+            others = [
+                (it, it.query) for it in self.fetcher.positions.values() if all(it.query is not q for q in queries)
+            ]
             self.fetcher.handle_response(broker, request, kind(Error.NONE, results), self.now)  # type: ignore[arg-type]
+            require("a response counts only for its own queries", all(it.query is query for it, query in others))
         self.poll()
 
     def result_of(self, query: Query) -> Fetched | FoundOffset:

@@ -323,12 +323,14 @@ class GroupRules:
             self.complain("GRP-4", "memory_is_the_log", "a group coordinator writes other timeouts than members have")
         for key in (key for key in removed if not broker.metadata.is_deleted(key.item)):
             assert hosted is not None
-            old = self.groups.at(log, batch.header.base_offset).of(found.group_id).get(key)
+            before = self.groups.at(log, batch.header.base_offset)
+            old = before.of(found.group_id).get(key)
             if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
                 is_due = isinstance(request, protocol.DeleteGroupRequest) or bool(request.partitions >> key.item & 1)
             else:
                 is_due = (
                     old is None or batch.header.max_timestamp - old.committed_ms > hosted.settings.offsets_retention_ms
                 )
+                is_due &= all(it[1:3] != (found.group_id, key) for it in before.staged)
             if not (is_due and hosted.group.is_empty):
                 self.complain("OFF-3", "offsets_stay", "a coordinator removes an offset that must stay")

@@ -16,7 +16,7 @@ from logproof.model import protocol
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
-from logproof.model.events import TimedEvent
+from logproof.model.events import NEVER, TimedEvent
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.coordinator.generations import State as GroupState
@@ -31,7 +31,8 @@ TIMEOUT_MS_MAX = 1 << 31
 SESSION = Property("GRP-3", "members_keep_their_sessions", "a coordinator removes only a member whose time is up")
 POLLS = Property("GRP-5", "heartbeats_need_polls", "a member leaves when it has not polled for max.poll.interval.ms")
 TIMEOUT = Property("TXN-6", "transactions_get_their_time", "a transaction or its id ends only after its timeout")
-MEMBER_DEADLINE = Property("GRP-5", "members_have_deadlines", "a member has no more time than its timeouts give it")
+MEMBER_DEADLINE = Property("GRP-5", "members_have_deadlines", "a member has the time that its timeouts give it")
+RETENTION = Property("OFF-3", "retention_begins_when_empty", "offsets are kept for their time after the last member")
 DEADLINE = Property("TXN-6", "transactions_keep_their_deadline", "the timeout of a transaction counts from its start")
 
 
@@ -40,13 +41,14 @@ def has_gone_back(events: Sequence[TimedEvent]) -> bool:
     return any(one[1] > two[1] for one, two in pairwise(events))
 
 
-def overdue_members(group: Group, now: int) -> Iterator[int]:
-    """The members for which a coordinator would wait for too long."""
+def mistimed_members(group: Group, now: int) -> Iterator[int]:
+    """The members for which a coordinator would wait for too long, or which have a deadline without a cause."""
     if isinstance(group, ConsumerGroup):
         for number, it in group.members.items():
             revocation_end = now + (it.rebalance_timeout_ms or group.settings.max_poll_interval_ms)
             is_endless = it.pending_revocation and it.revocation_end > max(revocation_end, now + TIMEOUT_MS_MAX)
-            if is_endless or it.session_end > now + group.settings.session_timeout_ms:
+            is_needless = not it.pending_revocation and it.revocation_end != NEVER
+            if is_endless or is_needless or it.session_end > now + group.settings.session_timeout_ms:
                 yield number
         return
     for number, member in group.members.items():
@@ -125,6 +127,8 @@ class Deadlines(Check):
         """Whether a broker is handling a request."""
         self.written: dict[tuple[str, int, int], tuple[TransactionMetadata, int]] = {}
         """The last record of each transactional id by the coordinator of a partition and epoch, since when, or 0."""
+        self.used: dict[tuple[int, str], tuple[Group, int]] = {}
+        """When each broker was last seen to have members in a group."""
         self.began: dict[tuple[str, int, int], int] = {}
         """Since when each of these coordinators counts the time of an open transaction."""
 
@@ -154,10 +158,17 @@ class Deadlines(Check):
         rules = self.groups.get(request.group_id)
         if rules and isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
             rules.hear(group, request)
-        for member in overdue_members(group, now):
-            if now >= self.run.events[-1][1] and not has_gone_back(self.run.events):
-                place = Place(group=request.group_id, member=f"member {member}")
-                self.run.report(MEMBER_DEADLINE.violated(f"broker {broker} would wait longer for it", place))
+        place, key = Place(group=request.group_id, member=f"broker {broker}"), (broker, request.group_id)
+        found = [MEMBER_DEADLINE.violated(f"member {it} has another", place) for it in mistimed_members(group, now)]
+        known, used_ms = self.used.get(key, (None, 0))
+        if group.members:
+            self.used[key] = group, now
+        elif known is group and group.is_empty and group.empty_ms < used_ms:
+            found.append(
+                RETENTION.violated(f"it counts from {group.empty_ms} ms, and had members at {used_ms} ms", place)
+            )
+        if found and now >= self.run.events[-1][1] and not has_gone_back(self.run.events):
+            self.run.report(found[0])
 
     def check_transactions(self, broker: int) -> None:
         """Nothing that a transaction does gives it more time."""

@@ -65,6 +65,8 @@ class GroupRules(GroupObserver):
         )
         self.without_position = set[tuple[int, int]]()
         """The clients that have yet to begin reading a partition, each with that."""
+        self.polled = set[tuple[int, int]]()
+        """Those that have known their position at a poll since then."""
         self.has_lost_offsets = False
         """Whether an operator has deleted offsets or their partitions."""
         self.void = ""
@@ -98,6 +100,7 @@ class GroupRules(GroupObserver):
             if topic not in (consumer.fetcher.settings.subscription or consumer.settings.topics):
                 self.report(SUBSCRIBED, f"it has not subscribed to {topic}", consumer.client, partition)
             self.without_position.add((consumer.client, partition))
+            self.polled.discard((consumer.client, partition))
             self.sent.pop((consumer.client, partition), None)
             generation, owner, turn = self.turns.get(partition, (0, consumer.client, 0))
             if consumer.generation >= generation:
@@ -110,6 +113,14 @@ class GroupRules(GroupObserver):
             if sent is not None and position is not None and position.offset > sent:
                 found = f"it has read up to offset {position.offset}, and its last commit was of {sent}"
                 self.report(HANDOVER, found, consumer.client, partition)
+
+    def poll(self, consumer: GroupMember, records: object) -> None:
+        """A position that waits for its first reset is none that could be committed."""
+        del records
+        self.polled.update((consumer.client, p) for p, it in consumer.positions.items() if it.is_known)
+        for partition in consumer.processed.keys() & consumer.positions.keys():
+            if (consumer.client, partition) not in self.polled:
+                self.report(RESUMES, "it would commit before it knows where it begins", consumer.client, partition)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """Note a commit."""
