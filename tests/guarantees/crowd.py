@@ -20,6 +20,7 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import ACKS_ALL, NO_MEMBER, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, Topic
 from logproof.simulator import AnyOf, ElectLeader, Every, Isolate, Kill, Leader, Network, Role, Stop
+from tests.guarantees.punctuality import Punctuality
 from tests.guarantees.stranger import CHECKS, GROUP, Stranger
 
 ROUNDS, EVENTS_BETWEEN = 250, 12
@@ -34,7 +35,7 @@ SIZES = {
 
 def scenario_of(seed, profile):
     """The cluster of a seed, in memory. In every third one, brokers create the internal topics when they need them."""
-    scenario = draw_scenario(seed, RunOptions(profile, size=SIZES[profile]), CHECKS)
+    scenario = draw_scenario(seed, RunOptions(profile, size=SIZES[profile]), (*CHECKS, Punctuality))
     cluster, anyone, briefly = scenario.system.cluster, AnyOf(0, 1, 2), range(1, 100)
     topics = tuple(it for it in cluster.topics if it.name == "t" or (seed % 3 and it.name.startswith("__")))
     log = LOGS[profile] if seed % 3 else OFFSETS_TOPIC

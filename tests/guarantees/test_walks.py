@@ -3,12 +3,14 @@
 import pytest
 
 from tests.guarantees.client_walks import MetadataWalk, TransactionWalk
+from tests.guarantees.member_walk import MemberWalk
 from tests.guarantees.plugin import BROKEN, ID, SUPPORTS, seeds_of
 from tests.guarantees.replica_walk import ReplicaWalk
 
 WALKS = {
     ReplicaWalk: (6, 4, "LOG-6 LOG-7 REP-4 TXN-1 TXN-3"),
     TransactionWalk: (1, 40, "TXN-2 TXN-3 TXN-5 TXN-6"),
+    MemberWalk: (1, 60, "GRP-1 GRP-2 GRP-3 GRP-5 OFF-2"),
     MetadataWalk: (1, 20, "PART-1 REP-5"),
 }
 """How many tests each has, how many walks a test has, and the guarantees that they decide."""

@@ -168,7 +168,10 @@ class Replace(ast.NodeTransformer):
 def plant(mutant):
     """Returns the code that the functions had. Results that the model has cached are dropped."""
     tree = ast.parse(source_of(mutant.file))
-    _, node, replacement = list(mutations(functions_of(tree)[mutant.function]))[mutant.number]
+    function = functions_of(tree)[mutant.function]
+    _, node, replacement = list(mutations(function))[mutant.number]
+    if "super()" in ast.unparse(node):  # new code must have the same closure as the old one
+        function.body += ast.parse("if False: super()").body
     fresh = ast.parse(ast.unparse(replacement)).body[0]
     before = install(mutant.file, Replace(node, fresh if isinstance(node, ast.stmt) else fresh.value).visit(tree))
     for member in (member for file in model_files() for member in members_of(module_of(file))):

@@ -1,4 +1,4 @@
-"""Each check that follows the cluster has a bug that it must find, in seeded runs or with a stranger."""
+"""Each check that follows the cluster has a bug that it must find, in the kind of run that has the check."""
 
 import ast
 
@@ -6,6 +6,10 @@ import pytest
 
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
+from tests.guarantees.client_walks import TransactionWalk
+from tests.guarantees.crowd import Crowd
+from tests.guarantees.member_walk import MemberWalk
+from tests.guarantees.replica_walk import ReplicaWalk
 from tests.guarantees.stranger import Stranger
 from tests.mutation.mutants import install, restore, source_of
 
@@ -133,19 +137,56 @@ WITH_A_STRANGER = {
         "groups", "coordinators_keep_to_the_spec",
     ),
 }  # fmt: skip
+IN_A_CROWD = {
+    "a transaction has no timeout": (
+        "transactions/coordinator.py", "current.timeout_ms or settings.transaction_timeout_ms", "NEVER // 2",
+        "transactions", "late_transactions_end",
+    ),
+    "a member gets the default rebalance timeout": (
+        "group/coordinator/consumer_group.py", "member.rebalance_timeout_ms or self.settings.max_poll_interval_ms",
+        "self.settings.max_poll_interval_ms", "groups", "late_members_go",
+    ),
+    "no offset expires": (
+        "group/coordinator/offsets.py", "committed_ms < before_ms", "committed_ms < 0", "groups", "old_offsets_go",
+    ),
+}  # fmt: skip
+IN_WALKS = {
+    "a static member goes on when it is replaced": (
+        "client/classic_member.py", "request.member_id == self.member_id:", "False:", MemberWalk, "GRP-3",
+    ),
+    "a member gives partitions up only after a timeout": (
+        "client/classic_member.py", "self.revoking and is_last", "False", MemberWalk, "GRP-5",
+    ),
+    "a producer commits after an error of the group": (
+        "client/transactional_producer.py", "TransactionResponse):\n            if response.error:",
+        "TransactionResponse):\n            if False:", TransactionWalk, "TXN-3",
+    ),
+    "a replica keeps the snapshots of what it has truncated": (
+        "cluster/producer_state.py", "self.snapshots.items() if offset <= end_offset", "self.snapshots.items()",
+        ReplicaWalk, "TXN-1",
+    ),
+}  # fmt: skip
+
+
+def violations_of(bug, where, seed):
+    if bug in IN_RUNS:
+        return simulate(seed, RunOptions(where)).violations
+    if bug not in IN_WALKS:
+        return (Crowd if bug in IN_A_CROWD else Stranger)(seed, where).take_part()
+    try:
+        where(seed).walk()
+    except AssertionError as error:
+        return [error]
+    return []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bug", [*IN_RUNS, *WITH_A_STRANGER])
+@pytest.mark.parametrize("bug", [*IN_RUNS, *WITH_A_STRANGER, *IN_A_CROWD, *IN_WALKS])
 def test_a_check_finds_its_bug(bug):
-    file, old, new, profile, wanted = (IN_RUNS | WITH_A_STRANGER)[bug]
+    file, old, new, where, wanted = (IN_RUNS | WITH_A_STRANGER | IN_A_CROWD | IN_WALKS)[bug]
     assert source_of(file).count(old) == 1, "the model has changed: write the bug anew"
-
-    def find(seed):
-        return simulate(seed, RunOptions(profile)).violations if bug in IN_RUNS else Stranger(seed, profile).take_part()
-
     before = install(file, ast.parse(source_of(file).replace(old, new)))
     try:
-        assert any(wanted in str(violation) for seed in range(SEEDS) for violation in find(seed))
+        assert any(wanted in str(found) for seed in range(SEEDS) for found in violations_of(bug, where, seed))
     finally:
         restore(before)
