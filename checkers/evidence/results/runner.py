@@ -6,6 +6,7 @@ memory has run out, and those that are not done when the time is up. The other c
 
 from __future__ import annotations
 
+import gc
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
@@ -82,15 +83,19 @@ def run_checks(
 
 
 def groups_of(checks: Sequence[Check], kept: KeptResults | None) -> list[Group]:
-    """The checks that share a process. What has changed comes first, then what is cheap, to show failures early."""
+    """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
+
+    Proofs come last, since one of them can keep several processors busy.
+    """
     groups: dict[str, Group] = {}
     for check in checks:
         groups.setdefault(check.group, []).append(check)
 
-    def rank(group: Group) -> tuple[bool, int, float]:
+    def rank(group: Group) -> tuple[bool, int, bool, float]:
         has_changed = kept is not None and any(kept.has_changed(check.name, check.run) for check in group)
         seconds = sum(kept.seconds(check.name) for check in group) if kept else 0.0
-        return not has_changed, min(EFFORTS.index(check.effort) for check in group), seconds
+        is_proof = any(it.kind == "P" for it in group[0].evidence)
+        return not has_changed, min(EFFORTS.index(check.effort) for check in group), is_proof, seconds
 
     return sorted(groups.values(), key=rank)
 
@@ -122,7 +127,9 @@ GroupOutcome = tuple[list[tuple[Outcome, float]], Question]
 
 
 def run_group(runs: Sequence[Callable[[], Outcome]]) -> GroupOutcome:
-    """Run some checks, one after the other."""
+    """Run some checks, one after the other. The garbage collector is spared the modules, and runs seldom."""
+    gc.freeze()
+    gc.set_threshold(100_000)
     return [run_one(run) for run in runs], code_in_use()
 
 

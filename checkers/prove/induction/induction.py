@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any, Literal
 
 import z3
@@ -116,6 +117,17 @@ class Induction:
         except TooManyPaths as error:
             self.too_many_paths = error
 
+    @cached_property
+    def short_conjuncts(self) -> frozenset[Predicate]:
+        """Those that every first attempt assumes."""
+        return frozenset(predicate for predicate, term in self.conjuncts.items() if is_short(term))
+
+    @cached_property
+    def relations(self) -> tuple[SymbolicState, list[z3.BoolRef]]:
+        """A second unknown state, and each step property from the first one to that."""
+        after = self.symbolic.state("'")
+        return after, [self.symbolic.holds(it, self.state, after) for it in self.invariant.step_properties]
+
     def section(self, name: str, goals: Collection[str] = (), *, until_failure: bool = False) -> SectionResult:
         """Check the obligations of a section, or only those in `goals`.
 
@@ -179,11 +191,10 @@ class Induction:
         for predicate in self.invariant.conjuncts:
             goal = z3.substitute(self.conjuncts[predicate], *pairs)
             yield Obligation(name, predicate.__name__, known, goal, step, predicate)
-        after = self.symbolic.state("'")
-        renamed = replacements(after, step.after)
-        for relation in self.invariant.step_properties:
-            goal = z3.substitute(self.symbolic.holds(relation, self.state, after), *renamed)
-            yield Obligation(name, relation.__name__, known, goal, step, relation=relation)
+        after, terms = self.relations
+        renamed = replacements(after, step.after) if terms else ()
+        for relation, term in zip(self.invariant.step_properties, terms, strict=True):
+            yield Obligation(name, relation.__name__, known, z3.substitute(term, *renamed), step, relation=relation)
 
     # -------------------------------------------------------------------------------------------------- answers
 
@@ -220,7 +231,7 @@ class Induction:
         numbers = self.invariant.numbers
         if question.section == INITIAL:
             return check_entailment(question.known, question.goal, self.rlimit, numbers)
-        few = [c for p, c in self.conjuncts.items() if p is question.predicate or is_short(c)]
+        few = [c for p, c in self.conjuncts.items() if p is question.predicate or p in self.short_conjuncts]
         answer, reason = check_entailment(
             (*question.known, *few), question.goal, min(RLIMIT_FEW_HYPOTHESES, self.rlimit), numbers
         )

@@ -1,13 +1,12 @@
 """Checks the sections of an inductive proof in several processes.
 
 A process gets a function that builds the invariant, since terms of Z3 can't leave the process that created them. For
-the same reason, it returns counterexamples as text. Each section has its own process. The answers of Z3 depend on the
-terms that it has seen before, so they would otherwise depend on the order of the sections.
+the same reason, it returns counterexamples as text. The answers of Z3 depend on the terms that it has seen before. So
+the sections are dealt to a fixed number of fresh processes, however many of these run at a time.
 """
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
@@ -15,9 +14,9 @@ from logproof.checkers.clock import now
 from logproof.checkers.prove.induction.induction import Induction, Invariant
 from logproof.checkers.prove.proof import NegativeControl, ProofResult
 from logproof.checkers.verdict import VerdictName, worst
-from logproof.checkers.worker_processes import process_pool
+from logproof.checkers.worker_processes import process_pool, processors
 
-WORKERS_MAX = 2
+WORKERS_MAX, SHARES = 2, 4
 Build = Callable[[], Invariant]
 """Builds an invariant. It must be a function of a module, or a partial of one, so that other processes can import
 it."""
@@ -49,18 +48,24 @@ class SectionSummary:
 
 def run_section(task: Task) -> SectionSummary:
     """Check one section."""
-    section = Induction(task.build()).section(task.section, task.goals)
-    failures = tuple((f.goal, f.answer, str(f)) for f in section.failures)
-    return SectionSummary(section.name, section.obligations, section.paths, failures)
+    return run_share([task])[0]
+
+
+def run_share(tasks: Sequence[Task]) -> list[SectionSummary]:
+    """Check sections one after the other. Those of one invariant share the terms of its conjuncts."""
+    inductions = {build: Induction(build()) for build in dict.fromkeys(task.build for task in tasks)}
+    sections = (inductions[task.build].section(task.section, task.goals) for task in tasks)
+    return [
+        SectionSummary(it.name, it.obligations, it.paths, tuple((f.goal, f.answer, str(f)) for f in it.failures))
+        for it in sections
+    ]
 
 
 def run_sections(tasks: Sequence[Task]) -> list[SectionSummary]:
-    """Check all sections, in up to WORKERS_MAX processes. The results have the order of the tasks."""
-    workers = min(WORKERS_MAX, os.cpu_count() or 1, len(tasks))
-    if workers <= 1:
-        return [run_section(task) for task in tasks]
-    with process_pool(workers, tasks_each=1) as pool:
-        return list(pool.map(run_section, tasks))
+    """Check all sections, in up to WORKERS_MAX processes at a time. The results have the order of the tasks."""
+    with process_pool(min(WORKERS_MAX, processors()), tasks_each=1) as pool:
+        shares = list(pool.map(run_share, (tasks[first::SHARES] for first in range(min(SHARES, len(tasks))))))
+    return [shares[place % SHARES][place // SHARES] for place in range(len(tasks))]
 
 
 def verdict_of(summaries: Iterable[SectionSummary]) -> VerdictName:

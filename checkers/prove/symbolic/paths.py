@@ -107,6 +107,8 @@ class Paths:
         self._solver.add(*self.assumptions)
         self._condition: list[z3.BoolRef] = []
         self._known: dict[int, bool] = {}
+        self._asked: dict[tuple[int, ...], tuple[bool, object]] = {}
+        """Whether conditions are possible together. The terms are kept, so that no others get their ids."""
         self._script: list[int] = []
         self._position = 0
         self._pending: list[list[int]] = []
@@ -176,7 +178,11 @@ class Paths:
             raise TooManyPaths(self._function_name)
 
     def _possible(self, condition: z3.BoolRef) -> bool:
-        return bool(self._solver.check(*self._condition, condition) != z3.unsat)
+        """A function is called again on each later path of its caller, and then asks the same."""
+        terms = *self._condition, condition
+        if (ids := tuple(term.get_id() for term in terms)) not in self._asked:
+            self._asked[ids] = self._solver.check(*terms) != z3.unsat, terms
+        return self._asked[ids][0]
 
     def _assume(self, condition: z3.BoolRef, *, holds: bool) -> None:
         self._condition.append(condition if holds else z3.Not(condition))
