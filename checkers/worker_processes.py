@@ -8,6 +8,7 @@ time of a fresh process. Some libraries of macOS don't survive it.
 
 from __future__ import annotations
 
+import gc
 import multiprocessing
 import os
 import signal
@@ -128,6 +129,8 @@ class FreshProcesses(Executor):
 def send_result(task: Callable[[], object], sender: Connection) -> None:
     """Do a task in a process of its own, and send its result and its error to the parent."""
     follow_the_parent()
+    gc.freeze()  # the modules stay anyway
+    gc.set_threshold(100_000)
     try:
         sender.send((task(), None))
     except Exception as error:  # noqa: BLE001 - the parent raises it

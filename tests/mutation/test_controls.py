@@ -166,6 +166,11 @@ IN_WALKS = {
         ReplicaWalk, "TXN-1",
     ),
 }  # fmt: skip
+CONTROLS = IN_RUNS | WITH_A_STRANGER | IN_A_CROWD | IN_WALKS
+NEED_MANY_SEEDS = (
+    "a follower begins behind the start of its leader's log", "a follower deletes more than its leader",
+    "no offset expires",
+)  # fmt: skip
 
 
 def violations_of(bug, where, seed):
@@ -181,9 +186,11 @@ def violations_of(bug, where, seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bug", [*IN_RUNS, *WITH_A_STRANGER, *IN_A_CROWD, *IN_WALKS])
+@pytest.mark.parametrize(
+    "bug", [pytest.param(it, marks=[pytest.mark.deep] * (it in NEED_MANY_SEEDS)) for it in CONTROLS]
+)
 def test_a_check_finds_its_bug(bug):
-    file, old, new, where, wanted = (IN_RUNS | WITH_A_STRANGER | IN_A_CROWD | IN_WALKS)[bug]
+    file, old, new, where, wanted = CONTROLS[bug]
     assert source_of(file).count(old) == 1, "the model has changed: write the bug anew"
     before = install(file, ast.parse(source_of(file).replace(old, new)))
     try:

@@ -6,7 +6,6 @@ memory has run out, and those that are not done when the time is up. The other c
 
 from __future__ import annotations
 
-import gc
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
@@ -127,9 +126,7 @@ GroupOutcome = tuple[list[tuple[Outcome, float]], Question]
 
 
 def run_group(runs: Sequence[Callable[[], Outcome]]) -> GroupOutcome:
-    """Run some checks, one after the other. The garbage collector is spared the modules, and runs seldom."""
-    gc.freeze()
-    gc.set_threshold(100_000)
+    """Run some checks, one after the other."""
     return [run_one(run) for run in runs], code_in_use()
 
 
