@@ -8,7 +8,6 @@ import pytest
 
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
-from logproof.model.events import NEVER
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.protocol import LEAVES_FOR_A_WHILE, ConsumerGroupHeartbeatRequest, Error
 
@@ -45,7 +44,7 @@ def test_somebody_notices_if_static_members_never_time_out(monkeypatch: pytest.M
     def check_time(group: ConsumerGroup, now: int) -> None:
         for member in group.members.values():
             if member.instance is not None:
-                member.session_end = NEVER
+                member.session_end = now + group.settings.session_timeout_ms
         CHECK_TIME(group, now)
 
     monkeypatch.setattr(ConsumerGroup, "check_time", check_time)
