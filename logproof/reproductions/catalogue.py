@@ -8,6 +8,7 @@ from logproof.reproductions import (
     aiokafka_partial_commit,
     kafka_python_transactions,
     kafka_python_unfinished_join,
+    librdkafka_reused_sequence,
     nats_revived_messages,
     persist_queue_unfinished_item,
     refused_records,
@@ -21,6 +22,7 @@ STORIES: Mapping[str, Story] = {
     "kafka-python-aborted-offsets": kafka_python_transactions.ABORTED_OFFSETS,
     "kafka-python-unfenced-commit": kafka_python_transactions.UNFENCED_COMMIT,
     "kafka-python-unfinished-join": kafka_python_unfinished_join.STORY,
+    "librdkafka-reused-sequence": librdkafka_reused_sequence.STORY,
     "nats-revived-messages": nats_revived_messages.STORY,
     "persist-queue-unfinished-item": persist_queue_unfinished_item.STORY,
 }

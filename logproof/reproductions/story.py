@@ -54,6 +54,7 @@ class Story:
     """Names the software under test with its version. Raises UserError if it is missing."""
     kafka_settings: Mapping[str, str] | None = None
     """Additional settings of the brokers, if the story needs a cluster of Apache Kafka."""
+    with_proxies: bool = False
 
 
 def installed_package(name: str, seen_with: str) -> str:
@@ -66,7 +67,8 @@ def installed_package(name: str, seen_with: str) -> str:
 
 def reproduce_story(story: Story, request: Request, tell: Callable[[str], None]) -> Iterator[Round]:
     """Play the rounds, and yield their results."""
-    kafka = nullcontext() if story.kafka_settings is None else KafkaCluster(request.version, story.kafka_settings)
+    version, settings = request.version, story.kafka_settings
+    kafka = nullcontext() if settings is None else KafkaCluster(version, settings, with_proxies=story.with_proxies)
     with tempfile.TemporaryDirectory() as parent, kafka as cluster:
         for number in range(1, request.rounds + 1):
             directory = Path(parent, f"t{number}")

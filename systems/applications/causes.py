@@ -42,7 +42,7 @@ def causes_of_loss(outcome: Outcome) -> Iterator[Cause]:
     if "acks=1" in traits and "cut off leader" in actions:
         yield Cause("it writes with acks=1, so a write counts that only the leader has", "use acks=all")
     if "reused sequence" in traits and actions & {"lose answer", "fail after"}:
-        fix = "start a new producer after each abort; librdkafka 2.16.0 has this bug"
+        fix = "start a new producer after each abort; see logproof findings librdkafka-reused-sequence"
         yield Cause("its client gives new records the sequence numbers of earlier ones, so a broker drops them", fix)
     if outcome.is_dropped:
         fix = "note that a message is done only when its outputs are acknowledged"

@@ -81,6 +81,9 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
         lambda it: any(one.is_transactional for one in it.clients_of("kafka-python")),
         ("kafka-python-aborted-offsets", "kafka-python-unfenced-commit"),
     ),
+    "transactions of librdkafka": (
+        lambda it: any(one.is_transactional for one in it.clients_of("librdkafka")), ("librdkafka-reused-sequence",),
+    ),
     "consumers of kafka-python": (
         lambda it: it.has_groups() and bool(it.clients_of("kafka-python")), ("kafka-python-unfinished-join",),
     ),

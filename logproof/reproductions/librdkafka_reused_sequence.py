@@ -1,0 +1,95 @@
+"""The finding `librdkafka-reused-sequence`: after an abort, a broker takes a new batch for a retry, and drops it.
+
+The history describes the topic as a queue. A record is in it when its transaction was committed.
+
+Source: rd_kafka_toppar_purge_queues of librdkafka.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+from functools import partial
+from importlib import import_module
+from threading import Event, Timer
+from typing import Any
+
+from logproof.checkers.clock import now
+from logproof.reproductions.story import Story, Trial, installed_package
+from logproof.systems.findings.stage import NoVerdict
+
+PRODUCE = 0
+"""Its API key."""
+WAIT_SECONDS, STEP_SECONDS = 60.0, 2.0
+
+
+def play(trial: Trial) -> None:
+    """Play one round. In the control, no response is lost. The remedy starts a new producer after the abort."""
+    kafka, topic = import_module("confluent_kafka"), trial.directory.name
+    trial.create_topic(topic, 1)
+    settings = {"bootstrap.servers": ",".join(trial.servers), "log_level": 0}
+
+    def new_producer() -> Any:
+        producer = kafka.Producer(settings | {"transactional.id": topic})
+        producer.init_transactions(WAIT_SECONDS)
+        return producer
+
+    try:
+        commit(trial, producer := new_producer(), 1)
+        abort_while_cut_off(trial, producer, 2)
+        producer = new_producer() if trial.case == "remedy" else producer
+        for value in (3, 4):
+            commit(trial, producer, value)
+        with closing(kafka.Consumer(settings | {"group.id": topic})) as consumer:
+            consumer.assign([kafka.TopicPartition(topic, 0, 0)])
+            drain(trial, consumer, 4)
+    except kafka.KafkaException as error:
+        raise NoVerdict(repr(error)) from error
+
+
+def commit(trial: Trial, producer: Any, value: int) -> None:
+    """Write a value in a transaction of its own."""
+    topic, reports = trial.directory.name, list[object]()
+    with trial.history.call("enqueue", topic, value, client="producer"):
+        producer.begin_transaction()
+        producer.produce(topic, str(value), on_delivery=lambda error, it: reports.append(error or it.offset()))
+        producer.commit_transaction(WAIT_SECONDS)
+    trial.tell(f"the transaction with {value} is committed; its delivery report has the offset {reports[0]}")
+
+
+def abort_while_cut_off(trial: Trial, producer: Any, value: int) -> None:
+    """Send a value to the leader, which is broker 0, lose the response and the connection, and abort."""
+    assert trial.cluster is not None
+    topic, leader = trial.directory.name, trial.cluster.proxies[0]
+    with trial.history.call("enqueue", topic, value, client="producer") as call:
+        leader.lose_answers(None if trial.case == "control" else PRODUCE)
+        producer.begin_transaction()
+        producer.produce(topic, str(value))
+        producer.flush(STEP_SECONDS)
+        leader.lose_answers(None)
+        leader.refuse()
+        Event().wait(STEP_SECONDS)
+        Timer(STEP_SECONDS, leader.accept).start()  # the leader may also be the coordinator
+        producer.abort_transaction(WAIT_SECONDS)
+        call.fail("aborted")
+    trial.tell(f"the transaction with {value} is aborted while its leader can't be reached")
+
+
+def drain(trial: Trial, consumer: Any, last: int) -> None:
+    """Read what is committed, up to the last value. Raises NoVerdict."""
+    found, deadline = list[int](), now() + WAIT_SECONDS
+    with trial.history.call("drain", trial.directory.name, client="consumer") as call:
+        while last not in found:
+            found += (int(it.value()) for it in consumer.consume(10, 0.2) if not it.error())
+            if now() > deadline:
+                raise NoVerdict(f"only {found} can be read")
+        call.ok(found)
+    trial.tell(f"a consumer with read_committed reads {found}")
+
+
+STORY = Story(
+    play,
+    "at-least-once-queue",
+    partial(installed_package, "confluent-kafka", "2.16.2"),
+    kafka_settings={"transaction.state.log.num.partitions": "1"},
+    with_proxies=True,
+)
