@@ -10,11 +10,11 @@ from logproof.model.client.consumer_protocol_member import ConsumerProtocolMembe
 from logproof.model.client.fetcher import ConsumerSettings, Fetcher
 from logproof.model.client.group_member import Identity, MemberObserver
 from logproof.model.client.metadata import ClientMetadata
-from logproof.model.group.partitions import partitions_of
+from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import Error
 
-ROUNDS, STEPS, CALM_POLLS = 6, 30, 8
+ROUNDS, STEPS, CALM_POLLS = 6, 30, 12
 UNCLEAR = None, Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS
 FENCES = Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION, Error.FENCED_MEMBER_EPOCH, Error.FENCED_INSTANCE_ID
 CLASSIC = Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION, Error.REBALANCE_IN_PROGRESS
@@ -32,8 +32,9 @@ class MemberWalk(MemberObserver):
     def __init__(self, seed):
         self.choices, self.now, self.numbers = choices_from_seed(seed), 0, iter(range(1, 1 << 20))
         self.settings = Settings(
-            self.pick(*Protocol), heartbeat_interval_ms=2, retry_backoff_ms=2, auto_commit_interval_ms=self.pick(3, 999)
-        )
+            self.pick(*Protocol), heartbeat_interval_ms=2, retry_backoff_ms=2, max_poll_interval_ms=500,
+            auto_commit_interval_ms=self.pick(3, 9999), commits_old_positions=self.choices.flag("commits again"),
+        )  # fmt: skip
         self.instance, self.is_classic = self.pick(None, 1), self.settings.protocol is not Protocol.CONSUMER
         self.generation = self.target = 0
         """The generation and the member's partitions, as the coordinator has them."""
@@ -45,9 +46,11 @@ class MemberWalk(MemberObserver):
     def begin(self):
         kind, first = ClassicMember if self.is_classic else ConsumerProtocolMember, 1000 * next(self.numbers)
         fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
+        fetcher.metadata.topics["t"], self.assigned = (0, 1, 2), None
         self.member = kind(Identity(200, range(first, first + 999), self.instance), self.settings, self, fetcher)
         self.granted, self.told, self.is_fenced, self.is_stale, self.has_left = 0, None, False, False, False
         """What it may take, its id and generation, whether it has to drop all or to join, and whether it has left."""
+        self.has_hung = False
         self.tried = {}
         """The offset of each partition in its last commit that has got a clear response."""
 
@@ -58,7 +61,7 @@ class MemberWalk(MemberObserver):
     def hand_over(self, consumer, partitions):
         keeps = self.settings.protocol is not Protocol.EAGER and not consumer.is_closing
         assert not (keeps and partitions & consumer.assignment), "GRP-2: it hands over only what goes to others"
-        due = (it for it in consumer.processed.values() if partitions >> it.partition & 1)
+        due = (it for it in consumer.processed.values() if partitions >> it.partition & 1 and not self.has_hung)
         assert all(self.tried.get(it.partition) == it.offset for it in due), "OFF-2: it commits before it hands over"
 
     def lose(self, consumer, partitions):
@@ -71,6 +74,7 @@ class MemberWalk(MemberObserver):
             self.has_left |= isinstance(request, protocol.LeaveGroupRequest) or getattr(request, "member_epoch", 0) < 0
             if isinstance(request, protocol.HeartbeatRequest | protocol.SyncGroupRequest):
                 assert (request.member_id, request.generation) == self.told, "GRP-1: it names its generation"
+                self.assigned = getattr(request, "assignments", None) or self.assigned
             elif isinstance(request, protocol.JoinGroupRequest):
                 assert request.owned == member.owned, "GRP-2: it joins with all that it owns, and if eager with nothing"
             elif isinstance(request, protocol.ConsumerGroupHeartbeatRequest):
@@ -91,6 +95,19 @@ class MemberWalk(MemberObserver):
     def heartbeat(self):
         self.member.heartbeat(self.now)
         self.send_all()
+
+    def hang(self):
+        """The application does not poll for too long. A member that says so has lost its partitions."""
+        self.now, self.has_left, self.has_hung = self.now + 501, False, True
+        was_fenced, self.is_fenced = self.is_fenced, True
+        self.heartbeat()
+        self.is_fenced, self.granted = was_fenced or self.has_left, 0 if self.has_left else self.granted
+        self.has_left = False
+        self.poll_once()
+
+    def grow_topic(self):
+        topics = self.member.fetcher.metadata.topics
+        topics["t"] = (*topics["t"], len(topics["t"]))
 
     def rebalance(self):
         self.target, self.is_stale = self.pick(0, 1, 3, 6, 7), True
@@ -153,7 +170,9 @@ class MemberWalk(MemberObserver):
                 self.generation += 1 + has_missed
                 self.told, self.is_stale, self.granted = (number, self.generation), False, 0
                 self.is_fenced |= has_missed
-            return protocol.JoinGroupResponse(error, number, self.generation)
+                self.assigned = None
+            members = self.pick(None, (protocol.ClaimingMember(number, self.instance, request.generation, 0),))
+            return protocol.JoinGroupResponse(error, number, self.generation, members)
         if isinstance(request, protocol.SyncGroupRequest):
             if is_current and not error and self.member.refusal is None:
                 self.granted, self.is_fenced = self.target, False
@@ -173,7 +192,7 @@ class MemberWalk(MemberObserver):
         steps = *(self.poll_once, self.respond) * 4, self.heartbeat, self.heartbeat, self.rebalance
         for _ in range(ROUNDS):
             for _ in range(STEPS):
-                self.pick(*steps)()
+                self.pick(*[self.pick(*steps)] * 40, self.hang, self.grow_topic)()
             member = self.member
             was_member = not member.is_closed and member.owned and not self.is_fenced
             member.is_closing = not member.is_closed and self.choices.happens("the application closes it", once_in=3)
@@ -185,5 +204,13 @@ class MemberWalk(MemberObserver):
             if member.is_closed:
                 self.begin()
             else:
-                assert member.owned == self.target, "GRP-5: a member soon owns what it was given, and no more"
-                assert set(member.positions) == set(partitions_of(self.target)), "GRP-5: and knows where to begin"
+                self.check_calm(member)
+
+    def check_calm(self, member):
+        assert member.owned == self.target, "GRP-5: a member soon owns what it was given, and no more"
+        assert set(member.positions) == set(partitions_of(self.target)), "GRP-5: and knows where to begin"
+        if self.settings.auto_commit_interval_ms < CALM_POLLS:
+            assert all(self.tried.get(p) == it.offset for p, it in member.processed.items()), "OFF-2: it commits soon"
+        if self.assigned is not None:
+            every = set_of(member.fetcher.metadata.topics["t"])
+            assert sum(self.assigned.values()) == every, "GRP-5: a leader assigns new partitions"

@@ -13,7 +13,7 @@ from logproof.checkers.simulation.choices import choices_from_seed
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model.cluster import events
 from logproof.model.cluster.cluster import Cluster
-from logproof.model.cluster.messages import OutOfRangeResponse
+from logproof.model.cluster.messages import FetchResponse, OutOfRangeResponse
 from logproof.model.cluster.producer_state import MemoryProducers
 from logproof.model.cluster.settings import DiskSettings, Settings
 from logproof.model.log.records.batch import Batch, Producer, encode, records
@@ -141,6 +141,9 @@ class ReplicaWalk:
         kept = () if is_emptied or isinstance(response, OutOfRangeResponse) else self.seen[number]
         self.seen[number] = [it for it in kept if it.header.next_offset <= log.end_offset]
         self.seen[number] += (it for it in self.history if it.header.base_offset in got)
+        if isinstance(response, FetchResponse) and self.partition.state.leader_epoch == follower.state.leader_epoch:
+            due = min(response.log_start_offset, follower.high_watermark)
+            assert log.start_offset >= due, "LOG-7: a follower removes what its leader has removed"
         if got or log.end_offset != end or follower.high_watermark != high_watermark:
             self.compare(follower)
 
