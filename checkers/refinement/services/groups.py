@@ -168,20 +168,14 @@ def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
         return assigned.get(request.member_id) == response.assignment and stored.generation == request.generation  # type: ignore[union-attr]
     if isinstance(request, protocol.ConsumerGroupHeartbeatRequest):
         assert isinstance(response, protocol.ConsumerGroupHeartbeatResponse)
-        member: Any = values.get(Key(Kind.CURRENT, request.member_id))
+        member = values.get(Key(Kind.CURRENT, request.member_id))
         if request.member_epoch < JOINS:
             is_away = request.member_epoch == LEAVES_FOR_A_WHILE
             return (member and member.epoch) == (LEAVES_FOR_A_WHILE if is_away else None)
-        about = values.get(Key(Kind.MEMBER, request.member_id))
-        is_as_told = (
-            about
-            and about.topics == request.topics
-            and request.rebalance_timeout_ms in (None, about.rebalance_timeout_ms)
-        )
-        return bool(is_as_told and member) and (member.epoch, member.assigned) == (
-            response.member_epoch,
-            response.assignment,
-        )
+        if member is None or (about := values.get(Key(Kind.MEMBER, request.member_id))) is None:
+            return False
+        is_same = about.topics == request.topics and request.rebalance_timeout_ms in (None, about.rebalance_timeout_ms)
+        return bool(is_same and (member.epoch, member.assigned) == (response.member_epoch, response.assignment))
     return confirms_offsets(values, request)
 
 
