@@ -3,8 +3,10 @@
 import pytest
 
 from tests.guarantees.client_walks import MetadataWalk, TransactionWalk
+from tests.guarantees.controllers_walk import ControllersWalk
 from tests.guarantees.member_walk import MemberWalk
 from tests.guarantees.plugin import BROKEN, ID, SUPPORTS, seeds_of
+from tests.guarantees.quorum_walk import QuorumWalk
 from tests.guarantees.replica_walk import ReplicaWalk
 
 WALKS = {
@@ -12,6 +14,8 @@ WALKS = {
     TransactionWalk: (1, 40, "TXN-2 TXN-3 TXN-5 TXN-6"),
     MemberWalk: (1, 60, "GRP-1 GRP-2 GRP-3 GRP-5 OFF-2"),
     MetadataWalk: (1, 20, "PART-1 REP-5"),
+    QuorumWalk: (4, 10, "QUO-2 QUO-3 QUO-4 QUO-6"),
+    ControllersWalk: (2, 10, "QUO-1 QUO-2 QUO-6"),
 }
 """How many tests each has, how many walks a test has, and the guarantees that they decide."""
 CASES = [
