@@ -17,7 +17,7 @@ GUARANTEES = (
 """What `replication_messages` and `unclean_election` keep, and so does whatever takes only their steps; REP-8, since
 runs converge."""
 RARE = "deposed_controller_refuses"
-"""A bug that random runs hardly ever show. See tests/model/cluster/test_controller_quorum.py."""
+"""A bug that random runs hardly ever show. See tests/guarantees/parts/cluster/test_controller_quorum.py."""
 MUTANTS = tuple(name for name in bug_names("replication") if name != RARE)
 QUORUM_MUTANT = "fetch_before_flush"
 """A bug of the controllers, which their own spec must find while they serve brokers."""

@@ -15,7 +15,7 @@ SUBJECT: Final = "share_members"
 PROPERTY: Final = "each_record_is_delivered_until_it_is_acknowledged"
 SEEDS: Final = range(20)
 RARE: Final = "leader_epoch_not_persisted"
-"""A bug that random runs hardly ever show. See tests/model/cluster/test_share_service.py."""
+"""A bug that random runs hardly ever show. See tests/guarantees/parts/cluster/test_share_service.py."""
 MUTANTS: Final = tuple(name for name in bug_names("share_groups") if name != RARE)
 
 

@@ -16,7 +16,7 @@ from logproof.checkers.simulator.story import tell_story
 from logproof.reports.run_story import story_lines
 
 WITHOUT_A_RUN = {"truncation_below_high_watermark"}
-"""It shows only after another bug, at which a run ends. tests/model/quorum/test_replication.py has both."""
+"""It shows only after another bug, at which a run ends. tests/guarantees/parts/quorum/test_replication.py has both."""
 SHOWN_BY = {
     "revocation_forgotten": "coordinator_handle_heartbeat",
     "old_assignment_applied": "consumer_",

@@ -22,8 +22,8 @@ from logproof.model.protocol import (
     RequestId,
     SyncGroupRequest,
 )
+from tests.guarantees.parts.group.test_coordinator import CLASSIC, REBALANCE_MS, coordinator_of, time_of_removal
 from tests.model.group.coordinator.memory_log import MemoryLog
-from tests.model.group.coordinator.test_coordinator import CLASSIC, REBALANCE_MS, coordinator_of, time_of_removal
 
 SESSION_MS = 5000
 OK, REBALANCE = Error.NONE, Error.REBALANCE_IN_PROGRESS

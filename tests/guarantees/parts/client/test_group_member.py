@@ -12,7 +12,7 @@ from logproof.model.protocol import (
     OffsetFetchResponse,
     PartitionOffset,
 )
-from tests.model.client.test_consumer_protocol_member import consumer_with
+from tests.guarantees.parts.client.test_consumer_protocol_member import consumer_with
 
 
 def test_a_consumer_that_gets_a_partition_back_reads_on_where_others_have_stopped() -> None:

@@ -1,0 +1,1 @@
+"""Single parts of the model in written cases, for the rules that no spec states."""

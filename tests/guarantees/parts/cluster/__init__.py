@@ -1,0 +1,1 @@
+"""Brokers, their services, and the controllers."""
