@@ -50,10 +50,13 @@ from logproof.checkers.simulator.shrink import shrink
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story import tell_story
 from logproof.checkers.simulator.workload import (
+    AlterTopic,
     CreateTopic,
     DeleteOffsets,
+    DeleteRecords,
     DeleteTopic,
     GrowTopic,
+    MoveReplicas,
     Send,
     Write,
     WriteMetadata,
@@ -64,13 +67,13 @@ from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.reports.run_story import describe_violation, story_lines
 
 __all__ = [
-    "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AnyOf", "At", "ChangeVoters",
-    "Check", "CleanLog", "CloseConsumer", "Coordinator", "CreateTopic", "DelayRequest", "DelayResponse",
-    "DeleteOffsets", "DeleteTopic", "DeliverLate", "ElectLeader", "Every", "FailDisk", "GrowTopic", "Isolate",
-    "JumpClock", "Kill", "Leader", "LoseRequest", "Messages", "Network", "OnRequest", "Pause", "Property",
-    "QuorumSettings", "Reassign", "Resign", "RestartInTurn", "Role", "Scenario", "Send", "ShutDown", "Simulation",
-    "SplitNetwork", "Stall", "Stop", "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata",
-    "cluster_with", "explain",
+    "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AlterTopic", "AnyOf", "At",
+    "ChangeVoters", "Check", "CleanLog", "CloseConsumer", "Coordinator", "CreateTopic", "DelayRequest", "DelayResponse",
+    "DeleteOffsets", "DeleteRecords", "DeleteTopic", "DeliverLate", "ElectLeader", "Every", "FailDisk", "GrowTopic",
+    "Isolate", "JumpClock", "Kill", "Leader", "LoseRequest", "Messages", "MoveReplicas", "Network", "OnRequest",
+    "Pause", "Property", "QuorumSettings", "Reassign", "Resign", "RestartInTurn", "Role", "Scenario", "Send",
+    "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop", "TakeOver", "TakeSnapshot", "Topic", "Violation", "When",
+    "Write", "WriteMetadata", "cluster_with", "explain",
 ]  # fmt: skip
 
 

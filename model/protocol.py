@@ -26,6 +26,7 @@ PartitionSet = int
 ACKS_ALL: Final = -1
 NO_OFFSET: Final = -1
 NO_EPOCH: Final = -1
+NO_TIME: Final = -1
 NO_LEADER: Final = -1
 NO_MEMBER: Final = -1
 NO_GENERATION: Final = -1
@@ -74,6 +75,7 @@ class Error(IntEnum):
     INVALID_REPLICATION_FACTOR = 38
     INVALID_REPLICA_ASSIGNMENT = 39
     NOT_CONTROLLER = 41
+    POLICY_VIOLATION = 44
     OUT_OF_ORDER_SEQUENCE_NUMBER = 45
     DUPLICATE_SEQUENCE_NUMBER = 46
     INVALID_PRODUCER_EPOCH = 47
@@ -90,6 +92,7 @@ class Error(IntEnum):
     MEMBER_ID_REQUIRED = 79
     GROUP_MAX_SIZE_REACHED = 81
     FENCED_INSTANCE_ID = 82
+    NO_REASSIGNMENT_IN_PROGRESS = 85
     GROUP_SUBSCRIBED_TO_TOPIC = 86
     INVALID_RECORD = 87
     UNSTABLE_OFFSET_COMMIT = 88
@@ -144,7 +147,7 @@ NO_HINT: Final = Leader()
 
 @dataclass(frozen=True, slots=True)
 class Topic:
-    """A topic as it is created, and its configuration."""
+    """A topic as it is created, and its configuration. That is all but its name, its sizes and `replicas`."""
 
     name: str = "t"
     partitions: int = 1
@@ -159,7 +162,7 @@ class Topic:
     delete_retention_ms: int | None = None
     """So long compaction keeps tombstones, and markers without records. None: for ever."""
     configs: tuple[tuple[str, str], ...] = ()
-    """What clients have set, by Kafka's names. Of these, brokers read only max.message.bytes."""
+    """What clients have set, by Kafka's names. Of these, brokers read max.message.bytes and message.timestamp.type."""
     min_compaction_lag_ms: int = 0
     """Compaction stops at the first batch that is younger than this."""
 
@@ -167,6 +170,15 @@ class Topic:
     def removes_records(self) -> bool:
         """Whether retention or compaction applies."""
         return self.retention_ms is not None or self.is_compacted
+
+    @property
+    def has_log_append_time(self) -> bool:
+        """Whether leaders replace the timestamps of producers by their own."""
+        return ("message.timestamp.type", "LogAppendTime") in self.configs
+
+
+Replicas = tuple[int, ...]
+"""The brokers of a partition. The preferred leader comes first."""
 
 
 class MetadataRequest(Request, frozen=True):
@@ -198,15 +210,17 @@ class MetadataResponse(Response, frozen=True):
 
 
 class CreateTopicsRequest(Request, frozen=True):
-    """Creates topics."""
+    """Creates topics. If there are `assignments`, each topic has one: the replicas of each partition, or none."""
 
     topics: tuple[Topic, ...]
+    assignments: tuple[tuple[Replicas, ...], ...] = ()
 
 
 class CreatePartitionsRequest(Request, frozen=True):
-    """Lets topics grow. Each name has the number of partitions that the topic is to have."""
+    """Lets topics grow. Each name has the number of partitions that the topic is to have. See `CreateTopicsRequest`."""
 
     topics: tuple[tuple[str, int], ...]
+    assignments: tuple[tuple[Replicas, ...], ...] = ()
 
 
 class DeleteTopicsRequest(Request, frozen=True):
@@ -216,16 +230,28 @@ class DeleteTopicsRequest(Request, frozen=True):
 
 
 class AlterConfigsRequest(Request, frozen=True):
-    """IncrementalAlterConfigs. The name of each topic has the settings that change; None deletes one."""
+    """Gives existing topics the configurations of these."""
 
-    topics: tuple[tuple[str, tuple[tuple[str, str | None], ...]], ...]
+    topics: tuple[Topic, ...]
 
 
-TopicsRequest = CreateTopicsRequest | CreatePartitionsRequest | DeleteTopicsRequest | AlterConfigsRequest
+class AlterPartitionReassignmentsRequest(Request, frozen=True):
+    """Moves partitions to other replicas (KIP-455). None takes back a move that is not complete."""
+
+    topics: tuple[tuple[PartitionId, Replicas | None], ...]
+
+
+TopicsRequest = (
+    CreateTopicsRequest
+    | CreatePartitionsRequest
+    | DeleteTopicsRequest
+    | AlterConfigsRequest
+    | AlterPartitionReassignmentsRequest
+)
 
 
 class TopicsResponse(Response, frozen=True):
-    """The controller's answer for each topic that was to be created, grown, configured or deleted."""
+    """The controller's answer for each topic or partition of a `TopicsRequest`."""
 
     errors: tuple[Error, ...] = ()
 
@@ -258,6 +284,8 @@ class Produced(Struct, frozen=True):
     error: Error
     base_offset: int = NO_OFFSET
     current_leader: Leader = NO_HINT
+    log_append_time: int = NO_TIME
+    """The leader's timestamp of a batch. As in Apache Kafka, a duplicate gets its timestamp, whoever has set that."""
 
 
 class ProduceResponse(Response, frozen=True):
@@ -331,6 +359,20 @@ class ListOffsetsRequest(Request, frozen=True):
     partitions: tuple[OffsetQuery, ...]
 
 
+class DeletePartition(Struct, frozen=True):
+    """Where the log of a partition is to start: at an offset up to the high watermark, or at `LATEST`."""
+
+    partition: PartitionId
+    offset: int
+
+
+class DeleteRecordsRequest(Request, frozen=True):
+    """Deletes the first records of logs (KIP-107). The response has the lowest start among the live replicas."""
+
+    partitions: tuple[DeletePartition, ...]
+    timeout_ms: int
+
+
 class FoundOffset(Struct, frozen=True):
     """An offset. For a leader epoch: the largest epoch up to the requested one, and its end offset."""
 
@@ -341,7 +383,7 @@ class FoundOffset(Struct, frozen=True):
 
 
 class OffsetsResponse(Response, frozen=True):
-    """The results of ListOffsets or of OffsetForLeaderEpoch, in the order of the request."""
+    """The results of ListOffsets, OffsetForLeaderEpoch or DeleteRecords, in the order of the request."""
 
     partitions: tuple[FoundOffset, ...]
 
@@ -518,7 +560,7 @@ class OffsetFetchResponse(Response, frozen=True):
 
 
 class OffsetDeleteRequest(GroupRequest, frozen=True):
-    """Deletes committed offsets of a group without members (KIP-496)."""
+    """Deletes committed offsets of topics that no member of a group has subscribed to (KIP-496)."""
 
     partitions: PartitionSet
 

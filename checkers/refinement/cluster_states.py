@@ -3,6 +3,8 @@
 The spec counts batches where the cluster counts records, and numbers the replicas from 0. Its logs keep what retention
 and compaction remove. A fetch that touches such a gap has steps of its own (see `whole_protocol`).
 
+A journal may also begin later in the life of a partition. Then all that is committed is one batch, in a gap.
+
 This holds names and slices, no decisions: whatever would need one belongs into the spec.
 """
 
@@ -21,6 +23,7 @@ from logproof.checkers.refinement.whole_log import WholeLog
 from logproof.model.cluster.messages import DivergingResponse, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
+from logproof.model.cluster.replica import FollowerState
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import Metadata
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -35,6 +38,8 @@ STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.I
 """The stages of a request for another ISR by the controller's answer. With any other, it is still a request."""
 NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
 FULL: Final = "a partition has more batches or epochs than the spec"
+OTHER_MIN_ISR: Final = "the min.insync.replicas of a partition has changed"
+UNHEARD: Final = FollowerState()
 RECORDS: Final = 512
 """For how many batches and changes of a partition the spec has room at first."""
 ROOM_MAX: Final = 4096
@@ -67,6 +72,23 @@ def oracle_with(**bounds: int) -> Oracle:
     return oracle
 
 
+def room_max(replicas: int) -> int:
+    """The most room that the spec can have for a partition."""
+    return min(ROOM_MAX, MAX_VALUES // (2 * replicas) - 2 * replicas - 3)
+
+
+def settled_offset(partition: Partition) -> int | None:
+    """Up to where every replica that can be elected knows the log as committed. None if no journal can begin now."""
+    newest, replicas = partition.state, partition.replicas
+    offset = min((replicas[number].high_watermark for number in newest.isr | newest.elr), default=0)
+    is_quiet = not any(isinstance(it, FetchAnswer) for it in partition.fetches.values())
+    agree = all(it.state.min_isr == newest.min_isr for it in replicas.values() if it.leads)
+    fit = all(
+        it.log.intact_offset <= offset and len(it.log.read(offset, RECORDS)) < RECORDS // 8 for it in replicas.values()
+    )
+    return offset if is_quiet and agree and fit and len(partition.states) < room_max(len(replicas)) - 2 else None
+
+
 class Crossing(NamedTuple):
     """What a follower must have after a response that crosses a gap."""
 
@@ -81,10 +103,12 @@ class Crossing(NamedTuple):
 class PartitionStates(PartitionObserver, Journal):
     """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
 
-    def __init__(self, partition: Partition, metadata: Metadata, events: Sized) -> None:
-        """Observe a partition that has just been created. `metadata` is what is committed."""
-        brokers, topic = tuple(partition.replicas), partition.state.topic
-        oracle = oracle_for(partition.settings, len(brokers), topic.min_insync_replicas)
+    def __init__(self, partition: Partition, metadata: Metadata, events: Sized, offset: int | None = None) -> None:
+        """Observe a partition that has just been created, or from its `settled_offset`. `metadata` is committed."""
+        brokers = self.brokers = list(partition.replicas)
+        room = RECORDS if len(partition.states) < RECORDS - 2 else room_max(len(brokers))
+        self.min_isr = partition.state.min_isr
+        oracle = oracle_for(partition.settings, len(brokers), self.min_isr, room)
         Journal.__init__(self, oracle, events)
         self.partition, self.replicas, self.committed = partition, partition.replicas, metadata
         self.index = {broker: index for index, broker in enumerate(brokers)}
@@ -104,7 +128,10 @@ class PartitionStates(PartitionObserver, Journal):
         """The fetch of each follower or its answer, as the spec has it."""
         self.high_watermarks = dict.fromkeys(brokers, 0)
         """Those of leaders, in batches."""
-        self.create()
+        if offset is None:
+            self.create()
+        else:
+            self.resume(offset)
         partition.observer = self
 
     def find_columns(self) -> None:
@@ -120,13 +147,34 @@ class PartitionStates(PartitionObserver, Journal):
 
     def make_room(self) -> None:
         """Go on at larger bounds, if there are any."""
-        room = min(ROOM_MAX, MAX_VALUES // (2 * len(self.index)) - 2 * len(self.index) - 3)
-        if self.room >= room:
+        if self.room >= (room := room_max(len(self.index))):
             self.stop(FULL)
         else:
-            topic = self.partition.state.topic
-            self.widen(oracle_for(self.partition.settings, len(self.index), topic.min_insync_replicas, room))
+            self.widen(oracle_for(self.partition.settings, len(self.index), self.min_isr, room))
             self.find_columns()
+
+    def resume(self, offset: int) -> None:
+        """Begin with the partition as it is. In each log, batch 0 stands for all that begin before an offset."""
+        self.ids[NONE, NONE] = 0
+        for number, whole in self.whole.items():
+            later = [it for it in whole.log.read(offset, self.room) if it.header.base_offset >= offset]
+            whole.known_offset = later[0].header.base_offset if later else whole.log.end_offset
+            if whole.known_offset:
+                whole.ends.append(whole.known_offset)
+                whole.entries += 0, 0
+            for header in (it.header for it in later):
+                whole.ends.append(header.next_offset)
+                whole.entries += (
+                    self.ids.setdefault((header.leader_epoch, header.base_offset), len(self.ids)),
+                    header.leader_epoch,
+                )
+            self.high_watermarks[number] = bisect_right(whole.ends, self.replicas[number].high_watermark)
+            if isinstance(fetch := self.partition.fetches[number], ParkedFetch):
+                self.flights[number] = state.PARKED, *self.note_request(fetch.request)[1:4], NONE, 0, 0
+            elif isinstance(fetch, FetchRequest):
+                self.flights[number] = self.note_request(fetch)
+        self.oldest = min(replica.state.partition_epoch for replica in self.replicas.values())
+        self.initial = self.read_anew(self.initial)
 
     def create(self) -> None:
         """Tell how the first state differs from that of a new cluster. The spec says whether it may."""
@@ -164,7 +212,7 @@ class PartitionStates(PartitionObserver, Journal):
     def broker_part(self, number: int) -> Part:
         """All that a replica knows, but its log."""
         replica, ends, known = self.replicas[number], self.batch_ends[number], list[int]()
-        for follower in map(replica.followers.__getitem__, self.index):
+        for follower in (replica.followers.get(it, UNHEARD) for it in self.index):
             end = follower.log_end_offset
             known += NONE if end is None else bisect_right(ends, end), follower.broker_epoch
         return (
@@ -244,21 +292,25 @@ class PartitionStates(PartitionObserver, Journal):
     def advance_high_watermark(self, leader: int) -> None:
         """The high watermark. It passes the batches of a gap one by one."""
         count = bisect_right(self.batch_ends[leader], self.replicas[leader].high_watermark)
-        first = min(self.high_watermarks[leader] + 1, count) if self.whole[leader].gap_end else count
+        first = max(min(self.high_watermarks[leader] + 1, count), 1) if self.whole[leader].gap_end else count
         self.high_watermarks[leader], action = count, self.numbers["leader_advance_high_watermark"]
         for passed in range(first, count + 1):
             self.add((action, self.index[leader], 1, self.heads[leader] + 1, 1, passed))
 
-    def fetch(self, follower: int) -> None:
-        """The request. At the end of a gap, the follower may not know the epoch of the last batch."""
-        request, whole = self.partition.fetches[follower], self.whole[follower]
-        assert isinstance(request, FetchRequest)
-        epoch = request.last_epoch
-        self.crossings.pop(follower, None)
+    def note_request(self, request: FetchRequest) -> Part:
+        """A fetch as the spec has it. At the end of a gap, the follower may not know the epoch of the last batch."""
+        whole, epoch = self.whole[request.follower], request.last_epoch
+        self.crossings.pop(request.follower, None)
         if 0 < request.offset <= whole.gap_end:
-            self.crossings[follower], epoch = None, whole.entries[-1]
+            self.crossings[request.follower], epoch = None, whole.entries[-1]
         count = bisect_right(whole.ends, request.offset)
-        fields = self.flights[follower] = state.REQUEST, request.leader_epoch, request.broker_epoch, count, epoch, 0, 0
+        return state.REQUEST, request.leader_epoch, request.broker_epoch, count, epoch, 0, 0
+
+    def fetch(self, follower: int) -> None:
+        """The request."""
+        request = self.partition.fetches[follower]
+        assert isinstance(request, FetchRequest)
+        fields = self.flights[follower] = self.note_request(request)
         self.add((self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], 7, *fields))
 
     def answer_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
@@ -306,7 +358,8 @@ class PartitionStates(PartitionObserver, Journal):
             self.crossings[follower] = Crossing(prefix, (), log.start_offset, begins_anew=True)
             stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
             return "leader_answer_out_of_range", (len(prefix.ends),), (stage, NONE, len(prefix.ends))
-        batches = [it for it in log.batches if it.header.next_offset > offset][: self.fetch_entries // 2]
+        first = bisect_right(log.batches, offset, key=lambda it: it.header.next_offset)
+        batches = log.batches[first : first + self.fetch_entries // 2]
         prefix = whole.prefix(batches[-1].header.next_offset if batches else offset)
         self.crossings[follower] = Crossing(prefix, batches, max(log.start_offset, whole.known_offset))
         high_watermark = bisect_right(whole.ends, answer.high_watermark)
@@ -418,6 +471,45 @@ class PartitionStates(PartitionObserver, Journal):
         """The replica in its new session."""
         parts = self.started_parts(number)
         self.write("broker_restart_uncleanly", number, (len(self.batch_ends[number]),), *parts)
+
+    def add_replica(self, number: int) -> None:
+        """The same spec with one more replica goes on. In its first state, that is beyond all partition epochs."""
+        index, replica, settings = len(self.index), self.replicas[number], self.partition.settings
+        if self.room > room_max(index + 1):
+            self.stop(FULL)
+            return
+        self.widen(oracle_for(settings, index + 1, self.min_isr, self.room))
+        self.brokers.append(number)
+        self.index[number], self.whole[number] = index, WholeLog(replica.log)
+        self.batch_ends[number], self.flights[number], self.high_watermarks[number] = (
+            self.whole[number].ends,
+            NO_FETCH,
+            0,
+        )
+        self.sets.clear()
+        self.find_columns()
+        self.initial[self.oracle.places["replicas", index, "partition_epoch"]] = self.room
+        arguments = replica.broker_epoch, number in self.committed.fenced
+        self.write("controller_add_replica", number, arguments, self.broker_part(number), *self.controller_parts())
+
+    def reassign(self) -> None:
+        """What the controller has changed. The spec has one min.insync.replicas."""
+        old, new = self.partition.states[-2:]
+        if new.min_isr != self.min_isr:
+            self.stop(OTHER_MIN_ISR)
+            return
+        removed, leader = (
+            frozenset(old.replicas) - set(new.replicas),
+            NONE if new.leader is None else self.index[new.leader],
+        )
+        known, record = self.controller_parts()
+        self.add((self.numbers["controller_reassign"], self.members(removed), leader, 2, *known, *record))
+        if len(self.partition.states) >= self.room - 2:
+            self.make_room()
+
+    def delete_replica(self, number: int) -> None:
+        """The empty log."""
+        self.write("broker_delete_replica", number, (), self.cut_part(number), self.broker_part(number))
 
     def readd(self, number: int) -> None:
         """The follower without data."""

@@ -108,9 +108,9 @@ class Oracle:
         """The column that each field has in the same spec at larger bounds."""
         return [wider.places[path] for path in self.places]
 
-    def row_in(self, wider: Oracle, row: Array) -> Array:
-        """A state as the same spec has it at larger bounds."""
-        widened = wider.initial.copy()
+    def row_in(self, wider: Oracle, row: Array, rest: Array) -> Array:
+        """A state as the same spec has it at larger bounds. The new fields are as in `rest`."""
+        widened = rest.copy()
         widened[self.columns_in(wider)] = row
         return widened
 
@@ -217,11 +217,11 @@ class Judgement:
             reason = FAULT
         return None if reason < 0 else WrongStep(position + int(self.at[0]), int(reason))
 
-    def widen(self, wider: Oracle) -> None:
-        """Go on at larger bounds, from the state that the spec has reached by itself."""
+    def widen(self, wider: Oracle, rest: Array) -> None:
+        """Go on at larger bounds, from the state that the spec has reached by itself. See `Oracle.row_in`."""
         expected, told = Memory(wider), Memory(wider)
-        expected.columns[:] = self.oracle.row_in(wider, self.expected.columns)
-        told.columns[:] = self.oracle.row_in(wider, self.told.columns)
+        expected.columns[:] = self.oracle.row_in(wider, self.expected.columns, rest)
+        told.columns[:] = self.oracle.row_in(wider, self.told.columns, rest)
         self.oracle, self.expected, self.told = wider, expected, told
 
     def allowed(self, steps: Array) -> Array:

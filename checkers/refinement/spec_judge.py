@@ -61,7 +61,7 @@ class Journal(ABC):
             for _ in range(journal[at - 1]):
                 journal[at] = columns[journal[at]]
                 at += 2 + max(journal[at + 1], 0)
-        self.initial, self.oracle = self.oracle.row_in(wider, self.initial), wider
+        self.initial, self.oracle = self.oracle.row_in(wider, self.initial, wider.initial), wider
 
     @abstractmethod
     def full_row(self, told: Array) -> Array | None:
@@ -88,7 +88,7 @@ class SpecJudge:
         journal = self.states.journal
         if self.oracle is not self.states.oracle:
             self.oracle = self.states.oracle
-            self.judgement.widen(self.oracle)
+            self.judgement.widen(self.oracle, self.states.initial)
         found = self.judgement.judge(journal[self.judged :], self.judged)
         self.judged, self.judgements = len(journal), self.judgements + 1
         if found is None and (is_last or self.judgements % self.readings_once_in == 0) and self.has_untold_change():

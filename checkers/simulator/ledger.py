@@ -12,7 +12,17 @@ from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import records
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, Topic
+from logproof.model.protocol import (
+    LATEST,
+    OFFSETS_TOPIC,
+    OUTPUT_TOPIC,
+    SHARE_STATE_TOPIC,
+    TRANSACTIONS_TOPIC,
+    DeleteRecordsRequest,
+    Request,
+    RequestId,
+    Topic,
+)
 
 OF_COORDINATORS_AND_PROCESSORS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, OUTPUT_TOPIC
 
@@ -43,6 +53,7 @@ class Ledger(Observer):
         """There are no topics yet."""
         self.places: dict[int, Place] = {}
         """Each partition that there has been. A topic t that was created for the second time is called t.2."""
+        self.partitions: dict[int, Partition] = {}
         self.topics: dict[int, Topic] = {}
         self.keys: dict[int, str] = {}
         """The topics of the partitions that producers write to, and their names in histories, such as t-0."""
@@ -57,7 +68,7 @@ class Ledger(Observer):
         self.batches = 0
         """How many batches were committed, in all partitions."""
         self.ends, self.expired = Counter[int](), Counter[int]()
-        """Up to where each partition is committed, and up to where retention may have removed records."""
+        """Up to where each partition is committed, and up to where retention or an operator may have emptied it."""
         self.resets = defaultdict[int, list[tuple[int, int]]](list)
         """For each partition, the clients that have asked where it ends, each with the answer. See `Resets`."""
         self.on_commit: list[Callable[[Partition, EncodedBatch], None]] = []
@@ -68,6 +79,7 @@ class Ledger(Observer):
     def create_partition(self, partition: Partition) -> None:
         """Give a partition its name."""
         topic, index, number = partition.state.topic, partition.state.index, partition.id
+        self.partitions[number] = partition
         self.creations[topic.name] += index == 0
         count = self.creations[topic.name]
         place = self.places[number] = Place(f"{topic.name}{f'.{count}' if count > 1 else ''}", index)
@@ -103,6 +115,17 @@ class Ledger(Observer):
     def elect_uncleanly(self, partition: Partition) -> None:
         """Records may be lost."""
         self.unclean.add(partition.id)
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Note which committed records a leader is asked to delete, whatever it does."""
+        del request_id, now
+        for part in request.partitions if type(request) is DeleteRecordsRequest else ():
+            replica = (
+                self.partitions[part.partition].replicas.get(broker) if part.partition in self.partitions else None
+            )
+            if replica is not None and replica.leads and part.offset <= replica.high_watermark:
+                offset = replica.high_watermark if part.offset == LATEST else part.offset
+                self.expired[part.partition] = max(self.expired[part.partition], offset)
 
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
         """Note which batches were old enough, whatever the broker has removed."""

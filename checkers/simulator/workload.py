@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from logproof.checkers.refinement.cluster_states import RECORDS
 from logproof.checkers.simulator.actions import Action, Leader, believed_leaders
+from logproof.checkers.simulator.links import draw_order
 from logproof.checkers.simulator.run import Amount, Run
 from logproof.model.client import events as client_events
 from logproof.model.cluster.events import Produce
-from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC
+from logproof.model.protocol import ACKS_ALL, LATEST, OFFSETS_TOPIC
 from logproof.model.quorum.events import Append
 
 KEYS: Final = range(6)
@@ -124,3 +125,61 @@ class DeleteOffsets(Action):
         """See `Action`."""
         broker = run.choices.choose(len(run.cluster.brokers), "broker")
         return run.scheduler.perform(client_events.DeleteOffsets(run.deployment.operator, self.group_id, broker))
+
+
+@dataclass(frozen=True)
+class AlterTopic(Action):
+    """The operator sets whose timestamps the records of a topic get, and its retention if it has one."""
+
+    topic: str
+    retention_ms: Amount = range(20, 401)
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        topic, kind = run.find_topic(self.topic), run.choices.pick(("LogAppendTime", "CreateTime"), "timestamps")
+        topic = replace(topic, configs=tuple((dict(topic.configs) | {"message.timestamp.type": kind}).items()))
+        if topic.retention_ms is not None:
+            topic = replace(topic, retention_ms=run.draw(self.retention_ms, "retention in ms"))
+        return run.scheduler.perform(client_events.AlterTopic(run.deployment.operator, topic))
+
+
+@dataclass(frozen=True)
+class MoveReplicas(Action):
+    """The operator reassigns a partition that no share group reads: to these brokers, or to any.
+
+    Those are as many as the topic has begun with, or one less. The operator may also take a reassignment back.
+    """
+
+    target: Leader
+    replicas: tuple[int, ...] = ()
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        partition, share, choices = self.target.partition(run), run.system.cluster.share, run.choices
+        if partition is None or (share is not None and partition.state.topic.name in share.topics):
+            return False
+        topic = partition.state.topic
+        brokers = draw_order(choices, topic.replicas or range(len(run.cluster.brokers)))
+        size = max(
+            (len(topic.replicas) or topic.replication_factor) - choices.choose(2, "fewer"), partition.state.min_isr
+        )
+        is_back = not self.replicas and choices.happens("a reassignment is taken back", once_in=5)
+        replicas = None if is_back else self.replicas or tuple(brokers[:size])
+        return run.scheduler.perform(client_events.MoveReplicas(run.deployment.operator, partition.id, replicas))
+
+
+@dataclass(frozen=True)
+class DeleteRecords(Action):
+    """The operator deletes some or all committed records of a partition whose topic has a retention."""
+
+    target: Leader
+
+    def apply(self, run: Run) -> bool:
+        """See `Action`."""
+        partition = self.target.partition(run)
+        if partition is None or partition.state.topic.retention_ms is None or partition.state.leader is None:
+            return False
+        offset = run.choices.pick((LATEST, *range(partition.committed_offset + 2)[-12:]), "offset")
+        return run.scheduler.perform(
+            client_events.DeleteRecords(run.deployment.operator, partition.id, offset, partition.state.leader)
+        )

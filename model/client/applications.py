@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from msgspec import structs
 
@@ -33,8 +33,12 @@ from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     NO_LEADER,
+    AlterConfigsRequest,
+    AlterPartitionReassignmentsRequest,
     CreatePartitionsRequest,
     CreateTopicsRequest,
+    DeletePartition,
+    DeleteRecordsRequest,
     DeleteTopicsRequest,
     FindCoordinatorRequest,
     FindCoordinatorResponse,
@@ -47,10 +51,13 @@ from logproof.model.protocol import (
     PartitionId,
     ProduceRequest,
     ProduceResponse,
+    Replicas,
     Request,
     Response,
     Topic,
 )
+
+DELETE_TIMEOUT_MS: Final = 200
 
 
 class Sent(NamedTuple):
@@ -387,3 +394,15 @@ class Operator(NetworkClient):
     def delete_offsets(self, group_id: str, broker: int, now: int) -> bool:
         """Delete all offsets of a group."""
         return self.request(broker, OffsetDeleteRequest(-1, group_id=group_id), now)
+
+    def alter_topic(self, topic: Topic, now: int) -> bool:
+        """Give a topic another configuration."""
+        return self.request(self.next_broker(), AlterConfigsRequest((topic,)), now)
+
+    def move_replicas(self, partition: PartitionId, replicas: Replicas | None, now: int) -> bool:
+        """Reassign a partition."""
+        return self.request(self.next_broker(), AlterPartitionReassignmentsRequest(((partition, replicas),)), now)
+
+    def delete_records(self, partition: PartitionId, offset: int, broker: int, now: int) -> bool:
+        """Delete the first records of a partition."""
+        return self.request(broker, DeleteRecordsRequest((DeletePartition(partition, offset),), DELETE_TIMEOUT_MS), now)

@@ -123,3 +123,24 @@ class DeleteOffsets(ClientEvent, frozen=True):
 
     group_id: str
     broker: Number
+
+
+class AlterTopic(ClientEvent, frozen=True):
+    """An operator gives a topic another configuration."""
+
+    topic: Topic
+
+
+class MoveReplicas(ClientEvent, frozen=True):
+    """An operator reassigns a partition to other brokers, or (None) takes that back."""
+
+    partition: Number
+    replicas: tuple[Number, ...] | None
+
+
+class DeleteRecords(ClientEvent, frozen=True):
+    """An operator asks a broker to delete the records of a partition before an offset."""
+
+    partition: Number
+    offset: int
+    broker: Number

@@ -37,3 +37,9 @@ on(events.CreateTopic, lambda it, e, now: isinstance(it, Operator) and it.create
 on(events.GrowTopic, lambda it, e, now: isinstance(it, Operator) and it.grow_topic(e.name, e.partitions, now))
 on(events.DeleteTopic, lambda it, e, now: isinstance(it, Operator) and it.delete_topic(e.name, now))
 on(events.DeleteOffsets, lambda it, e, now: isinstance(it, Operator) and it.delete_offsets(e.group_id, e.broker, now))
+on(events.AlterTopic, lambda it, e, now: isinstance(it, Operator) and it.alter_topic(e.topic, now))
+on(events.MoveReplicas, lambda it, e, now: isinstance(it, Operator) and it.move_replicas(e.partition, e.replicas, now))
+on(
+    events.DeleteRecords,
+    lambda it, e, now: isinstance(it, Operator) and it.delete_records(e.partition, e.offset, e.broker, now),
+)

@@ -31,6 +31,7 @@ from logproof.model.protocol import (
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
     Answer,
+    DeleteRecordsRequest,
     Error,
     FetchRequest,
     FindCoordinatorRequest,
@@ -157,10 +158,14 @@ class Broker:
             self.remove_replica(number, now)
         for number in touched:
             state, partition = self.metadata.partitions.get(number), self.context.partitions.get(number)
-            if state is not None and partition is not None and self.number in state.replicas:
-                replica = self.add_replica(partition)
+            if state is not None and partition is not None and self.number in partition.replicas:
+                if self.number in state.replicas:
+                    self.add_replica(partition)
                 partition.read_metadata(self.number, state, now)
-                self.follow(replica, now)
+                self.leave_if_moved(partition, now)
+                if (replica := self.replicas.get(number)) is not None:
+                    self.storage.configure(number, replica.state, replica.log)
+                    self.follow(replica, now)
         if deleted:
             self.groups.notice_deletion(now)
 
@@ -182,13 +187,19 @@ class Broker:
         return self.replicas[partition.id]
 
     def remove_replica(self, number: PartitionId, now: int) -> None:
-        """Remove the replica of a deleted partition, if the broker has one."""
+        """Remove the replica of a partition, if the broker has one."""
         replica = self.replicas.pop(number, None)
         if replica is not None:
             replica.stop()
             replica.wake()
             self.follow(replica, now, is_deleted=True)
             self.storage.delete(replica.log)
+
+    def leave_if_moved(self, partition: Partition, now: int) -> None:
+        """Remove a replica that has learnt that it is moved away."""
+        if partition.id in self.replicas and self.number not in self.replicas[partition.id].state.replicas:
+            self.remove_replica(partition.id, now)
+            partition.empty(self.number)
 
     def begin_without_data(self, partition: Partition) -> None:
         """Begin to follow a partition with an empty log."""
@@ -237,6 +248,7 @@ class Broker:
             InitProducerIdRequest: self.init_producer_id,
             ProduceRequest: self.records.produce,
             FetchRequest: self.records.fetch,
+            DeleteRecordsRequest: self.records.delete_records,
             ListOffsetsRequest: self.records.list_offsets,
             OffsetForLeaderEpochRequest: self.records.offset_for_leader_epoch,
             FindCoordinatorRequest: self.groups.find_coordinator,
@@ -260,25 +272,24 @@ class Broker:
                 self.handlers |= service.handlers
                 client.tasks.append(service.work)
 
-    def start(self, metadata: Metadata, metadata_offset: int) -> list[Partition]:
-        """Start with all that is committed of the metadata. Returns the partitions of which it has replicas."""
+    def start(self, metadata: Metadata, metadata_offset: int) -> None:
+        """Start with all that is committed of the metadata."""
         self.metadata, self.metadata_offset, self.has_stopped = metadata.copy(), metadata_offset, False
         self.epoch = metadata.broker_epochs[self.number]
         for number in [number for number in self.replicas if number not in metadata.partitions]:
             self.remove_replica(number, 0)
-        partitions = [self.context.partitions[number] for number, _ in metadata.partitions_at(self.number)]
-        for partition in partitions:
-            self.add_replica(partition)
+        for number, state in metadata.partitions_at(self.number):
+            self.storage.configure(number, state, self.add_replica(self.context.partitions[number]).log)
         self.effects.append(Timer(self.number, 0, events.SendHeartbeat(self.number)))
         self.effects.append(Timer(self.number, self.settings.log_cleanup_interval_ms, events.CheckLogs(self.number)))
-        return partitions
 
     def restart(self, metadata: Metadata, metadata_offset: int, loss: int | None) -> None:
         """Begin a new session with what the storage has kept. `loss` is None after a clean shutdown."""
         self.stop()
         self.storage.restart({number: replica.log for number, replica in self.replicas.items()}, loss)
-        for partition in self.start(metadata, metadata_offset):
-            replica = self.replicas[partition.id]
+        self.start(metadata, metadata_offset)
+        for partition in self.context.partitions_of(self.number):
+            replica = partition.replicas[self.number]
             self.observer.reload_producers(replica)
             partition.end_parked_fetches(self.number)
             partition.checks_isr.discard(self.number)
@@ -286,6 +297,7 @@ class Broker:
             replica.broker_epoch = self.epoch
             partition.start_anew(self.number)
             (partition.observer.restart if loss is None else partition.observer.restart_uncleanly)(self.number)
+            self.leave_if_moved(partition, 0)
 
 
 BROKER_HANDLERS: Final = Handlers[Broker]()

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
+from itertools import zip_longest
 from typing import Final
 
 from logproof.model.cluster import events
@@ -28,12 +29,13 @@ from logproof.model.cluster.partition import PARTITION_HANDLERS, ClusterContext,
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import MemoryStorage, Storage
-from logproof.model.controller.metadata import ConfigChange, Metadata, PartitionRecord, Records
+from logproof.model.controller.metadata import ConfigChange, Metadata, PartitionChange, PartitionRecord, Records
 from logproof.model.events import CONTROLLER, Effect, Event, Handlers, Message, Timer
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.protocol import (
     INTERNAL_TOPICS,
     AlterConfigsRequest,
+    AlterPartitionReassignmentsRequest,
     Answer,
     CreatePartitionsRequest,
     CreateTopicsRequest,
@@ -77,8 +79,6 @@ class Cluster:
             for record in records:
                 if isinstance(record, PartitionRecord):
                     self.create_partition(record)
-                elif isinstance(record, ConfigChange):
-                    self.metadata.change_config(record)
         self.controllers: Controllers
         if settings.quorum is None:
             self.use_one_controller()
@@ -142,7 +142,11 @@ class Cluster:
                 continue
             for number in self.metadata.replay((record,)):
                 partition = self.partitions[number]
-                if number in self.metadata.partitions:
+                if isinstance(record, ConfigChange):
+                    partition.states[-1] = self.metadata.partitions[number]
+                elif isinstance(record, PartitionChange) and record.assignment is not None:
+                    partition.reassign(self.metadata.partitions[number], self.metadata.broker_epochs)
+                elif number in self.metadata.partitions:
                     partition.states.append(self.metadata.partitions[number])
                     changed.append(partition)
                 else:
@@ -186,11 +190,11 @@ class Cluster:
         successors = {
             partition.id: partition.state.leader for partition in changed if partition.states[-2].leader == broker
         }
-        for number, _ in self.metadata.partitions_at(broker):
+        for partition in self.context.partitions_of(broker):
             if is_fenced:
-                self.partitions[number].observer.fence(broker, successors.get(number))
+                partition.observer.fence(broker, successors.get(partition.id))
             else:
-                self.partitions[number].observer.unfence(broker)
+                partition.observer.unfence(broker)
         if broker in self.metadata.shutting_down:
             self.effects.append(Timer(broker, self.settings.broker_heartbeat_interval_ms, events.EndShutdown(broker)))
 
@@ -301,7 +305,9 @@ class Cluster:
         elif isinstance(answer, Error):
             self.controllers.answer(controller, partial(refuse, answer))
         else:
-            self.controllers.append(controller, answer, events.AlterPartition(partition, leader, controller))
+            cause = events.AlterPartition(partition, leader, controller)
+            self.controllers.append(controller, answer, cause)
+            self.decide(controller, cause, lambda it: it.complete_reassignment(partition))
         return True
 
     # -- sessions
@@ -340,6 +346,7 @@ class Cluster:
         """Let a controller fence the brokers whose heartbeats have not arrived for long.
 
         It does so as long as it is active. It begins without heartbeats, and gives every broker the time of a session.
+        It also elects leaders uncleanly where that is allowed, and completes the reassignments that elections allow.
         """
         active, timeout = self.controllers.active(controller), self.settings.broker_session_timeout_ms
         if active is None or active.epoch != epoch:
@@ -353,6 +360,8 @@ class Cluster:
                 self.observer.expire_session(controller, epoch, number, now)
                 self.controllers.append(controller, records, events.Fence(number))
         for partition, state in tuple(active.metadata.partitions.items()):
+            if (state.adding or state.removing) and (records := active.complete_reassignment(partition)):
+                self.controllers.append(controller, records, events.CheckSessions(controller, epoch))
             if state.leader is None and state.topic.unclean_leader_election_enable:
                 for replica in state.replicas:
                     if (records := active.elect_uncleanly(partition, replica)) is not None:
@@ -426,11 +435,16 @@ class Cluster:
 def decisions_on(request: TopicsRequest, controller: Controller) -> Iterator[Records | Error]:
     """The decision on each topic of a request. The caller writes one before it asks for the next."""
     if isinstance(request, CreateTopicsRequest):
-        return map(controller.create_topic, request.topics)
+        return (
+            controller.create_topic(it, given or ()) for it, given in zip_longest(request.topics, request.assignments)
+        )
     if isinstance(request, CreatePartitionsRequest):
-        return (controller.create_partitions(name, partitions) for name, partitions in request.topics)
+        pairs = zip_longest(request.topics, request.assignments)
+        return (controller.create_partitions(name, count, given or ()) for (name, count), given in pairs)
     if isinstance(request, AlterConfigsRequest):
-        return (controller.alter_configs(name, changes) for name, changes in request.topics)
+        return map(controller.alter_configs, request.topics)
+    if isinstance(request, AlterPartitionReassignmentsRequest):
+        return (controller.reassign(partition, target) for partition, target in request.topics)
     return map(controller.delete_topic, request.topics)
 
 

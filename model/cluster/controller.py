@@ -1,25 +1,29 @@
 """The decisions of a controller about topics, partitions and brokers.
 
-It places replicas, manages the ISR and the eligible leader replicas, fences brokers and elects leaders. A decision is a
-batch of records for the metadata log, and changes nothing by itself. Every change of a partition gets its next
-partition epoch. A change of leader also gets the next leader epoch.
+It places and moves replicas, manages the ISR and the eligible leader replicas, fences brokers and elects leaders. A
+decision is a batch of records for the metadata log, and changes nothing by itself. Every change of a partition gets its
+next partition epoch. A change of leader, or the removal of a replica, also gets the next leader epoch.
 
-Source: ReplicationControlManager, PartitionChangeBuilder and ClusterControlManager of Apache Kafka; KIP-966, KIP-841.
+Source: ReplicationControlManager, PartitionChangeBuilder, PartitionReassignmentReplicas and ClusterControlManager of
+Apache Kafka; KIP-966, KIP-841, KIP-455.
 Left out: the last known leader, and the recovery state of a leader. The caller of `fence` decides when a session ends.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
 from itertools import count
 from typing import Final
+
+from msgspec import structs
 
 from logproof.model.client.partitioner import partition_of
 from logproof.model.cluster.messages import AlterPartitionRequest
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.controller.metadata import (
+    Assignment,
     BrokerChange,
     ConfigChange,
     Metadata,
@@ -31,7 +35,7 @@ from logproof.model.controller.metadata import (
     RemoveTopic,
 )
 from logproof.model.controller.replica_placement import InvalidReplicationFactor, StripedPlacer, UsableBroker
-from logproof.model.protocol import NO_EPOCH, Error, PartitionId, Topic
+from logproof.model.protocol import NO_EPOCH, Error, PartitionId, Replicas, Topic
 
 TOPIC_NAME: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
 PARTITIONS_MAX: Final = 10_000
@@ -53,28 +57,36 @@ class Controller:
 
     # -- topics
 
-    def create_topic(self, topic: Topic) -> Records | Error:
+    def create_topic(self, topic: Topic, assignment: Sequence[Replicas] = ()) -> Records | Error:
         """Create a topic, and elect its first leaders."""
         if not TOPIC_NAME.fullmatch(topic.name):
             return Error.INVALID_TOPIC_EXCEPTION
         if topic.name in self.metadata.topics:
             return Error.TOPIC_ALREADY_EXISTS
-        records = self.add_partitions(topic, range(topic.partitions))
-        configs = (ConfigChange(topic.name, name, value) for name, value in topic.configs)
-        return records if isinstance(records, Error) else (*records, *configs)
+        return self.add_partitions(topic, range(topic.partitions), topic.replication_factor, assignment)
 
-    def alter_configs(self, name: str, changes: Iterable[tuple[str, str | None]]) -> Records | Error:
-        """Set or delete settings of a topic."""
-        if name not in self.metadata.topics:
+    def alter_configs(self, wanted: Topic) -> Records | Error:
+        """Give a topic another configuration. Where min.insync.replicas changes, the ELR may be void."""
+        if wanted.name not in self.metadata.topics:
             return Error.UNKNOWN_TOPIC_OR_PARTITION
-        return tuple(ConfigChange(name, setting, value) for setting, value in changes)
+        old = self.metadata.topic(wanted.name)
+        new = replace(
+            wanted, partitions=old.partitions, replication_factor=old.replication_factor, replicas=old.replicas
+        )
+        records: list[Record] = [ConfigChange(new)]
+        for partition in self.metadata.topics[new.name]:
+            before = self.metadata.partitions[partition]
+            if (state := structs.replace(before, topic=new)).min_isr != before.min_isr:
+                records.append(assign(partition, state, Assignment(state.replicas, state.adding, state.removing)))
+        return tuple(records)
 
-    def create_partitions(self, name: str, partitions: int) -> Records | Error:
-        """Let a topic grow to so many partitions."""
+    def create_partitions(self, name: str, partitions: int, assignment: Sequence[Replicas] = ()) -> Records | Error:
+        """Let a topic grow to so many partitions. The new ones have as many replicas as its first one."""
         if name not in self.metadata.topics:
             return Error.UNKNOWN_TOPIC_OR_PARTITION
         there = self.metadata.topics[name]
-        return self.add_partitions(self.metadata.partitions[there[0]].topic, range(len(there), partitions))
+        first = self.metadata.partitions[there[0]]
+        return self.add_partitions(first.topic, range(len(there), partitions), len(first.replicas), assignment)
 
     def delete_topic(self, name: str) -> Records | Error:
         """Delete a topic."""
@@ -82,13 +94,19 @@ class Controller:
             return Error.UNKNOWN_TOPIC_OR_PARTITION
         return (RemoveTopic(name, self.metadata.topics[name]),)
 
-    def add_partitions(self, topic: Topic, indexes: range) -> Records | Error:
-        """Place new partitions. Their replicas that are not fenced are in sync, and the first of these leads."""
+    def are_brokers(self, replicas: Replicas) -> bool:
+        """Whether some replicas are on different brokers that exist."""
+        return 0 < len(replicas) == len(set(replicas).intersection(range(len(self.metadata.broker_epochs))))
+
+    def add_partitions(self, topic: Topic, indexes: range, size: int, given: Sequence[Replicas]) -> Records | Error:
+        """Place new partitions of `size` replicas. Those that are not fenced are in sync, and the first one leads."""
         metadata, brokers, draws = self.metadata, range(len(self.metadata.broker_epochs)), count()
         if not 0 < len(indexes) <= indexes.stop <= PARTITIONS_MAX:
             return Error.INVALID_PARTITIONS
-        given = set(topic.replicas)
-        if given and (len(given) < len(topic.replicas) or given - set(brokers) or given <= metadata.fenced):
+        if given and [len(it) for it in given] != [size] * len(indexes):
+            return Error.INVALID_REPLICA_ASSIGNMENT
+        given = given or [topic.replicas] * len(indexes)
+        if any(it and (not self.are_brokers(it) or set(it) <= metadata.fenced) for it in given):
             return Error.INVALID_REPLICA_ASSIGNMENT
         placer = StripedPlacer.over(
             (UsableBroker(number, fenced=number in metadata.fenced) for number in brokers),
@@ -97,7 +115,7 @@ class Controller:
         records = list[Record]()
         for partition, index in enumerate(indexes, metadata.next_partition):
             try:
-                replicas = topic.replicas or tuple(placer.place(topic.replication_factor))
+                replicas = given[index - indexes.start] or tuple(placer.place(size))
             except InvalidReplicationFactor:
                 return Error.INVALID_REPLICATION_FACTOR
             state = PartitionState(topic, index, replicas, frozenset(replicas) - metadata.fenced)
@@ -117,7 +135,7 @@ class Controller:
     def elect_first_leaders(self) -> Records | None:
         """Elect the leaders of the partitions that the cluster has begun with."""
         new = ((p, state) for p, state in self.metadata.partitions.items() if state.leader_epoch == NO_EPOCH)
-        return tuple(change(p, state, state.isr, state.replicas[0]) for p, state in new) or None
+        return tuple(change(p, state, state.isr, first_of(state, state.isr)) for p, state in new) or None
 
     def elect_uncleanly(self, partition: PartitionId, leader: int) -> Records | None:
         """Elect a replica that may lack acknowledged records, if there is neither a leader nor a better one."""
@@ -177,6 +195,29 @@ class Controller:
 
     # -- replicas
 
+    def reassign(self, partition: PartitionId, target: Replicas | None) -> Records | Error:
+        """Begin to move a partition to other replicas, or (None) back to those that it had."""
+        state = self.metadata.partitions.get(partition)
+        if state is None:
+            return Error.UNKNOWN_TOPIC_OR_PARTITION
+        if target is None:
+            if not state.adding | state.removing:
+                return Error.NO_REASSIGNMENT_IN_PROGRESS
+            target = tuple(it for it in state.replicas if it not in state.adding)
+        if not self.are_brokers(target):
+            return Error.INVALID_REPLICA_ASSIGNMENT
+        others = [it for it in state.replicas if it not in target]
+        moving = Assignment((*target, *others), state.adding | (set(target) - set(state.replicas)), frozenset(others))
+        return (assign(partition, state, Assignment(target) if is_complete(state, moving) else moving),)
+
+    def complete_reassignment(self, partition: PartitionId) -> Records | None:
+        """Drop the replicas that a partition is moved away from, if it can do without them."""
+        state = self.metadata.partitions[partition]
+        moving = Assignment(state.replicas, state.adding, state.removing)
+        if not (state.adding or state.removing) or not is_complete(state, moving):
+            return None
+        return (assign(partition, state, Assignment(tuple(it for it in state.replicas if it not in state.removing))),)
+
     def readd(self, partition: PartitionId, replica: int) -> Records | None:
         """Remove a follower from a partition and add it again without data, if enough others are in sync.
 
@@ -187,7 +228,7 @@ class Controller:
         if state is None or state.leader in (None, replica) or replica not in state.replicas:
             return None
         isr = state.isr - {replica}
-        return (change(partition, state, isr, state.leader),) if len(isr) >= state.topic.min_insync_replicas else None
+        return (change(partition, state, isr, state.leader),) if len(isr) >= state.min_isr else None
 
     def alter_partition(self, partition: PartitionId, request: AlterPartitionRequest) -> Records | Error:
         """Decide on a leader's request to change the ISR."""
@@ -214,9 +255,27 @@ def change(partition: PartitionId, state: PartitionState, isr: frozenset[int], *
     A replica that leaves an ISR smaller than min.insync.replicas has all acknowledged records, since no more can be
     acknowledged. So it joins the ELR.
     """
-    elr = frozenset[int]() if len(isr) >= state.topic.min_insync_replicas else (state.elr | state.isr) - isr
+    elr = frozenset[int]() if len(isr) >= state.min_isr else (state.elr | state.isr) - isr
     new_isr, new_elr = None if isr == state.isr else isr, None if elr == state.elr else elr
     return PartitionChange(partition, new_isr, new_elr, bool(leader), *leader)
+
+
+def is_complete(state: PartitionState, moving: Assignment) -> bool:
+    """Whether all new replicas are in sync, and the ISR is large enough without those that go.
+
+    Apache Kafka takes a reassignment back at once, even if the ISR then is too small. Here, that waits, too.
+    """
+    target = set(moving.replicas) - moving.removing
+    needed = min(state.topic.min_insync_replicas, len(target)) if moving.adding | moving.removing else 0
+    return target & moving.adding <= state.isr and len(target & state.isr) >= needed
+
+
+def assign(partition: PartitionId, state: PartitionState, assignment: Assignment) -> PartitionChange:
+    """The record for other replicas. If any goes, a new leader epoch makes the leader forget what that one had."""
+    new, isr = structs.replace(state, **assignment._asdict()), state.isr.intersection(assignment.replicas)
+    leader = state.leader if state.leader in isr else first_of(new, isr)
+    has_fewer = len(new.replicas) < len(state.replicas)
+    return change(partition, new, isr, *[leader] * has_fewer)._replace(assignment=assignment)
 
 
 def candidates(state: PartitionState, isr: frozenset[int], fenced: frozenset[int]) -> frozenset[int]:

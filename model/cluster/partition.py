@@ -9,6 +9,7 @@ scheduled tasks of ReplicaManager.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import Final
 
@@ -19,13 +20,16 @@ from logproof.model.cluster.replica import Replica, ReplicaObserver
 from logproof.model.cluster.settings import Settings
 from logproof.model.controller.metadata import PartitionState
 from logproof.model.events import NEVER, Effect, Handlers, Message, Timer
-from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.batch import Batch, encode, set_append_time
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId
+from logproof.model.log.validation import RecordCheck
+from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId, Topic
 
 ALL: Final = 1 << 60
 """More than there can be."""
+FETCH_BATCHES_MAX: Final = 20
+"""So many batches of one partition fit the response to a simulated consumer, so that it needs many fetches."""
 
 
 class LogObserver(ReplicaObserver):
@@ -57,12 +61,24 @@ class ClusterContext:
         """The brokers whose storage has failed in the current event."""
         self.values = 0
         """How many records were written by `Partition.produce`, which is the value of the next one."""
+        self.fetch_batches_max = FETCH_BATCHES_MAX
+        self.check_records: RecordCheck | None = None
+        """See `check_producer_batch`."""
+
+    def partitions_of(self, broker: int) -> list[Partition]:
+        """The existing partitions that a broker is or was assigned to."""
+        return [it for it in self.partitions.values() if broker in it.replicas and not it.is_deleted]
 
 
 @lru_cache(maxsize=1 << 12)
 def batch_of(value: int) -> EncodedBatch:
     """A batch with one record."""
     return EncodedBatch.of(encode(Batch(0, [Record(0, 0, b"", b"%d" % value)])))
+
+
+def stamped(batch: EncodedBatch, topic: Topic, now: int) -> EncodedBatch:
+    """A batch with the timestamps that it gets in a topic."""
+    return EncodedBatch.of(set_append_time(batch.data, now)) if topic.has_log_append_time else batch
 
 
 class Partition:
@@ -76,6 +92,7 @@ class Partition:
         """The committed states of the partition. The position of each is its partition epoch."""
         self.is_deleted = False
         self.replicas = {n: Replica(number, n, state, self.settings, context.observer) for n in sorted(state.replicas)}
+        """A replica that is moved away stays here. It is empty, and does nothing but learn of later states."""
         self.fetches: dict[int, FetchRequest | ParkedFetch | FetchAnswer | None] = dict.fromkeys(self.replicas)
         """For each follower, its pending fetch request, or the response to it."""
         self.requests: dict[int, tuple[AlterPartitionRequest, Error | None] | None] = dict.fromkeys(self.replicas)
@@ -94,13 +111,13 @@ class Partition:
 
     # -- records
 
-    def produce(self, leader: int, acks: int = ACKS_ALL, _now: int = 0) -> bool:
+    def produce(self, leader: int, acks: int = ACKS_ALL, now: int = 0) -> bool:
         """Write a record to a broker that believes to be the leader. Nobody waits for an answer."""
         replica = self.replicas[leader]
         if not replica.leads or (acks == ACKS_ALL and not replica.accepts_acks_all()):
             return False
         self.context.values += 1
-        self.append(replica, batch_of(self.context.values - 1), acks)
+        self.append(replica, stamped(batch_of(self.context.values - 1), replica.state.topic, now), acks)
         return True
 
     def append(self, leader: Replica, batch: EncodedBatch, acks: int) -> None:
@@ -141,7 +158,8 @@ class Partition:
 
     def clean(self, number: int, now: int) -> bool:
         """Let a replica apply retention and compaction. It knows at once how far the others have cleaned."""
-        return self.replicas[number].clean(now, min(it.log.cleaned_offset for it in self.replicas.values()))
+        others = (it for n, it in self.replicas.items() if n in self.state.replicas or n in it.state.replicas)
+        return self.replicas[number].clean(now, min(it.log.cleaned_offset for it in others))
 
     # -- fetches
 
@@ -163,8 +181,9 @@ class Partition:
         if not isinstance(request, FetchRequest):
             return False
         leader = self.leader_in(request.leader_epoch)
-        if leader is None:
+        if leader is None or follower not in leader.state.replicas:
             return self.lose_fetch(follower)
+        start_offset = leader.followers[follower].log_start_offset
         self.fetches[follower] = answer = leader.handle_fetch(request, now)
         self.observer.answer_fetch(leader.number, follower)
         if isinstance(answer, FetchResponse | ParkedFetch):
@@ -178,6 +197,8 @@ class Partition:
         if follower not in leader.state.isr and not self.settings.one_step_per_event:
             self.expand_isr(leader.number, follower)
         self.follow_up(leader)
+        if request.log_start_offset > start_offset:
+            leader.wake()
         return True
 
     def send_response(self, leader: int, follower: int) -> None:
@@ -263,9 +284,27 @@ class Partition:
 
     # -- metadata
 
+    def reassign(self, state: PartitionState, broker_epochs: Sequence[int]) -> None:
+        """A state with other replicas, or with another min.insync.replicas, is committed."""
+        for number in (it for it in state.replicas if it not in self.replicas):
+            replica = self.replicas[number] = Replica(self.id, number, self.state, self.settings, self.context.observer)
+            replica.broker_epoch = broker_epochs[number]
+            self.fetches[number], self.requests[number], self.attempts[number] = None, None, 0
+            self.observer.add_replica(number)
+        self.states.append(state)
+        self.observer.reassign()
+
+    def empty(self, number: int) -> None:
+        """Empty a replica that has learnt that it is moved away."""
+        self.lose_fetch(number)
+        self.replicas[number].start_at(0)
+        self.observer.delete_replica(number)
+
     def read_metadata(self, number: int, state: PartitionState, now: int) -> None:
         """Let a replica learn of a state of the partition, unless it knows it already."""
         replica = self.replicas[number]
+        if state.partition_epoch == replica.state.partition_epoch:
+            replica.state = state  # its topic may have another configuration
         if state.partition_epoch <= replica.state.partition_epoch:
             return
         leader_epoch = replica.state.leader_epoch

@@ -65,5 +65,14 @@ class PartitionObserver:
     def restart_uncleanly(self, number: int) -> None:
         """A broker has restarted, and may have lost the end of its log."""
 
+    def add_replica(self, number: int) -> None:
+        """A broker is about to be assigned to the partition for the first time."""
+
+    def reassign(self) -> None:
+        """The controller has changed the replicas, or min.insync.replicas."""
+
+    def delete_replica(self, number: int) -> None:
+        """A broker that is no longer assigned to the partition has deleted its log."""
+
     def readd(self, number: int) -> None:
         """A follower was removed from the partition and added again, without data."""

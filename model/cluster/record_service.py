@@ -1,10 +1,10 @@
-"""How a broker serves the requests about records: Produce, Fetch, ListOffsets and OffsetForLeaderEpoch.
+"""How a broker serves the requests about records: Produce, Fetch, DeleteRecords, and those for offsets.
 
 It appends the batches of producers and answers once they are replicated. Consumers can read up to the high watermark.
 A request that can't be answered yet is parked: it watches its replicas until it can, or until its time is up.
 
-Source: kafka.server.KafkaApis, kafka.server.ReplicaManager with DelayedProduce and DelayedFetch, and
-kafka.cluster.Partition of Apache Kafka; KIP-207, KIP-320, KIP-392, KIP-951.
+Source: kafka.server.KafkaApis, kafka.server.ReplicaManager with DelayedProduce, DelayedFetch and DelayedDeleteRecords,
+and kafka.cluster.Partition of Apache Kafka; KIP-32, KIP-107, KIP-207, KIP-320, KIP-392, KIP-951.
 Left out: fetch.min.bytes and fetch.max.bytes; ListOffsets with read_committed.
 """
 
@@ -13,12 +13,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
-from typing import Final, NamedTuple
+from typing import NamedTuple, TypeVar
 
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.events import ExpireRequests
+from logproof.model.cluster.partition import stamped
 from logproof.model.cluster.replica import Replica
-from logproof.model.controller.metadata import Metadata
 from logproof.model.events import NEVER, Timer
 from logproof.model.log.config import CleanupPolicy, LogConfig
 from logproof.model.log.records.batch import CorruptBatch, check_batch, records
@@ -27,9 +27,13 @@ from logproof.model.log.validation import InvalidRecord, check_producer_batch
 from logproof.model.protocol import (
     ACKS_ALL,
     EARLIEST,
+    INTERNAL_TOPICS,
     LATEST,
     NO_EPOCH,
     NO_HINT,
+    NO_TIME,
+    DeletePartition,
+    DeleteRecordsRequest,
     EpochQuery,
     Error,
     Fetched,
@@ -50,9 +54,7 @@ from logproof.model.protocol import (
     Response,
 )
 
-FETCH_BATCHES_MAX: Final = 20
-"""So many batches of one partition fit a response."""
-TIMED_OUT: Final = Produced(Error.REQUEST_TIMED_OUT)
+Result = TypeVar("Result", Produced, FoundOffset)
 
 
 class Parked(NamedTuple):
@@ -102,6 +104,37 @@ class RecordService:
         self.wake_at(min((parked.deadline_ms for parked in self.parked.values()), default=NEVER), now)
         return True
 
+    def answer_when_done(
+        self,
+        request_id: RequestId,
+        results: list[Result],
+        waiting: dict[int, Replica],
+        outcome: Callable[[Replica, Result], Result | None],
+        times_ms: tuple[int, int],
+    ) -> None:
+        """Answer when the results at some places have their outcomes. `times_ms` are now and the timeout."""
+
+        def respond() -> Response:
+            told = tuple([type(it)(Error.REQUEST_TIMED_OUT) if n in waiting else it for n, it in enumerate(results)])
+            return kind(Error.NONE, told)
+
+        def look() -> None:
+            for place, replica in tuple(waiting.items()):
+                if (result := outcome(replica, results[place])) is not None:
+                    results[place] = result
+                    del waiting[place]
+            if not waiting and request_id in self.parked:
+                self.complete(request_id)
+
+        kind: Callable[..., Response] = ProduceResponse if outcome is replicated else OffsetsResponse
+        look()
+        if waiting:
+            for replica in waiting.values():
+                replica.watchers[request_id] = look
+            self.park(request_id, Parked(sum(times_ms), tuple(waiting.values()), respond), times_ms[0])
+        else:
+            self.broker.answer(request_id, respond())
+
     # -- who may be asked
 
     def check(self, partition: PartitionId, leader_epoch: int, *, may_follow: bool = False) -> Error:
@@ -125,7 +158,8 @@ class RecordService:
     def produce(self, request_id: RequestId, request: ProduceRequest, now: int, *, is_verified: bool = False) -> None:
         """Append batches. That of a transaction must have been verified with its coordinator."""
         results = [
-            self.append(partition, data, request.acks, is_verified=is_verified) for partition, data in request.batches
+            self.append(partition, data, request.acks, now, is_verified=is_verified)
+            for partition, data in request.batches
         ]
         self.answer_when_replicated(request_id, request, results, now)
 
@@ -138,44 +172,79 @@ class RecordService:
             for place, (partition, _) in enumerate(request.batches)
             if request.acks == ACKS_ALL and results[place].error is Error.NONE
         }
+        if request.acks:
+            self.answer_when_done(request_id, results, waiting, replicated, (now, request.timeout_ms))
 
-        def respond() -> Response:
-            return ProduceResponse(Error.NONE, tuple(TIMED_OUT if n in waiting else r for n, r in enumerate(results)))
-
-        def look() -> None:
-            for place, replica in tuple(waiting.items()):
-                if (result := replicated(replica, results[place])) is not None:
-                    results[place] = result
-                    del waiting[place]
-            if not waiting and request_id in self.parked:
-                self.complete(request_id)
-
-        look()
-        if waiting:
-            for replica in waiting.values():
-                replica.watchers[request_id] = look
-            self.park(request_id, Parked(now + request.timeout_ms, tuple(waiting.values()), respond), now)
-        elif request.acks:
-            self.broker.answer(request_id, respond())
-
-    def append(self, partition: PartitionId, data: bytes, acks: int, *, is_verified: bool = False) -> Produced:
+    def append(
+        self, partition: PartitionId, data: bytes, acks: int, now: int, *, is_verified: bool = False
+    ) -> Produced:
         """Append a batch, recognise it as one that was appended earlier, or refuse it."""
         if error := self.check(partition, NO_EPOCH):
             return Produced(error, current_leader=self.leader_of(partition))
         replica = self.broker.replicas[partition]
-        batch = read_batch(data, acks, replica, self.broker.metadata)
+        batch = self.read_batch(data, acks, replica)
         if isinstance(batch, Error):
             return Produced(batch)
         if batch.header.is_transactional and not is_verified:
             return Produced(Error.INVALID_TXN_STATE)
         if batch.header.producer_id >= 0:
             if (duplicate := replica.producers.find_duplicate(batch.header)) is not None:
-                return Produced(Error.NONE, duplicate.first_offset)
+                return Produced(Error.NONE, duplicate.first_offset, log_append_time=duplicate.timestamp)
             if error := replica.producers.check(batch.header, self.broker.settings.first_sequence):
                 return Produced(error)
-        base_offset = replica.log.end_offset
-        self.broker.context.partitions[partition].append(replica, batch, acks)
-        return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, base_offset)
+        base_offset, topic = replica.log.end_offset, replica.state.topic
+        self.broker.context.partitions[partition].append(replica, stamped(batch, topic, now), acks)
+        error = Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR
+        return Produced(error, base_offset, log_append_time=now if topic.has_log_append_time else NO_TIME)
+
+    def read_batch(self, data: bytes, acks: int, leader: Replica) -> EncodedBatch | Error:
+        """The batch that a producer has sent, or why a leader refuses it, whoever has sent it."""
+        config = config_of(leader.state.topic.configs, is_compacted=leader.state.topic.is_compacted)
+        if acks not in (ACKS_ALL, 0, 1):
+            return Error.INVALID_REQUIRED_ACKS
+        if acks == ACKS_ALL and not leader.accepts_acks_all():
+            return Error.NOT_ENOUGH_REPLICAS
+        if len(data) > config.max_message_bytes:
+            return Error.MESSAGE_TOO_LARGE
+        try:
+            header = check_batch(data)
+            check_producer_batch(header, data, config, self.broker.context.check_records)
+        except (CorruptBatch, InvalidRecord) as error:
+            return Error.CORRUPT_MESSAGE if isinstance(error, CorruptBatch) else Error.INVALID_RECORD
+        return Error.INVALID_RECORD if header.is_control else EncodedBatch(header, data)
+
+    # -- operators
+
+    def delete_records(self, request_id: RequestId, request: DeleteRecordsRequest, now: int) -> None:
+        """Move the starts of logs, and answer when the followers that are not fenced have done the same."""
+        results = list(map(self.delete_before, request.partitions))
+        parts = enumerate(request.partitions)
+        waiting = {place: self.broker.replicas[it.partition] for place, it in parts if not results[place].error}
+        self.answer_when_done(request_id, results, waiting, self.deleted, (now, request.timeout_ms))
+
+    def delete_before(self, part: DeletePartition) -> FoundOffset:
+        """Move the start of a leader's log. The result has the offset that was asked for."""
+        if error := self.check(part.partition, NO_EPOCH):
+            return FoundOffset(error)
+        replica = self.broker.replicas[part.partition]
+        topic, offset = replica.state.topic, replica.high_watermark if part.offset == LATEST else part.offset
+        if topic.name in INTERNAL_TOPICS:
+            return FoundOffset(Error.INVALID_TOPIC_EXCEPTION)
+        if topic.is_compacted and topic.retention_ms is None:
+            return FoundOffset(Error.POLICY_VIOLATION)
+        if not 0 <= offset <= replica.high_watermark:
+            return FoundOffset(Error.OFFSET_OUT_OF_RANGE)
+        replica.delete_before(offset)
+        self.broker.context.partitions[part.partition].answer_parked(replica.number)
+        replica.wake()
+        return FoundOffset(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)
+
+    def deleted(self, replica: Replica, asked: FoundOffset) -> FoundOffset | None:
+        """The result of a deletion, or None while it must wait."""
+        if not replica.leads:
+            return FoundOffset(Error.NOT_LEADER_OR_FOLLOWER)
+        low_watermark = replica.low_watermark(self.broker.metadata.fenced)
+        return FoundOffset(Error.NONE, low_watermark) if low_watermark >= asked.offset else None
 
     # -- consumers
 
@@ -216,13 +285,15 @@ class RecordService:
             return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", high_watermark, log.start_offset)
         if rack is not None and can_serve(replica, rack, offset):
             return Fetched(Error.NONE, b"", high_watermark, log.start_offset, rack)
-        data, end = b"", replica.last_stable_offset if request.is_read_committed else high_watermark
-        for batch in log.serve(offset, FETCH_BATCHES_MAX, end) if offset < end else ():
-            if data and len(data) + len(batch.data) > part.partition_max_bytes:
+        parts, size = list[bytes](), 0
+        end = replica.last_stable_offset if request.is_read_committed else high_watermark
+        for batch in log.serve(offset, self.broker.context.fetch_batches_max, end) if offset < end else ():
+            if parts and size + len(batch.data) > part.partition_max_bytes:
                 break
-            data += batch.data
+            parts.append(batch.data)
+            size += len(batch.data)
         aborted = replica.producers.aborted_between(offset, end) if request.is_read_committed else ()
-        return Fetched(Error.NONE, data, high_watermark, log.start_offset, aborted_transactions=aborted)
+        return Fetched(Error.NONE, b"".join(parts), high_watermark, log.start_offset, aborted_transactions=aborted)
 
     def offset_for_leader_epoch(self, request_id: RequestId, request: OffsetForLeaderEpochRequest, _now: int) -> None:
         """Tell where leader epochs end."""
@@ -244,28 +315,10 @@ class RecordService:
 
 
 @lru_cache(maxsize=64)
-def config_of(max_message_bytes: str | None, *, is_compacted: bool) -> LogConfig:
+def config_of(configs: tuple[tuple[str, str], ...], *, is_compacted: bool) -> LogConfig:
     """What the batches of a topic are checked against."""
     config = LogConfig(cleanup_policy=CleanupPolicy.COMPACT if is_compacted else CleanupPolicy.DELETE)
-    return config if max_message_bytes is None else replace(config, max_message_bytes=int(max_message_bytes))
-
-
-def read_batch(data: bytes, acks: int, leader: Replica, metadata: Metadata) -> EncodedBatch | Error:
-    """The batch that a producer has sent, or why a leader refuses it, whoever has sent it."""
-    topic = leader.state.topic
-    config = config_of(metadata.configs.get(topic.name, {}).get("max.message.bytes"), is_compacted=topic.is_compacted)
-    if acks not in (ACKS_ALL, 0, 1):
-        return Error.INVALID_REQUIRED_ACKS
-    if acks == ACKS_ALL and not leader.accepts_acks_all():
-        return Error.NOT_ENOUGH_REPLICAS
-    if len(data) > config.max_message_bytes:
-        return Error.MESSAGE_TOO_LARGE
-    try:
-        header = check_batch(data)
-        check_producer_batch(header, data, config)
-    except (CorruptBatch, InvalidRecord) as error:
-        return Error.CORRUPT_MESSAGE if isinstance(error, CorruptBatch) else Error.INVALID_RECORD
-    return Error.INVALID_RECORD if header.is_control else EncodedBatch(header, data)
+    return replace(config, max_message_bytes=int(dict(configs).get("max.message.bytes", config.max_message_bytes)))
 
 
 def replicated(replica: Replica, appended: Produced) -> Produced | None:

@@ -124,6 +124,17 @@ class Replica:
         self.log.start_at(offset)
         self.high_watermark, self.cleaned_offset = offset, 0
 
+    def delete_before(self, offset: int) -> None:
+        """Let the log start at an offset up to the high watermark, unless it starts later."""
+        if offset > self.log.start_offset:
+            self.log.keep_producers(self.high_watermark)
+            self.log.delete_before(offset)
+
+    def low_watermark(self, fenced: frozenset[int]) -> int:
+        """As a leader: the lowest offset at which the log of a live replica starts, as far as it has heard."""
+        others = (self.followers[n] for n in self.state.replicas if n != self.number and n not in fenced)
+        return min((self.log.start_offset, *(it.log_start_offset for it in others)))
+
     def clean(self, now: int, cleaned_elsewhere: int = 0) -> bool:
         """Apply retention and compaction. Returns False if there is nothing to remove.
 
@@ -153,12 +164,14 @@ class Replica:
         """Adopt a state of the partition."""
         self.state, self.pending = state, None
         self.leads = state.leader == self.number
-        self.follows = state.leader is not None and not self.leads
+        self.follows = state.leader is not None and not self.leads and self.number in state.replicas
 
     def read_metadata(self, state: PartitionState, now: int) -> None:
         """Learn of a later state of the partition. Those in between have no effect."""
         led, leader, before = self.leads, self.state.leader, self.state.leader_epoch
         self.adopt(state)
+        for new in (it for it in state.replicas if it not in self.followers):
+            self.followers[new] = FollowerState()
         if state.leader_epoch != before:
             self.skips_lookup = self.switches.no_truncation_for_same_leader and leader == state.leader
             if self.follows and self.switches.truncate_to_own_high_watermark:
@@ -183,14 +196,11 @@ class Replica:
 
     def accepts_acks_all(self) -> bool:
         """Whether enough replicas are in sync for records with acks=all. Otherwise: NOT_ENOUGH_REPLICAS."""
-        return len(self.state.isr) >= self.state.topic.min_insync_replicas
+        return len(self.state.isr) >= self.state.min_isr
 
     def next_high_watermark(self) -> int:
         """How far a leader's high watermark may rise now: as far as the maximal ISR allows."""
-        if (
-            len(self.state.isr) < self.state.topic.min_insync_replicas
-            and not self.switches.high_watermark_below_min_isr
-        ):
+        if len(self.state.isr) < self.state.min_isr and not self.switches.high_watermark_below_min_isr:
             return self.high_watermark
         others = [self.followers[member].log_end_offset or 0 for member in self.maximal_isr() if member != self.number]
         if not others:
@@ -302,9 +312,7 @@ class Replica:
             log.append(batch.at(log.end_offset, batch.header.leader_epoch) if is_misplaced else batch)
         self.high_watermark = min(response.high_watermark, log.end_offset)
         self.skips_lookup = self.switches.last_epoch_lost_after_empty_response and not response.batches
-        if response.log_start_offset > log.start_offset:
-            log.keep_producers(self.high_watermark)
-            log.delete_before(min(response.log_start_offset, self.high_watermark))
+        self.delete_before(min(response.log_start_offset, self.high_watermark))
 
     def resolve_divergence(self, response: DivergingResponse) -> None:
         """Truncate the log to where it agrees with the leader's as far as the response tells."""

@@ -6,6 +6,7 @@ Left out: several disks; checkpoint files that the logs share; the high watermar
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final, Protocol
@@ -16,7 +17,7 @@ from logproof.model.controller.metadata import PartitionState
 from logproof.model.log.config import CleanupPolicy, LogConfig
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.partition_log import PartitionLog
-from logproof.model.protocol import PartitionId
+from logproof.model.protocol import PartitionId, Topic
 
 WIPED: Final = 1 << 16
 """The loss of everything that a broker has stored."""
@@ -27,6 +28,9 @@ class Storage(Protocol):
 
     def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
         """Store a new, empty log."""
+
+    def configure(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
+        """Let a log have the present configuration of its topic."""
 
     def delete(self, log: Log) -> None:
         """Free the room of a log."""
@@ -43,6 +47,9 @@ class MemoryStorage:
 
     def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
         """There is nothing to create."""
+
+    def configure(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
+        """The replica tells its log what to remove."""
 
     def delete(self, log: Log) -> None:
         """There is nothing to delete."""
@@ -69,19 +76,34 @@ class DiskStorage:
         """The disk is empty."""
         self.disk, self.settings = disk, settings
         self.states: dict[PartitionId, PartitionState] = {}
+        self.creations = Counter[PartitionId]()
+        """A replica that is moved away and back gets another directory."""
 
     def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
         """Create the files of a log."""
         self.states[partition] = state
+        self.creations[partition] += 1
         try:
             self.open(partition, log, was_clean=False)
         except OSError as error:
             log.fail(error)
 
+    def configure(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
+        """Tell the files."""
+        self.states[partition] = state
+        if log.files is not None:
+            log.files.log.configure(self.config_of(state.topic, log))
+
     def open(self, partition: PartitionId, log: Log, *, was_clean: bool) -> None:
-        """Open the files of a log, and recover them unless they were closed properly. Each batch is indexed."""
-        topic, index = self.states[partition].topic, self.states[partition].index
-        config = LogConfig(
+        """Open the files of a log, and recover them unless they were closed properly."""
+        state = self.states[partition]
+        directory = f"{partition}{'+' * (self.creations[partition] - 1)}/{state.topic.name}-{state.index}"
+        opened = PartitionLog.open(self.disk, directory, self.config_of(state.topic, log), 0, was_clean=was_clean)
+        log.load(Files(self.disk, opened, self.settings.flush_interval_messages))
+
+    def config_of(self, topic: Topic, log: Log) -> LogConfig:
+        """That of the files of a log. Each batch is indexed."""
+        return LogConfig(
             segment_bytes=self.settings.segment_bytes,
             index_interval_bytes=0,
             retention_ms=topic.retention_ms,
@@ -90,8 +112,6 @@ class DiskStorage:
             min_compaction_lag_ms=topic.min_compaction_lag_ms,
             snapshot_batches=log.producers.switches.snapshot_batches,
         )
-        opened = PartitionLog.open(self.disk, f"{partition}/{topic.name}-{index}", config, 0, was_clean=was_clean)
-        log.load(Files(self.disk, opened, self.settings.flush_interval_messages))
 
     def delete(self, log: Log) -> None:
         """Remove the files of a log. No other log ever gets their directory, so what is left does no harm."""

@@ -19,7 +19,8 @@ from logproof.model.client.network_client import Exchange
 from logproof.model.cluster.broker_client import BrokerClient
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.group_service import GroupService, partition_of_group
-from logproof.model.cluster.record_service import RecordService, read_batch
+from logproof.model.cluster.partition import stamped
+from logproof.model.cluster.record_service import RecordService
 from logproof.model.cluster.replica import Replica
 from logproof.model.cluster.replicated_log import ReplicatedLog, index_of, locate_coordinator, name_coordinator
 from logproof.model.events import NEVER
@@ -208,8 +209,8 @@ class TransactionService:
                 plain = ProduceRequest(ACKS_ALL, request.timeout_ms, ((partition, request.batch),))
                 broker.records.produce(request_id, plain, later, is_verified=True)
 
-        found = broker.records.check(partition, NO_EPOCH) or read_batch(
-            request.batch, ACKS_ALL, broker.replicas[partition], broker.metadata
+        found = broker.records.check(partition, NO_EPOCH) or broker.records.read_batch(
+            request.batch, ACKS_ALL, broker.replicas[partition]
         )
         if isinstance(found, Error):
             proceed(found, now)
@@ -270,7 +271,9 @@ class TransactionService:
             return Produced(Error.INVALID_PRODUCER_EPOCH)
         if error := replica.producers.check_marker(marker.header, end, 1 if switches.marker_of_same_epoch else version):
             return Produced(error)
-        self.broker.context.partitions[replica.partition].append(replica, marker, ACKS_ALL)
+        self.broker.context.partitions[replica.partition].append(
+            replica, stamped(marker, replica.state.topic, now), ACKS_ALL
+        )
         if context is not None:
             context.coordinator.end_transaction(producer.id, replica.log.end_offset, commits=request.committed)
         return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)

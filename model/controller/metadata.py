@@ -2,18 +2,18 @@
 
 Source: TopicRecord, PartitionRecord, PartitionChangeRecord, RemoveTopicRecord, RegisterBrokerRecord,
 BrokerRegistrationChangeRecord, ConfigRecord, PartitionRegistration (merge) and MetadataImage of Apache Kafka.
-Left out: changes of the settings that are fields of `Topic`; features; access control.
+Left out: features; access control.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from msgspec import Struct, structs
 
-from logproof.model.protocol import NO_EPOCH, NO_LEADER, Leader, PartitionId, Topic
+from logproof.model.protocol import NO_EPOCH, NO_LEADER, Leader, PartitionId, Replicas, Topic
 
 
 class PartitionState(Struct, frozen=True):
@@ -21,14 +21,21 @@ class PartitionState(Struct, frozen=True):
 
     topic: Topic
     index: int
-    replicas: tuple[int, ...]
-    """The preferred leader comes first."""
+    replicas: Replicas
     isr: frozenset[int]
     elr: frozenset[int] = frozenset()
     """The eligible leader replicas (KIP-966)."""
     leader: int | None = None
     leader_epoch: int = NO_EPOCH
     partition_epoch: int = 0
+    adding: frozenset[int] = frozenset()
+    removing: frozenset[int] = frozenset()
+    """While the partition is reassigned, `replicas` has both those that come and those that go."""
+
+    @property
+    def min_isr(self) -> int:
+        """The effective min.insync.replicas, which is never above the replication factor."""
+        return min(self.topic.min_insync_replicas, len(self.replicas) - len(self.adding))
 
     @property
     def current_leader(self) -> Leader:
@@ -43,6 +50,14 @@ class PartitionRecord(NamedTuple):
     state: PartitionState
 
 
+class Assignment(NamedTuple):
+    """The replicas of a partition; see `PartitionState`."""
+
+    replicas: Replicas
+    adding: frozenset[int] = frozenset()
+    removing: frozenset[int] = frozenset()
+
+
 class PartitionChange(NamedTuple):
     """A partition has changed. What is None stays as it is. The epochs are counted when the record is replayed."""
 
@@ -52,6 +67,7 @@ class PartitionChange(NamedTuple):
     has_new_leader_epoch: bool = False
     leader: int | None = None
     """The leader of the new epoch, if there is one."""
+    assignment: Assignment | None = None
 
 
 class RemoveTopic(NamedTuple):
@@ -62,11 +78,9 @@ class RemoveTopic(NamedTuple):
 
 
 class ConfigChange(NamedTuple):
-    """A setting of a topic has another value, or (None) its default again."""
+    """A topic has another configuration."""
 
-    topic: str
-    name: str
-    value: str | None
+    topic: Topic
 
 
 class BrokerChange(NamedTuple):
@@ -95,8 +109,6 @@ class Metadata:
     fenced: frozenset[int] = frozenset()
     shutting_down: frozenset[int] = frozenset()
     """The fenced brokers that have asked for a controlled shutdown. Heartbeats don't unfence them."""
-    configs: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """What was set for each topic. Copies share it, so it is replaced and never changed."""
 
     def copy(self) -> Metadata:
         """The same state, which can be changed on its own."""
@@ -106,6 +118,10 @@ class Metadata:
     def is_deleted(self, partition: PartitionId) -> bool:
         """Whether a partition has existed, and is gone."""
         return partition < self.next_partition and partition not in self.partitions
+
+    def topic(self, name: str) -> Topic:
+        """An existing topic, with its present configuration."""
+        return self.partitions[self.topics[name][0]].topic
 
     def partitions_at(self, broker: int) -> list[tuple[PartitionId, PartitionState]]:
         """The partitions of which a broker has a replica."""
@@ -121,9 +137,8 @@ class Metadata:
             if isinstance(record, BrokerChange):
                 self.change_broker(record)
             elif isinstance(record, ConfigChange):
-                self.change_config(record)
+                touched += self.change_config(record)
             elif isinstance(record, RemoveTopic):
-                self.configs = {name: config for name, config in self.configs.items() if name != record.name}
                 touched += (p for p in self.topics.pop(record.name, ()) if self.partitions.pop(p) is not None)
             elif isinstance(record, PartitionRecord):
                 if record.partition == self.next_partition:
@@ -140,10 +155,12 @@ class Metadata:
         self.partitions[partition], self.next_partition = state, partition + 1
         self.topics[state.topic.name] = (*self.topics.get(state.topic.name, ()), partition)
 
-    def change_config(self, record: ConfigChange) -> None:
-        """Change a setting of a topic."""
-        config = {**self.configs.get(record.topic, {}), record.name: record.value}
-        self.configs = {**self.configs, record.topic: {name: it for name, it in config.items() if it is not None}}
+    def change_config(self, record: ConfigChange) -> tuple[PartitionId, ...]:
+        """Change the configuration of a topic. Returns its partitions, whose epochs stay as they are."""
+        partitions = self.topics.get(record.topic.name, ())
+        for partition in partitions:
+            self.partitions[partition] = structs.replace(self.partitions[partition], topic=record.topic)
+        return partitions
 
     def change_broker(self, record: BrokerChange) -> None:
         """Change what is known of a broker."""
@@ -156,7 +173,7 @@ class Metadata:
 def changed_state(state: PartitionState, record: PartitionChange) -> PartitionState:
     """The state of a partition after a change."""
     return structs.replace(
-        state,
+        state if record.assignment is None else structs.replace(state, **record.assignment._asdict()),
         isr=state.isr if record.isr is None else record.isr,
         elr=state.elr if record.elr is None else record.elr,
         leader=record.leader if record.has_new_leader_epoch else state.leader,

@@ -287,6 +287,10 @@ class PartitionLog:
         self._set_log_start(log_start_offset)
         self._high_watermark = max(offset, log_start_offset)
 
+    def configure(self, config: LogConfig) -> None:
+        """Let other settings apply. The segments that exist keep theirs."""
+        self.config = self._local.config = config
+
     def delete_records_before(self, offset: int) -> None:
         """Make the records before `offset` unreadable, durably. `apply_retention` removes their segments later.
 

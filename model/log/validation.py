@@ -9,12 +9,12 @@ its leader, and could do nothing but stop if it disagreed. After a compaction, t
 remaining records, or, if there are none, that of the original records.
 
 Source: Apache Kafka's LogValidator, UnifiedLog.analyzeAndValidateRecords, MemoryRecordsBuilder, DefaultRecordBatch.
-Left out: limits for timestamps; topics whose leader sets the timestamps.
+Left out: limits for timestamps.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from logproof.model.log.config import LogConfig
 from logproof.model.log.records.batch import ITEMS_MAX, BatchHeader, TimestampType, check_batch, checked_records
@@ -35,10 +35,13 @@ class UnexpectedOffset(ValueError):
     """A leader's batch doesn't continue the log."""
 
 
-def check_producer_batch(header: BatchHeader, data: bytes, config: LogConfig) -> None:
+RecordCheck = Callable[[BatchHeader, bytes, LogConfig], None]
+
+
+def check_producer_batch(header: BatchHeader, data: bytes, config: LogConfig, check: RecordCheck | None = None) -> None:
     """Raise InvalidRecord or CorruptBatch if a producer or coordinator may not send this batch.
 
-    `check_batch` must have accepted it.
+    `check_batch` must have accepted it. `check` may be a faster function with the results of `check_records`.
     """
     if header.size_bytes != len(data):
         raise InvalidRecord(
@@ -53,7 +56,7 @@ def check_producer_batch(header: BatchHeader, data: bytes, config: LogConfig) ->
         raise InvalidRecord(f"the batch has {header.size_bytes} bytes; max_message_bytes is {config.max_message_bytes}")
     check_size(header, config)
     check_producer(header)
-    check_records(header, data, config)
+    (check or check_records)(header, data, config)
 
 
 def check_records(header: BatchHeader, data: bytes, config: LogConfig) -> None:

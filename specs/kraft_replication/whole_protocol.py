@@ -1,11 +1,11 @@
 """Everything that a partition may do, as the oracle of an implementation. It is not explored.
 
-Besides the steps of `protocol` and `unclean_election`, a partition may be created while brokers are fenced, and its
-replicas may exchange what retention or compaction has thinned out. The logs of the spec keep all records. So a fetch
-that crosses a gap brings the follower's log to a prefix of the leader's in one step, with the records that it never
-gets. Within a gap, a replica does not know exactly where its leader epochs end.
+Besides the steps of `protocol` and `unclean_election`, a partition may be created while brokers are fenced, it may be
+reassigned, and its replicas may exchange what retention or compaction has thinned out. The logs of the spec keep all
+records. So a fetch that crosses a gap brings the follower's log to a prefix of the leader's in one step, with the
+records that it never gets. Within a gap, a replica does not know exactly where its leader epochs end.
 
-Source: AbstractFetcherThread (fetchOffsetAndTruncate) and LeaderEpochFileCache of Apache Kafka.
+Source: AbstractFetcherThread (fetchOffsetAndTruncate) and LeaderEpochFileCache of Apache Kafka; KIP-455.
 Left out: which records may be removed (see `specs.retention` and `specs.compaction`); how far a follower truncates
 within a gap.
 """
@@ -16,7 +16,7 @@ from dataclasses import replace
 
 from logproof.specs.kraft_replication import controller, protocol, state, unclean_election
 from logproof.specs.kraft_replication.state import BROKER_EPOCH, EPOCH, LOG_SIZE, OFFSET, REPLICA
-from logproof.specs.language import NONE, Array, Bool, Maybe, Record, SetOf, action
+from logproof.specs.language import NONE, Array, Bool, Maybe, Record, SetOf, action, contains, count, insert
 
 
 class Prefix(Record):
@@ -51,6 +51,50 @@ def broker_create_replica(s: State, replica: int, broker_epoch: int) -> bool:
     if s.controller.partition_epoch != 0:
         return False
     s.replicas[replica].broker_epoch = broker_epoch
+    return True
+
+
+# -------------------------------------------------------------------------------------------------------- reassignments
+
+
+@action(replica=REPLICA, broker_epoch=BROKER_EPOCH, is_fenced=Bool())
+def controller_add_replica(s: State, replica: int, broker_epoch: int, is_fenced: bool) -> bool:  # noqa: FBT001 - the parameters of an action
+    """A broker gets to do with the partition. Until then, its partition epoch is beyond that of the controller."""
+    if s.replicas[replica].partition_epoch <= s.controller.partition_epoch:
+        return False
+    s.replicas[replica].partition_epoch = s.controller.partition_epoch
+    s.replicas[replica].broker_epoch = broker_epoch
+    if is_fenced:
+        s.controller.fenced = insert(s.controller.fenced, replica)
+    return True
+
+
+@action(removed=SetOf(REPLICA), leader=Maybe(REPLICA))
+def controller_reassign(s: State, removed: int, leader: int) -> bool:
+    """The controller changes the replicas. A new one is not in sync.
+
+    It removes replicas only if min.insync.replicas others are in sync. That takes a new leader epoch, in which no
+    leader counts what they have fetched before. The leader stays, unless it is removed.
+    """
+    old = state.current(s)
+    isr = old.isr & ~removed
+    leader_epoch = old.leader_epoch if removed == 0 else old.leader_epoch + 1
+    if removed != 0 and (count(isr) < state.MIN_INSYNC_REPLICAS or not contains(isr, leader)):
+        return False
+    if leader != old.leader and (removed == 0 or contains(isr, old.leader)):
+        return False
+    if not controller.can_change_partition(s, leader_epoch):
+        return False
+    controller.change_partition(s, leader, leader_epoch, isr)
+    return True
+
+
+@action(replica=REPLICA)
+def broker_delete_replica(s: State, replica: int) -> bool:
+    """A broker that has read of its removal deletes its log."""
+    if contains(state.view(s, replica).isr, replica) or s.fetches[replica].stage != state.NOTHING:
+        return False
+    state.truncate(s.replicas[replica], 0)
     return True
 
 
@@ -161,6 +205,9 @@ SPEC = replace(
         leader_answer_diverging_in_gap,
         follower_cross_gap,
         follower_truncate_into_gap,
+        controller_add_replica,
+        controller_reassign,
+        broker_delete_replica,
     ),
 )
 HISTORY = ("acknowledged", "fences", "lossy_restarts", "reassignments", "unclean_epoch", "prefixes")

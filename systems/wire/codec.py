@@ -80,6 +80,9 @@ class Cursor:
 
     def varint(self) -> int:
         """The next unsigned number of up to five bytes."""
+        if self.at < len(self.frame) and (value := self.frame[self.at]) < 0x80:
+            self.at += 1
+            return value
         value = 0
         for shift in (0, 7, 14, 21, 28):
             (byte,) = self.take(1)
@@ -258,7 +261,7 @@ def field_coder(schema: Any, field: Field) -> Coder:
 
 def varint(value: int) -> bytes:
     """An unsigned number with seven bits in each byte."""
-    return bytes((value,)) if value < 0x80 else bytes((value & 0x7F | 0x80,)) + varint(value >> 7)
+    return value.to_bytes() if value < 0x80 else bytes((value & 0x7F | 0x80,)) + varint(value >> 7)
 
 
 def read_uuid(cursor: Cursor) -> UUID | None:
@@ -269,8 +272,16 @@ def read_uuid(cursor: Cursor) -> UUID | None:
 def number_coder(form: str) -> Coder:
     """That of a number of a fixed size."""
     layout = struct.Struct(f">{form}")
-    unpack, size = layout.unpack, layout.size
-    return Coder(lambda cursor: unpack(cursor.take(size))[0], layout.pack)
+    unpack, size = layout.unpack_from, layout.size
+
+    def read(cursor: Cursor) -> Any:
+        at = cursor.at
+        if at + size > len(cursor.frame):
+            cursor.take(size)  # it raises
+        cursor.at = at + size
+        return unpack(cursor.frame, at)[0]
+
+    return Coder(read, layout.pack)
 
 
 def length_coder(form: str, name: str, is_compact: bool, is_nullable: bool) -> Coder:  # noqa: FBT001 - by the schema

@@ -165,6 +165,7 @@ class Control:
             StoredRecord(index, it.offset, it.timestamp, it.key, it.value, it.headers)
             for batch in log.committed_only(batches)
             for it in records(batch.data)
+            if it.offset >= log.start_offset
         ]
 
     # -- groups

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from logproof.checkers.refinement.cluster_states import PartitionStates
+from logproof.checkers.refinement.cluster_states import RECORDS, PartitionStates, settled_offset
 from logproof.checkers.refinement.groups.coordinator_judge import CoordinatorJudge
 from logproof.checkers.refinement.groups.single_step import SIZES, TooLarge
 from logproof.checkers.refinement.spec_judge import SpecJudge
@@ -14,12 +15,14 @@ from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer, TransactionObserver
 from logproof.model.cluster.partition import Partition
-from logproof.model.protocol import GroupRequest
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import GroupRequest, PartitionId
 from logproof.model.transactions.observer import Change
 from logproof.model.transactions.settings import TransactionSettings
 
-JOURNAL_MAX: Final = 1 << 20
-"""A partition is judged until its journal has so many numbers."""
+JOURNAL_MAX: Final = 1 << 18
+"""A new journal begins when that of a partition has so many numbers, or when it has used most of its room."""
+BATCHES_MAX: Final = RECORDS * 3 // 4
 
 
 class Decisions(TransactionObserver):
@@ -51,20 +54,41 @@ class PartitionJudge:
     judge: SpecJudge | None = None
     judged: int = 0
     steps: int = 0
+    earlier_steps: int = 0
+    """Those of the journals before this one."""
+    lapse: str = ""
+    """Why steps between two journals were not judged."""
+    has_failed: bool = False
+
+    @property
+    def is_due(self) -> bool:
+        """Whether a new journal should begin."""
+        states = self.states
+        is_over = states.stopped or len(states.ids) > BATCHES_MAX or len(states.journal) > JOURNAL_MAX
+        return bool(is_over) and not (self.has_failed or states.partition.is_deleted)
 
     def find_wrong_step(self, *, is_last: bool) -> str | None:
         """Describe the first step since the last time that the spec refuses."""
+        if self.has_failed:
+            return None
         states, judge = self.states, self.judge or SpecJudge("cluster", self.states)
         step = judge.find_wrong_step(is_last=is_last)
-        self.judged, self.steps = judge.judged, judge.judgement.steps
-        self.judge = judge if step or self.judged > len(states.initial) else None
+        self.judged, self.steps = judge.judged, self.earlier_steps + judge.judgement.steps
+        self.judge = judge if self.judged > len(states.initial) else None
         if step is None:
-            if self.judged > JOURNAL_MAX and not states.stopped:
-                states.stop("its journal is full")
             return None
-        wrong = judge.describe(step)
+        wrong, self.has_failed = judge.describe(step), True
         states.stop("the spec has refused a step")
         return f"{self.name}: {wrong.step}: {wrong.found}"
+
+    def renew(self, offset: int) -> str | None:
+        """Judge the journal to its end, and begin another one at the partition's `settled_offset`."""
+        old = self.states
+        if (wrong := self.find_wrong_step(is_last=True)) is None:
+            self.states = PartitionStates(old.partition, old.committed, (), offset)
+            self.judge, self.judged, self.earlier_steps = None, 0, self.steps
+            self.lapse = self.lapse or old.stopped
+        return wrong
 
 
 class Judges(Observer):
@@ -72,7 +96,9 @@ class Judges(Observer):
 
     def __init__(self, transactions: TransactionSettings) -> None:
         self.cluster: Cluster | None = None
-        self.partitions: list[PartitionJudge] = []
+        self.partitions: dict[PartitionId, PartitionJudge] = {}
+        self.written = set[PartitionId]()
+        """The partitions that have got a batch since `renew` was last called."""
         self.groups = defaultdict[str, CoordinatorJudge](CoordinatorJudge)
         self.wrong: list[str] = []
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
@@ -82,7 +108,19 @@ class Judges(Observer):
         """Begin a journal."""
         assert self.cluster is not None
         states = PartitionStates(partition, self.cluster.metadata, ())
-        self.partitions.append(PartitionJudge(f"{partition.state.topic.name}-{partition.state.index}", states))
+        self.partitions[partition.id] = PartitionJudge(f"{partition.state.topic.name}-{partition.state.index}", states)
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Note the partition."""
+        del batch
+        self.written.add(partition.id)
+
+    def renew(self, partitions: Iterable[PartitionId]) -> None:
+        """Between two events, give some partitions new journals, if they need them and are quiet enough."""
+        for it in map(self.partitions.__getitem__, partitions):
+            if it.is_due and (offset := settled_offset(it.states.partition)) is not None:
+                self.wrong += filter(None, [it.renew(offset)])
+        self.written.clear()
 
     def observe_group(self, group_id: str) -> CoordinatorJudge:
         """The judge of a group."""
@@ -102,8 +140,9 @@ class Judges(Observer):
 
     def judge(self, *, is_last: bool = False) -> None:
         """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""
-        news = [it for it in self.partitions if is_last or len(it.states.journal) > it.judged]
-        self.wrong += filter(None, (it.find_wrong_step(is_last=is_last) for it in news))
+        news = {p: it for p, it in self.partitions.items() if is_last or len(it.states.journal) > it.judged}
+        self.wrong += filter(None, (it.find_wrong_step(is_last=is_last) for it in news.values()))
+        self.renew(news)
         for name, group in self.groups.items():
             self.wrong += (f"group {name!r}: {complaint}" for complaint in group.wrong)
             group.wrong.clear()
@@ -112,7 +151,7 @@ class Judges(Observer):
     def steps(self) -> dict[str, int]:
         """How many steps of each kind were judged."""
         return {
-            "replication": sum(it.steps for it in self.partitions),
+            "replication": sum(it.steps for it in self.partitions.values()),
             "groups": sum(judge.steps for judge in self.groups.values()),
             "transactions": self.decisions.count,
         }
@@ -122,7 +161,7 @@ class Judges(Observer):
         """What has had steps that were not judged, and why."""
         large = (name for name, judge in self.groups.items() if judge.was_too_large)
         return [
-            *(f"{it.name}: {it.states.stopped}" for it in self.partitions if it.states.stopped),
+            *(f"{it.name}: {why}" for it in self.partitions.values() if (why := it.states.stopped or it.lapse)),
             *(f"group {name!r}: it had more than {SIZES[-1]} members or partitions" for name in large),
             *[f"a transaction with more than {SIZES[-1]} partitions"] * self.decisions.was_too_large,
         ]

@@ -1,6 +1,7 @@
 """The sockets of the brokers. A connection has one request at a time, as in Apache Kafka.
 
-Each request passes an interceptor, which may delay it, refuse it, or close its connection.
+Each request passes an interceptor, which may delay it, refuse it, or close its connection. If there is none, and no
+broker has a fault, writes that have already arrived are replicated together. A client gets the same responses sooner.
 
 Source: SocketServer of Apache Kafka.
 """
@@ -10,7 +11,8 @@ from __future__ import annotations
 import asyncio
 import socket
 import ssl
-from collections.abc import Awaitable, Callable, Mapping
+from collections import deque
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Final
@@ -19,10 +21,13 @@ from logproof.checkers.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.faults.proxy import let_others_run
 from logproof.systems.wire.apis.call import Call, Disconnect, Site
+from logproof.systems.wire.apis.records import is_plain_write, produce_together
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
 from logproof.systems.wire.codec import (
+    API_KEYS,
     ErrorCode,
     Fields,
+    Header,
     Malformed,
     decode_request,
     encode_response,
@@ -31,7 +36,10 @@ from logproof.systems.wire.codec import (
 )
 from logproof.systems.wire.security import Login, checked_users, new_certificate
 
-CHUNK_BYTES: Final = 1 << 16
+CHUNK_BYTES: Final = 1 << 18
+SMALL_BYTES: Final = 1 << 16
+"""So much of an unfinished frame does not count against `queued.max.request.bytes`."""
+TOGETHER_MAX: Final = 64
 PORT_MAX: Final = 65_533
 OLD_OFFSET_COMMIT: Final = (8, 1)
 """Its API key and its version."""
@@ -60,6 +68,7 @@ class Listeners:
         self._tls: ssl.SSLContext | None = None
         self._unfinished_bytes = 0
         """What has arrived of the large frames that are not complete."""
+        self._frame_bytes_max = site.cluster.settings.number("socket.request.max.bytes")
         site.cluster.on_kill.append(self.drop_connections)
 
     @property
@@ -89,7 +98,9 @@ class Listeners:
                 reason = str(getattr(error, "strerror", None) or error).partition(" (while")[0]
                 raise UserError(f"broker {broker} can't listen on {host}, port {address[1]}: {reason}") from error
             connect = partial(self._connect, broker)
-            self._servers.append(await asyncio.start_server(connect, sock=listener, start_serving=False))
+            self._servers.append(
+                await asyncio.start_server(connect, sock=listener, limit=CHUNK_BYTES, start_serving=False)
+            )
             await self._servers[-1].start_serving()
             self.site.addresses.append((advertised or host, listener.getsockname()[1]))
 
@@ -122,11 +133,12 @@ class Listeners:
 
     async def _converse(self, broker: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            with suppress(OSError, asyncio.IncompleteReadError, Disconnect):
+            with suppress(OSError, Disconnect):
                 await self._secure(writer)
-                login = Login(self._users)
+                login, frames, rest = Login(self._users), deque[bytes](), bytearray()
                 while not login.failure:
-                    writer.write(await self._answer(broker, login, await self._read_frame(reader)))
+                    frames += () if frames else await self._read_frames(reader, rest)
+                    writer.write(await self._answer(broker, login, frames))
                     await writer.drain()
                 raise Malformed(login.failure)
         except Malformed as error:
@@ -144,25 +156,42 @@ class Listeners:
         except ssl.SSLError as error:
             raise Malformed(f"TLS fails with {error.reason}; the client must speak it, and trust the CA") from error
 
-    async def _read_frame(self, reader: asyncio.StreamReader) -> bytes:
-        """The next request, without its size. Raises Malformed."""
-        start, number = await reader.readexactly(4), self.site.cluster.settings.number
-        if start.startswith(TLS_HANDSHAKE):
-            raise Malformed("the client speaks TLS; set security.protocol=PLAINTEXT, or serve with TLS")
-        if (size := int.from_bytes(start)) > (limit := number("socket.request.max.bytes")):
-            raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {limit:,}")
-        chunks, limit = list[bytes](), number("queued.max.request.bytes")
+    async def _read_frames(self, reader: asyncio.StreamReader, rest: bytearray) -> list[bytes]:
+        """The next requests, without their sizes. `rest` has what has arrived behind them. Raises Malformed."""
+        counted = 0
         try:
-            while size > CHUNK_BYTES:
-                chunks.append(await reader.readexactly(CHUNK_BYTES))
-                size, self._unfinished_bytes = size - CHUNK_BYTES, self._unfinished_bytes + CHUNK_BYTES
-                if self._unfinished_bytes > limit:
-                    raise Malformed(f"the unfinished frames of all clients exceed queued.max.request.bytes, {limit:,}")
-            return b"".join((*chunks, await reader.readexactly(size)))
+            while not (frames := self._take_frames(rest)):
+                if (more := len(rest) - SMALL_BYTES - counted) > 0:
+                    counted, self._unfinished_bytes = counted + more, self._unfinished_bytes + more
+                    if self._unfinished_bytes > (
+                        limit := self.site.cluster.settings.number("queued.max.request.bytes")
+                    ):
+                        raise Malformed(
+                            f"the unfinished frames of all clients exceed queued.max.request.bytes, {limit:,}"
+                        )
+                if not (data := await reader.read(CHUNK_BYTES)):
+                    raise Disconnect
+                rest += data
+            return frames
         finally:
-            self._unfinished_bytes -= len(chunks) * CHUNK_BYTES
+            self._unfinished_bytes -= counted
 
-    async def _answer(self, broker: int, login: Login, frame: bytes) -> bytes:
+    def _take_frames(self, data: bytearray) -> list[bytes]:
+        """Remove the complete frames from some bytes. Raises Malformed if the first one can't be a request."""
+        frames, at, limit = list[bytes](), 0, self._frame_bytes_max
+        with memoryview(data) as view:
+            while at + 4 <= len(data) and (size := int.from_bytes(view[at : at + 4])) <= min(limit, len(data) - at - 4):
+                frames.append(bytes(view[at + 4 : (at := at + 4 + size)]))
+        if not frames and data.startswith(TLS_HANDSHAKE):
+            raise Malformed("the client speaks TLS; set security.protocol=PLAINTEXT, or serve with TLS")
+        if not frames and len(data) >= 4 and (size := int.from_bytes(start := bytes(data[:4]))) > limit:
+            raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {limit:,}")
+        del data[:at]
+        return frames
+
+    async def _answer(self, broker: int, login: Login, frames: deque[bytes]) -> bytes:
+        """The response to the first frame, and maybe to the next ones. They are removed."""
+        frame = frames.popleft()
         if login.is_raw:
             token: bytes = login.authenticate(frame).get("auth_bytes", b"")
             return b"" if login.failure else len(token).to_bytes(4) + token
@@ -180,5 +209,22 @@ class Listeners:
         if not login.is_done and api.name not in BEFORE_LOGIN:
             raise Malformed(f"the client sends {api.name} without a login; set security.protocol and sasl.mechanism")
         call = Call(self.site, broker, api.name, header.version, *decode_request(header, frame), login=login)
+        cluster = self.site.cluster
+        if frames and self.intercept is pass_through and not (cluster.down or cluster.cut) and is_plain_write(call):
+            calls = [(header, call), *self._take_writes(call, frames)]
+            responses = await produce_together([it for _, it in calls])
+            return b"".join([encode_response(it, fields) for (it, _), fields in zip(calls, responses, strict=True)])
         response = await self.intercept(call, partial(api.handle, call))
         return b"" if response is None else encode_response(header, response)
+
+    def _take_writes(self, first: Call, frames: deque[bytes]) -> Iterator[tuple[Header, Call]]:
+        """Remove the plain writes of the same version that follow one. A malformed frame stays for its turn."""
+        with suppress(Malformed):
+            for _ in range(min(len(frames), TOGETHER_MAX - 1)):
+                if (header := read_header(frames[0]))[:2] != (API_KEYS[first.api], first.version):
+                    return
+                call = Call(self.site, first.broker, first.api, first.version, *decode_request(header, frames[0]))
+                if not is_plain_write(call):
+                    return
+                frames.popleft()
+                yield header, call

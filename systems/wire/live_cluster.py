@@ -12,6 +12,7 @@ import asyncio
 from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 from itertools import count
 from typing import Any, Final
 
@@ -40,6 +41,7 @@ from logproof.model.protocol import (
 )
 from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.wire.judges import Judges
+from logproof.systems.wire.record_check import check_records_quickly
 from logproof.systems.wire.settings import BrokerSettings
 
 GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=())
@@ -56,6 +58,8 @@ SETTINGS: Final = replace(
     producer_switches=ProducerStateSwitches(any_first_sequence=True),  # as in Apache Kafka 4.4
     load_batches=1_000,
 )
+FETCH_BATCHES_MAX: Final = 20_000
+"""More than fit the 1 MiB that consumers usually ask of a partition."""
 LOSS_SECONDS: Final = 0.2
 """After so long, a node notices that a message is lost."""
 JUDGEMENT_SECONDS: Final = 1.0
@@ -101,6 +105,10 @@ class LiveCluster:
         self.judges = Judges(self.transactions)
         self._nodes = Deployment(system, self.judges if is_judged else Observer())
         self.model = self.judges.cluster = self._nodes.cluster
+        self.model.context.check_records, self.model.context.fetch_batches_max = (
+            check_records_quickly,
+            FETCH_BATCHES_MAX,
+        )
         self.brokers = range(SETTINGS.brokers)
         self.down, self.cut = set[int](), set[int]()
         self.on_kill: list[Callable[[int], None]] = []
@@ -133,18 +141,31 @@ class LiveCluster:
 
     def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
         """Take a request to a broker. Cancel the future if no response is to come."""
-        request_id, answer = RequestId(OUTSIDE, next(self._numbers)), self.loop.create_future()
-        self._waiting[request_id], self._has_news = answer, True
-        answer.add_done_callback(lambda _: self._waiting.pop(request_id, None))
-        if broker not in self.down:
-            if self._is_judged and isinstance(request, GroupRequest):
-                self.judges.show_group(broker, request, is_handled=False)
-            self.model.handle(broker, request_id, request, self.now)
-            if self._is_judged and isinstance(request, GroupRequest):
-                self.judges.show_group(broker, request, is_handled=True)
-            self._nodes.send_answers()
-            self._settle()
-        return answer
+        return self.ask_together(broker, (request,))[0]
+
+    def ask_together(self, broker: int, requests: Iterable[Request]) -> list[asyncio.Future[Any]]:
+        """The same for several requests, which the broker handles before any message between nodes arrives."""
+        answers, now, self._has_news = list[asyncio.Future[Any]](), self.now, True
+        request_ids = list[RequestId]()
+        for request in requests:
+            request_ids.append(RequestId(OUTSIDE, next(self._numbers)))
+            answers.append(self._waiting.setdefault(request_ids[-1], self.loop.create_future()))
+            if broker not in self.down:
+                self._handle(broker, request_ids[-1], request, now)
+        self._nodes.send_answers()
+        self._settle()
+        for request_id, answer in zip(request_ids, answers, strict=True):
+            if not answer.done():
+                answer.add_done_callback(partial(self._waiting.pop, request_id))
+        return answers
+
+    def _handle(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        if self._is_judged and isinstance(request, GroupRequest):
+            self.judges.show_group(broker, request, is_handled=False)
+            self.model.handle(broker, request_id, request, now)
+            self.judges.show_group(broker, request, is_handled=True)
+        else:
+            self.model.handle(broker, request_id, request, now)
 
     def perform(self, event: Event) -> bool:
         """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
@@ -225,10 +246,12 @@ class LiveCluster:
             if self._arrivals:
                 self._deliver(self._arrivals.popleft(), now)
         for answer in model.answers:
-            future = self._waiting.get(answer.request_id)
+            future = self._waiting.pop(answer.request_id, None)
             if future is not None and not future.done() and answer.broker not in self.down:
                 future.set_result(answer.response)
         model.answers.clear()
+        if self.judges.written:
+            self.judges.renew(self.judges.written)
 
     def _fetch(self, timer: Timer, partition: PartitionId) -> None:
         """A follower fetches again after each change of its partition. It need not wait for the event loop."""
@@ -239,8 +262,8 @@ class LiveCluster:
             self._arrivals.append(Message(timer.node, timer.node, timer.event))
 
     def _deliver(self, message: Message, now: int) -> None:
-        ends = {message.sender, message.receiver}
-        if ends.isdisjoint(self.down) and (ends.isdisjoint(self.cut) or len(ends) == 1):
+        ends = message.sender, message.receiver
+        if self.down.isdisjoint(ends) and (self.cut.isdisjoint(ends) or ends[0] == ends[1]):
             self._nodes.perform(message.delivery, now)
         elif message.loss is not None:
             self.loop.call_later(LOSS_SECONDS, self._perform_late, message.loss)
@@ -267,9 +290,9 @@ class LiveCluster:
         """Whether all replicas are in sync and reachable, know that all is committed, and wait for the leader."""
         if (partition := self.model.partitions.get(number)) is None:
             return True
-        state, replicas = partition.state, partition.replicas.values()
+        state, replicas = partition.state, [partition.replicas[it] for it in partition.state.replicas]
         marks = {(it.log.start_offset, offset) for it in replicas for offset in (it.high_watermark, it.log.end_offset)}
-        waits = all(n == state.leader or isinstance(it, ParkedFetch) for n, it in partition.fetches.items())
+        waits = all(n == state.leader or isinstance(partition.fetches[n], ParkedFetch) for n in state.replicas)
         return waits and len(marks) == 1 and state.isr - self.down - self.cut == set(state.replicas)
 
     def _wake(self, *partitions: PartitionId) -> None:

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.history import Json
-from logproof.model.log.records.batch import CorruptBatch, records
+from logproof.model.log.records.batch import NO_TIMESTAMP, CorruptBatch, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import split_batches
 from logproof.systems.wire.apis.call import Call, RequestedPartition
@@ -41,6 +41,11 @@ class Send(NamedTuple):
 def content_of(key: str, record: Record | StoredRecord) -> Content:
     """That of a record in the log with a key."""
     return key, record.timestamp, record.key, record.value
+
+
+def untimed(content: Content) -> Content:
+    """What is left of it in a topic whose leader sets the timestamps."""
+    return content[0], NO_TIMESTAMP, content[2], content[3]
 
 
 class Recording:
@@ -74,7 +79,7 @@ class Recording:
                 sends.append(self._unanswered[content].popleft())
                 continue
             text = (content[3] or b"")[:TEXT_MAX].decode(errors="replace")
-            message = self._latest[content] = f"{next(self._messages)}: {text}"
+            message = self._latest[content] = self._latest[untimed(content)] = f"{next(self._messages)}: {text}"
             sends.append(Send(content, message, self._idle.pop() if self._idle else next(self._processes)))
             self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
         return sends
@@ -83,7 +88,7 @@ class Recording:
         """The broker has put a batch at an offset, or (-1) does not say so."""
         for place, send in enumerate(sends, offset):
             if offset >= 0:
-                self._places[send.content, place] = send.message
+                self._places[send.content, place] = self._places[untimed(send.content), place] = send.message
             if offset >= 0 and is_acknowledged:
                 self.record(Event("ok", send.process, "send", [["send", send.content[0], [place, send.message]]]))
                 self._idle.append(send.process)
@@ -93,13 +98,16 @@ class Recording:
     def poll(self, client: str, key: str, offset: int, found: Iterable[Record | StoredRecord]) -> None:
         """A client has got records from an offset on."""
         contents = [(content_of(key, it), it.offset) for it in found if it.offset >= offset]
-        polled: list[Json] = [[at, self._places.get((it, at)) or self._latest.get(it, "")] for it, at in contents]
+        polled: list[Json] = [[at, self._message(it, at) or self._message(untimed(it), at)] for it, at in contents]
         if polled:
             known = self._readers.pop((client, key, offset), None)
             process, fields = next(self._processes) if known is None else known, {"group": f"client {client}"}
             self._readers[client, key, contents[-1][1] + 1] = process
             self.record(Event("invoke", process, "poll", [["poll"]], fields=fields))
             self.record(Event("ok", process, "poll", [["poll", {key: polled}]], fields=fields))
+
+    def _message(self, content: Content, offset: int) -> str:
+        return self._places.get((content, offset)) or self._latest.get(content, "")
 
     # -- requests
 

@@ -11,6 +11,7 @@ from difflib import get_close_matches
 from typing import Final, NamedTuple
 
 from logproof.checkers.verdict import UserError
+from logproof.model.events import NEVER
 from logproof.model.protocol import Topic
 
 BOOLEAN, STRING, INT, LONG, DOUBLE, LIST = 1, 2, 3, 5, 6, 7
@@ -94,13 +95,13 @@ OF_TOPICS: Final[Mapping[str, Setting]] = {
     "segment.ms": long(604_800_000, 1, "log.roll.ms"),
     "unclean.leader.election.enable": boolean("false", "unclean.leader.election.enable"),
 }
-CHANGEABLE: Final = "max.message.bytes", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms"
-"""The settings of topics that have their effect at any time."""
-OF_DURABILITY: Final = "min.insync.replicas", "unclean.leader.election.enable"
-"""Those that have it when a topic is created. A change is refused, since it would make a test of faults worthless."""
 COMPACTION_TIMES: Final = "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms"
-OF_CLEANUP: Final = "cleanup.policy", "retention.ms", "delete.retention.ms", *COMPACTION_TIMES
-"""Those that have it when a topic is created. A change is warned of, as is any setting that is not named so far."""
+EFFECTIVE: Final = (
+    *("max.message.bytes", "min.insync.replicas", "unclean.leader.election.enable"),
+    *("message.timestamp.type", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms"),
+    *("cleanup.policy", "retention.ms", "delete.retention.ms", *COMPACTION_TIMES),
+)
+"""The settings of topics that have their effect. Any other one is warned of."""
 OF_BROKERS: Final[Mapping[str, Setting]] = {
     "auto.create.topics.enable": boolean("true"),
     "default.replication.factor": integer(3, 1, most=3),
@@ -171,18 +172,12 @@ def complaint_about(config: Mapping[str, str | None]) -> str | None:
     return f"min.compaction.lag.ms is {least}, above max.compaction.lag.ms, {most}" if least > most else None
 
 
-def changed(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:
-    """The settings that have other values in another configuration."""
-    return [name for name in {**old, **new} if value_in(old, name).lower() != value_in(new, name).lower()]
-
-
-def warnings_about(config: Mapping[str, str], before: Mapping[str, str] | None = None) -> list[str]:
+def warnings_about(config: Mapping[str, str], before: Mapping[str, str] = {}) -> list[str]:
     """The settings that have no effect, of a new topic or of one that has had others."""
-    effective = (*CHANGEABLE, *OF_DURABILITY, *(OF_CLEANUP if before is None else ()))
     return [
-        f"{name}={value_in(config, name)} has no effect here{' once a topic exists' * (name in OF_CLEANUP)}"
-        for name in changed(before or {}, config)
-        if name not in effective
+        f"{name}={value_in(config, name)} has no effect here"
+        for name in config
+        if name not in EFFECTIVE and value_in(config, name).lower() != value_in(before, name).lower()
     ]
 
 
@@ -193,15 +188,17 @@ def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str
     """
     lag_ms, *rolls_ms = (int(value_in(config, it)) for it in COMPACTION_TIMES)
     policy, retention_ms = value_in(config, "cleanup.policy"), int(config.get("retention.ms", -1))
+    if retention_ms < 0 and "compact" in policy:
+        retention_ms = NEVER  # with both policies, records can still be deleted by request
     return Topic(
         name,
         partitions,
         replicas,
-        max(min(int(value_in(config, "min.insync.replicas")), replicas), 1),
+        int(value_in(config, "min.insync.replicas")),
         value_in(config, "unclean.leader.election.enable").lower() == "true",
         retention_ms if retention_ms >= 0 and "delete" in policy else None,
         "compact" in policy,
         delete_retention_ms=int(config["delete.retention.ms"]) if "delete.retention.ms" in config else None,
-        configs=tuple(config.items()),
+        configs=tuple((key, value.strip()) for key, value in config.items()),
         min_compaction_lag_ms=max(lag_ms, min(rolls_ms)) if "compact" in policy else 0,
     )

@@ -158,16 +158,31 @@ class Stranger:
         return protocol.ProduceRequest(acks, 50, ((partition, wrong),) * self.pick(1, 2)), error
 
     def administer(self):
-        """Topics of its own come and go."""
+        """Topics of its own come, change, move and go. They stay on two brokers, so that few specs are compiled."""
         pick, name = self.pick, self.pick("x", "x", "x", "y", "y", "no name")
         configs, replicas = pick((), (("max.message.bytes", "900"),)), pick((), (), (0,), (0, 0), (9,))
         topic = Topic(name, pick(0, 1, 1, 2), len(replicas) or pick(1, 1, 1, 9), 1, replicas=replicas, configs=configs)
+        placed = pick((), (), *[(tuple((pick(0, 0, 1, 1, 9),) for _ in range(pick(1, 1, 2))),)] * 2, (((0, 1),),))
+        own = [self.run.cluster.partitions[it] for it in self.run.cluster.metadata.topics.get(name, ())]
+        partition = pick(*own) if own else None
+        two = (*dict.fromkeys((*(partition.replicas if own else ()), 0, 1)),)[:2]
+        target = pick(two, two[::-1], two[:1], two[1:], None, None, (0, 0), (9,), ())
+        changed = replace(topic, min_insync_replicas=pick(1, 2), retention_ms=pick(None, 50), is_compacted=pick(*BOTH))
         return pick(
-            protocol.CreateTopicsRequest((topic,)),
-            protocol.CreatePartitionsRequest(((name, pick(1, 2, 3)),)),
+            *[protocol.CreateTopicsRequest((topic,), placed)] * (1 if own else 4),
+            protocol.CreatePartitionsRequest(((name, pick(len(own), len(own) + 1, len(own) + 1)),), placed),
             protocol.DeleteTopicsRequest(pick((name,), ("x", "y"))),
-            protocol.AlterConfigsRequest(((name, (("max.message.bytes", pick(None, "800")),)),)),
+            protocol.AlterConfigsRequest((changed,)),
+            *[protocol.AlterPartitionReassignmentsRequest(((partition.id if own else 999, target),))] * (1 + len(own)),
         )
+
+    def delete(self, broker):
+        """Delete records at the borders of some logs."""
+        pick, parts = self.pick, {}
+        for replica in (pick(*broker.replicas.values()) for _ in range(pick(1, 1, 2))):
+            offset = pick(LATEST, replica.log.start_offset, *[replica.high_watermark] * 2) + pick(-1, 0, 0, 1)
+            parts[replica.partition] = protocol.DeletePartition(replica.partition, offset)
+        return protocol.DeleteRecordsRequest(tuple(parts.values()), pick(5, 300))
 
     def visit(self, group_id, *, joins=True):
         """Look at the offsets of a group, or change them. In its own group, the stranger is a member, too."""
@@ -224,8 +239,10 @@ class Stranger:
             broker = self.pick(*run.cluster.brokers)
             for request in self.read(self.pick(*broker.replicas.values())) if broker.replicas else ():
                 self.send(broker.number, request)
-            if self.choices.happens("a stranger administers", once_in=3):
+            if self.choices.flag("a stranger administers"):
                 self.send(broker.number, self.administer())
+            if broker.replicas and self.choices.happens("a stranger deletes records", once_in=5):
+                self.send(broker.number, self.delete(broker))
             if broker.replicas and self.choices.happens("a stranger writes", once_in=4):
                 self.send(broker.number, *self.write(self.pick(*broker.replicas)))
             for name in (self.pick(*groups), GROUP) if groups else ():
@@ -270,7 +287,9 @@ class Stranger:
     def use_a_new_topic(self):
         """A cluster that refuses everything breaks no other rule."""
         name, data = "last", batch.encode(batch.Batch(0, [Record(0, 0, b"k", b"0")]))
-        create = protocol.CreateTopicsRequest((Topic(name, 1, 1, 1, unclean_leader_election_enable=True),))
+        stamps = (("message.timestamp.type", "LogAppendTime"),)
+        topic = Topic(name, 1, 1, 1, unclean_leader_election_enable=True, configs=stamps)
+        create = protocol.CreateTopicsRequest((topic,))
         if not self.insist(create, lambda it: it.errors[0] in (Error.NONE, Error.TOPIC_ALREADY_EXISTS)):
             return [SERVED.violated("no topic is created")]
         self.run.run_until(lambda: name in self.run.cluster.metadata.topics)
@@ -279,7 +298,20 @@ class Stranger:
         read = protocol.FetchRequest((protocol.FetchPartition(partition, 0, NO_EPOCH),), 0)
         if not self.insist(write, lambda it: not it.partitions[0].error):
             return [SERVED.violated("no record is written")]
-        return [] if self.insist(read, lambda it: it.partitions[0].records) else [SERVED.violated("no record is read")]
+        if not self.insist(read, lambda it: it.partitions[0].records):
+            return [SERVED.violated("no record is read")]
+        return self.move_and_empty(partition)
+
+    def move_and_empty(self, partition):
+        """The partition gets another replica, and both delete its records."""
+        run, states = self.run, self.run.cluster.metadata.partitions
+        both = (*dict.fromkeys((*states[partition].replicas, *range(len(run.cluster.brokers)))),)[:2]
+        move = protocol.AlterPartitionReassignmentsRequest(((partition, both),))
+        if not self.insist(move, lambda _: (states[partition].isr, states[partition].adding) == (set(both), set())):
+            return [SERVED.violated("no partition is reassigned")]
+        delete = protocol.DeleteRecordsRequest((protocol.DeletePartition(partition, 1),), 1000)
+        is_deleted = self.insist(delete, lambda it: not it.partitions[0].error)
+        return [] if is_deleted else [SERVED.violated("no record is deleted")]
 
     def insist(self, request, is_served):
         """Whether some broker serves a request in time. They are asked in turn."""

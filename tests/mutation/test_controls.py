@@ -41,6 +41,13 @@ IN_RUNS = {
         "cluster/replica.py", "min(response.log_start_offset, self.high_watermark)", "self.high_watermark",
         "cluster", "retention_keeps_young_records",
     ),
+    "a replica that is moved away stays in the leader's epoch": (
+        "cluster/controller.py", "*[leader] * has_fewer", "*[leader] * (leader != state.leader)", "cluster",
+        "controller_reassign",
+    ),
+    "a leader keeps the timestamps of producers": (
+        "cluster/record_service.py", "stamped(batch, topic, now)", "batch", "cluster", "timestamps_have_their_type",
+    ),
     "no controller of a quorum becomes active": (
         "cluster/controller_quorum.py", "member.is_active = node.leads and has_caught_up", "member.is_active = False",
         "replication", "a_controller_is_active",
@@ -123,6 +130,16 @@ WITH_A_STRANGER = {
     "a leader refuses every batch": (
         "cluster/record_service.py", "RECORD if header.is_control else", "RECORD if True else",
         "cluster", "healthy_clusters_serve",
+    ),
+    "a partition moves before its new replicas are in sync": (
+        "cluster/controller.py", "target & moving.adding <= state.isr and ", "", "cluster", "move_when_in_sync",
+    ),
+    "a deletion is confirmed before the followers have done it": (
+        "cluster/record_service.py", "replica.low_watermark(self.broker.metadata.fenced)", "replica.log.start_offset",
+        "cluster", "deletions_reach_all_replicas",
+    ),
+    "a replica keeps the old configuration of its topic": (
+        "cluster/partition.py", "replica.state = state  #", "pass  #", "cluster", "memory_is_the_log",
     ),
     "a fetch stops one byte short": (
         "cluster/record_service.py", "> part.partition_max_bytes", ">= part.partition_max_bytes",

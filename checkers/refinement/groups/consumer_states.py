@@ -14,7 +14,7 @@ from logproof.checkers.refinement.groups.group_states import GroupStates, Part
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
-from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, ConsumerGroup
 from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.coordinator.records import Kind
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
@@ -54,6 +54,8 @@ class ConsumerGroupStates(GroupStates):
         self.ever_assigned: PartitionSet = 0
         place = oracle.places
         self.epoch_column, self.joined, self.target = place["epoch",], place["joined",], place["target", 0]
+        self.initial = self.initial.copy()
+        self.initial[self.epoch_column] = FIRST_EPOCH
         count = oracle.instance.bounds["members"]
         self.members = [place["members", m, "epoch"] for m in range(count)]
         self.consumers = [place["consumers", m, "is_running"] for m in range(count)]
@@ -71,7 +73,7 @@ class ConsumerGroupStates(GroupStates):
         unassigned = (1 << self.partitions) - 1 if group.target_epoch < group.epoch else 0
         joined = sum(1 << member for member in group.members)
         away = sum(1 << number for number, member in group.members.items() if member.epoch == LEAVES_FOR_A_WHILE)
-        return self.epoch_column, 4 + self.partitions, group.epoch, joined, *target, unassigned, away
+        return self.epoch_column, 4 + self.partitions, group.epoch or FIRST_EPOCH, joined, *target, unassigned, away
 
     def member_part(self, group: ConsumerGroup, number: int) -> Part:
         """What the coordinator knows of a member."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Ids, Refused, SmallSpec
-from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, ConsumerGroup
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
 from logproof.specs.groups.consumer import coordinator, protocol, state
@@ -39,7 +39,7 @@ class Member(NamedTuple):
 class Snapshot(NamedTuple):
     """A group at one moment."""
 
-    epoch: int = 0
+    epoch: int = FIRST_EPOCH
     is_assigned: bool = True
     members: tuple[Member, ...] = ()
 
@@ -65,7 +65,7 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
         )
         for number, m in group.members.items()
     )
-    return Snapshot(group.epoch, group.target_epoch == group.epoch, members)
+    return Snapshot(group.epoch or FIRST_EPOCH, group.target_epoch == group.epoch, members)
 
 
 class Translation:

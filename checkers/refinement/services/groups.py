@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs, ReplicaLog
 from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
+from logproof.model.controller.metadata import Metadata
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Group, HostedGroup
 from logproof.model.group.coordinator.generations import Generations, State
@@ -141,20 +142,34 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
     return is_member and group.state is not State.COMPLETING_REBALANCE
 
 
-def must_accept(group: Group | None, request: GroupRequest) -> bool | None:
+def may_fetch(group: Group | None, request: protocol.OffsetFetchRequest) -> bool:
+    """Whether somebody gets committed offsets. A member of KIP-848 does only at its epoch."""
+    if not isinstance(group, ConsumerGroup) or max(request.member_id, request.generation) < 0:
+        return True
+    return request.member_id in group.members and group.members[request.member_id].epoch == request.generation
+
+
+def is_subscribed(group: Group, partitions: int, metadata: Metadata) -> bool:
+    """Whether a member has subscribed to the topic of one of some partitions."""
+    names = {
+        name for it in group.members.values() for name in (group.settings.topics if it.topics is None else it.topics)
+    }
+    return any(partitions >> number & 1 and it.topic.name in names for number, it in metadata.partitions.items())
+
+
+def must_accept(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool | None:
     """Whether a group must accept a request or refuse it. None for the requests that its spec judges."""
     if type(request) is protocol.OffsetCommitRequest:
         return request.generation < 0 if group is None else may_commit(group, request)
-    if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
-        is_due = isinstance(request, protocol.OffsetDeleteRequest) and (group is None or group.is_empty)
-        return False if group is not None and group.members else is_due or None
+    if isinstance(request, protocol.OffsetDeleteRequest):
+        return group is None or not is_subscribed(group, request.partitions, metadata)
+    if isinstance(request, protocol.DeleteGroupRequest) and group is not None and group.members:
+        return False
     if isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
         is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
         return is_member and group.state is not State.PREPARING_REBALANCE
     if isinstance(request, protocol.OffsetFetchRequest) and not request.require_stable:
-        if not isinstance(group, ConsumerGroup) or max(request.member_id, request.generation) < 0:
-            return True
-        return request.member_id in group.members and group.members[request.member_id].epoch == request.generation
+        return may_fetch(group, request)
     return None
 
 
@@ -210,7 +225,9 @@ class GroupRules:
         self.handling, request = call, call.request
         self.compare_memory(call)
         hosted = self.hosted(call.broker, request.group_id)
-        call.is_right = must_accept(None if hosted is None else hosted.group, request)
+        call.is_right = must_accept(
+            None if hosted is None else hosted.group, request, self.logs.cluster.brokers[call.broker].metadata
+        )
 
     def finish(self, call: Call[GroupRequest]) -> None:
         """A commit is written if it may be, and nothing else with it."""
@@ -326,5 +343,8 @@ class GroupRules:
                     old is None or batch.header.max_timestamp - old.committed_ms > hosted.settings.offsets_retention_ms
                 )
                 is_due &= all(it[1:3] != (found.group_id, key) for it in before.staged)
-            if not (is_due and hosted.group.is_empty):
+            is_free = isinstance(request, protocol.OffsetDeleteRequest) and not is_subscribed(
+                hosted.group, 1 << key.item, broker.metadata
+            )
+            if not (is_due and (is_free or hosted.group.is_empty)):
                 self.complain("OFF-3", "offsets_stay", "a coordinator removes an offset that must stay")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Generic, NamedTuple, TypeVar
 
@@ -14,7 +14,7 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.model.cluster.replicated_log import partition_of_key
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import PartitionId
+from logproof.model.protocol import FoundOffset, PartitionId
 
 T = TypeVar("T")
 Complain = Callable[[str, str, str], None]
@@ -111,6 +111,8 @@ class Call(Generic[T]):
     """Its end when the broker had handled the request. None until then."""
     is_right: bool | None = None
     """Whether it must be accepted or refused, if a rule knows that."""
+    due: Sequence[tuple[FoundOffset, int] | None] = ()
+    """For each part of a DeleteRecords that can be judged: its error or its offset, and where the log must start."""
 
     @property
     def end(self) -> int:

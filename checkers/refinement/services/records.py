@@ -1,33 +1,43 @@
-"""Rules for Produce, Fetch, ListOffsets and OffsetForLeaderEpoch, and for what retention and compaction remove.
+"""Rules for Produce, Fetch, DeleteRecords, the requests for offsets, and what retention and compaction remove.
 
 A replica that has fetched across a gap may never have seen some batches of a producer. What it knows of producers is
 not judged.
 
-Source: KIP-98, KIP-207, KIP-279, KIP-320, KIP-392.
+Source: KIP-32, KIP-98, KIP-107, KIP-207, KIP-279, KIP-320, KIP-392.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.refinement.services.logs import Call, Complain, Fold, Logs, ReplicaLog
 from logproof.model import protocol
-from logproof.model.cluster.partition import Partition
-from logproof.model.cluster.record_service import FETCH_BATCHES_MAX
+from logproof.model.cluster.messages import ParkedFetch
+from logproof.model.cluster.partition import FETCH_BATCHES_MAX, Partition
 from logproof.model.cluster.replica import Replica
-from logproof.model.log.records.batch import Batch, BatchHeader, CorruptBatch, decode, encode, records
+from logproof.model.log.records.batch import Batch, BatchHeader, CorruptBatch, TimestampType, decode, encode, records
 from logproof.model.log.records.control import ControlType, EndTransaction, decode_control
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import ACKS_ALL, NO_EPOCH, OFFSETS_TOPIC, Error, Fetched, FoundOffset, Produced
+from logproof.model.log.records.header import HEADER_BYTES
+from logproof.model.protocol import (
+    ACKS_ALL,
+    INTERNAL_TOPICS,
+    NO_EPOCH,
+    OFFSETS_TOPIC,
+    Error,
+    Fetched,
+    FoundOffset,
+    Produced,
+)
 
 SEQUENCES: Final = 1 << 31
 REMEMBERED: Final = 5
 MESSAGE_BYTES_MAX: Final = (1 << 20) + 12
 CRC_AT: Final = 17
-"""From this byte on, a batch is in the log as its producer has sent it."""
+"""From this byte on, a batch is in the log as its producer has sent it, unless it has the leader's timestamp."""
 MALFORMED: Final = frozenset({Error.INVALID_RECORD, Error.CORRUPT_MESSAGE, Error.INVALID_TXN_STATE})
 
 
@@ -79,6 +89,15 @@ def commits(marker: EncodedBatch) -> bool:
     return isinstance(end, EndTransaction) and end.type is ControlType.COMMIT
 
 
+def is_stored_as(data: bytes, stored: EncodedBatch) -> bool:
+    """Whether a batch of a log is one that a producer has sent."""
+    if stored.header.timestamp_type is TimestampType.CREATE_TIME:
+        return stored.data[CRC_AT:] == data[CRC_AT:]
+    sent, header = decode(data), stored.header
+    is_same = (sent.producer, sent.is_transactional) == (decode(stored.data).producer, header.is_transactional)
+    return is_same and stored.data[HEADER_BYTES:] == data[HEADER_BYTES:]
+
+
 class RecordRules:
     """Follows the requests about records."""
 
@@ -102,7 +121,7 @@ class RecordRules:
         log = self.logs.of_leader(partition, batch) if header.producer_id >= 0 else None
         if log is None or log.whole.has_missed_batches:
             return
-        if len(batch.data) > self.bytes_max(log.replica) and not header.is_control:
+        if len(batch.data) > bytes_max(log.replica) and not header.is_control:
             self.complain("LOG-1", "batches_keep_their_limit", "a leader has appended more than max.message.bytes")
         verdict = self.producers.at(log, header.base_offset).verdict_on(
             header, self.logs.cluster.settings.first_sequence
@@ -115,10 +134,16 @@ class RecordRules:
             what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
             self.complain("TXN-1", "batches_are_appended_in_sequence", f"a leader has appended {what}")
 
-    def bytes_max(self, leader: Replica) -> int:
-        """The size of the largest batch, as far as a leader has read of its topic."""
-        configs = self.logs.cluster.brokers[leader.number].metadata.configs.get(leader.state.topic.name, {})
-        return int(configs.get("max.message.bytes", MESSAGE_BYTES_MAX))
+    def check_timestamp(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
+        """A batch has the leader's time if and only if its topic says so. Coordinators write their own time."""
+        leader, header = partition.leader_in(batch.header.leader_epoch), batch.header
+        if leader is None or leader.state.topic.name in INTERNAL_TOPICS:
+            return
+        is_due = dict(leader.state.topic.configs).get("message.timestamp.type") == "LogAppendTime"
+        if (header.timestamp_type is TimestampType.LOG_APPEND_TIME) != is_due or (
+            is_due and header.max_timestamp != now
+        ):
+            self.complain("LOG-9", "timestamps_have_their_type", "a batch lacks the timestamps that its topic asks for")
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
         """The result for one of several partitions may be old by now. It is judged if the broker still leads."""
@@ -146,7 +171,7 @@ class RecordRules:
                 self.check_result(log, batch.data, result, is_replicated=True)
 
     def check_result(self, log: ReplicaLog, data: bytes, result: Produced, *, is_replicated: bool) -> None:
-        """A batch that is acknowledged must be where the response says. The next batch of a producer is not refused."""
+        """A refusal has its cause, and the next batch of a producer is not refused."""
         replica = log.replica
         if result.error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and not log.whole.has_missed_batches:
             producers = self.producers.at(log, replica.log.end_offset)
@@ -155,27 +180,32 @@ class RecordRules:
                 what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
                 self.complain("TXN-1", "only_gaps_are_refused", f"a leader refuses {what} that leaves no gap")
         if result.error is Error.DUPLICATE_SEQUENCE_NUMBER and is_replicated:
-            found = (it.header for it in replica.log.batches if it.data[CRC_AT:] == data[CRC_AT:])
+            found = (it.header for it in replica.log.batches if is_stored_as(data, it))
             if any(header.next_offset > replica.high_watermark for header in found):
                 self.complain("REP-1", "responses_follow_commits", "a retry is confirmed before its batch is committed")
         if result.error and not self.may_refuse(replica, data, result.error):
             self.complain("LOG-9", "refusals_have_causes", f"a broker refuses a batch with {result.error.name}")
-        if result.error:
-            return
-        batch = log.batch_at(result.base_offset)
-        if batch is None or batch.header.base_offset != result.base_offset or batch.data[CRC_AT:] != data[CRC_AT:]:
+        if not result.error:
+            self.check_acknowledged(log, data, result, is_replicated=is_replicated)
+
+    def check_acknowledged(self, log: ReplicaLog, data: bytes, result: Produced, *, is_replicated: bool) -> None:
+        """A batch that is acknowledged must be where the response says, and with acks=all be committed."""
+        replica, batch = log.replica, log.batch_at(result.base_offset)
+        if batch is None or batch.header.base_offset != result.base_offset or not is_stored_as(data, batch):
             self.complain("LOG-1", "acknowledged_offsets_are_right", "a batch is not at its acknowledged offset")
+        elif result.log_append_time not in times_of(log, batch.header):
+            self.complain("LOG-9", "timestamps_have_their_type", "a response misstates the timestamp of its batch")
         elif is_replicated and not (replica.leads and batch.header.next_offset <= replica.high_watermark):
             self.complain("REP-1", "responses_follow_commits", "a batch is acknowledged before it is committed")
-        elif is_replicated and len(replica.state.isr) < replica.state.topic.min_insync_replicas:
+        elif is_replicated and len(replica.state.isr) < replica.state.min_isr:
             self.complain("REP-6", "enough_replicas_acknowledge", "a batch is acknowledged below min.insync.replicas")
 
     def may_refuse(self, replica: Replica, data: bytes, error: Error) -> bool:
         """Whether an error that says that nothing was appended fits a replica and a batch."""
         if error is Error.MESSAGE_TOO_LARGE:
-            return len(data) > self.bytes_max(replica)
+            return len(data) > bytes_max(replica)
         if error is Error.NOT_ENOUGH_REPLICAS:
-            return len(replica.state.isr) < replica.state.topic.min_insync_replicas
+            return len(replica.state.isr) < replica.state.min_isr
         if error is Error.NOT_LEADER_OR_FOLLOWER:
             return not replica.leads
         return error not in MALFORMED or not is_well_formed(data, is_compacted=replica.state.topic.is_compacted)
@@ -284,17 +314,64 @@ class RecordRules:
             elif not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, found):
                 self.complain("OFF-4", "epochs_end_where_told", "a broker misstates where a leader epoch ends")
 
+    # -- DeleteRecords
+
+    def begin_deletion(self, call: Call[protocol.DeleteRecordsRequest]) -> None:
+        """Note what is right. A partition that is named twice is not judged."""
+        named = [it.partition for it in call.request.partitions]
+        logs = (self.logs.at(call.broker, it) if named.count(it) == 1 else None for it in named)
+        call.due = [
+            log and deletion_in(log.replica, it.offset) for log, it in zip(logs, call.request.partitions, strict=True)
+        ]
+
+    def delete(self, call: Call[protocol.DeleteRecordsRequest]) -> None:
+        """The log starts where it was asked to, or where it has started before. No follower waits for that news."""
+        for part, due in zip(call.request.partitions, call.due, strict=True):
+            if due is not None and (log := self.log_at(call.broker, part.partition)) is not None:
+                fetches = self.logs.cluster.partitions[part.partition].fetches.values()
+                if log.replica.log.start_offset != due[1]:
+                    problem = f"the log starts at {log.replica.log.start_offset}, not at {due[1]}"
+                    self.complain("LOG-7", "deletions_move_the_start", problem)
+                elif not due[0].error and any(
+                    isinstance(it, ParkedFetch) and it.leader == call.broker for it in fetches
+                ):
+                    self.complain("QUE-2", "nothing_due_waits", "a leader holds a fetch back after a deletion")
+
+    def confirm_deletion(self, call: Call[protocol.DeleteRecordsRequest], response: protocol.OffsetsResponse) -> None:
+        """A deletion is confirmed once each follower that is not fenced has done it. See `produce` for old results."""
+        fenced = self.logs.cluster.brokers[call.broker].metadata.fenced
+        for part, due, found in zip(call.request.partitions, call.due, response.partitions, strict=True):
+            if due is None or (log := self.log_at(call.broker, part.partition)) is None:
+                continue
+            replica, is_fresh = log.replica, len(response.partitions) == 1
+            starts = [it.log_start_offset for n, it in replica.followers.items() if n not in {*fenced, call.broker}]
+            lowest = min((replica.log.start_offset, *starts))
+            if due[0].error:
+                is_right = found.error is due[0].error
+            elif found.error is Error.NOT_LEADER_OR_FOLLOWER:
+                is_right = not (is_fresh and replica.leads)
+            elif found.error:
+                is_right = found.error is Error.REQUEST_TIMED_OUT and (bool(fenced) or lowest < due[0].offset)
+            else:
+                is_right = found.offset >= due[0].offset and (
+                    not is_fresh or (replica.leads and found.offset == lowest)
+                )
+            if not is_right:
+                problem = f"a deletion up to {part.offset} gets {found.error.name} and offset {found.offset}"
+                self.complain("LOG-7", "deletions_reach_all_replicas", f"{problem}; the replicas start at {lowest}")
+
     # -- retention and compaction
 
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
-        """Only committed batches change. Retention removes old ones."""
+        """Only committed batches change. Retention removes old ones. The high watermark of files never goes back."""
         log, topic = self.logs.at(replica.number, replica.partition), replica.state.topic
         left = {batch.header.base_offset: batch for batch in replica.log.batches}
         changed = [it for it in before if left.get(it.header.base_offset) != it]
         if log is None or not changed:
             return
         expired = [it.header for it in changed if it.header.next_offset <= replica.log.start_offset]
-        if changed[-1].header.next_offset > replica.high_watermark:
+        committed = self.logs.cluster.partitions[replica.partition].committed_offset
+        if changed[-1].header.next_offset > (committed if replica.log.files else replica.high_watermark):
             self.complain("LOG-7", "only_committed_records_are_removed", "an uncommitted record was removed")
         elif any(topic.retention_ms is None or now - it.max_timestamp <= topic.retention_ms for it in expired):
             self.complain("LOG-7", "only_old_records_expire", "retention has removed a record too early")
@@ -321,6 +398,34 @@ class RecordRules:
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
                 if not topic.is_compacted or not (may_expire or is_replaced):
                     self.complain("LOG-6", "last_values_survive", "compaction has removed the last value of a key")
+
+
+def bytes_max(leader: Replica) -> int:
+    """The size of the largest batch, as far as a leader has read of its topic."""
+    return int(dict(leader.state.topic.configs).get("max.message.bytes", MESSAGE_BYTES_MAX))
+
+
+def times_of(log: ReplicaLog, header: BatchHeader) -> Iterator[int]:
+    """The timestamps that a response may tell for a batch. A duplicate may get a later one, which a snapshot has."""
+    is_stamped = header.timestamp_type is TimestampType.LOG_APPEND_TIME and not header.is_control
+    yield header.max_timestamp if is_stamped else protocol.NO_TIME
+    for batch in log.batches_from(header.base_offset) if header.producer_id >= 0 else ():
+        if batch.header.producer_id == header.producer_id:
+            yield batch.header.max_timestamp
+
+
+def deletion_in(replica: Replica, offset: int) -> tuple[FoundOffset, int]:
+    """The error of a DeleteRecords or the offset that it asks for, and where the log must then start."""
+    topic, start = replica.state.topic, replica.log.start_offset
+    wanted = replica.high_watermark if offset == protocol.LATEST else offset
+    faults = {
+        Error.NOT_LEADER_OR_FOLLOWER: not replica.leads,
+        Error.INVALID_TOPIC_EXCEPTION: topic.name in INTERNAL_TOPICS,
+        Error.POLICY_VIOLATION: topic.is_compacted and topic.retention_ms is None,
+        Error.OFFSET_OUT_OF_RANGE: wanted not in range(replica.high_watermark + 1),
+    }
+    error = next((error for error, is_so in faults.items() if is_so), Error.NONE)
+    return FoundOffset(error, wanted), start if error else max(start, wanted)
 
 
 def is_well_formed(data: bytes, *, is_compacted: bool) -> bool:

@@ -39,7 +39,7 @@ class ServiceRules:
         """The cluster is about to be created."""
         self.logs, self.calls = logs, dict[tuple[int, RequestId], tuple[Service, Call[Any]]]()
         self.handling: tuple[Service, Call[Any]] | None = None
-        """The request for a coordinator that is being handled."""
+        """The request that is being handled, if it is for a coordinator or has a rule for its end."""
         records = self.records = RecordRules(logs, complain)
         groups, transactions = self.groups, self.transactions = (
             GroupRules(logs, complain),
@@ -58,6 +58,7 @@ class ServiceRules:
             protocol.TransactionalProduceRequest: Service(records.produce_in_transaction),
             protocol.WriteTxnMarkerRequest: Service(records.write_marker, transactions.send_marker),
             protocol.FetchRequest: Service(records.fetch),
+            protocol.DeleteRecordsRequest: Service(records.confirm_deletion, records.begin_deletion, records.delete),
             protocol.ListOffsetsRequest: Service(records.find_offsets),
             protocol.OffsetForLeaderEpochRequest: Service(records.find_offsets),
             protocol.MetadataRequest: Service(topics.describe),
@@ -79,7 +80,9 @@ class ServiceRules:
             call.log = self.logs.of_key(broker, service.topic, service.key(request))
             if call.log is None:
                 return
-            call.end_before, self.handling = call.log.replica.log.end_offset, (service, call)
+            call.end_before = call.log.replica.log.end_offset
+        if service.topic or service.finish:
+            self.handling = service, call
         if service.begin is not None:
             service.begin(call)
 
@@ -88,7 +91,8 @@ class ServiceRules:
         if self.handling is not None:
             (service, call), self.handling, self.groups.handling = self.handling, None, None
             call.end_after = call.end if call.log is not None else 0
-            if service.finish and call.log is not None and self.logs.at(call.broker, call.log.replica.partition):
+            is_there = call.log is not None and self.logs.at(call.broker, call.log.replica.partition)
+            if service.finish and (is_there or not service.topic):
                 service.finish(call)
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
@@ -99,8 +103,9 @@ class ServiceRules:
                 call.log = self.logs.at(broker, call.log.replica.partition)
             service.respond(call, response)
 
-    def append(self, partition: Partition, batch: EncodedBatch) -> None:
-        """Judge a batch that a leader appends."""
+    def append(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
+        """Judge a batch that a leader appends, at a time by its clock."""
+        self.records.check_timestamp(partition, batch, now)
         self.records.append(partition, batch)
         if partition.state.topic.name == OFFSETS_TOPIC:
             self.groups.append(partition, batch)

@@ -2,48 +2,83 @@
 
 Brokers and active controllers that have read all of the metadata log must have what is committed.
 
-Source: ReplicationControlManager of Apache Kafka; KIP-516.
+Source: ReplicationControlManager of Apache Kafka; KIP-455, KIP-516.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from itertools import chain
+from dataclasses import replace
+from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from logproof.checkers.refinement.services.logs import Call, Complain, Logs
 from logproof.model import protocol
+from logproof.model.cluster.broker import Broker
 from logproof.model.cluster.controller import PARTITIONS_MAX
 from logproof.model.cluster.controller_quorum import ControllerQuorum
-from logproof.model.cluster.partition import Partition
-from logproof.model.controller.metadata import ConfigChange, PartitionRecord, Records, RemoveTopic
-from logproof.model.protocol import INTERNAL_TOPICS, Error, Topic, TopicsRequest
+from logproof.model.controller.metadata import (
+    Assignment,
+    BrokerChange,
+    ConfigChange,
+    PartitionChange,
+    PartitionRecord,
+    Records,
+    RemoveTopic,
+)
+from logproof.model.protocol import INTERNAL_TOPICS, Error, PartitionId, Replicas, Topic, TopicsRequest
 
 GUARANTEE: Final = "QUO-2"
 
 
 class Change(NamedTuple):
-    """A topic has so many partitions now, or none, or a setting of it has a value. A new one has its description."""
+    """A topic has so many partitions now, or none, or another configuration. Or a partition is on its way to others."""
 
-    name: str
+    name: str | PartitionId
     partitions: int = 0
     created: Topic | None = None
-    setting: tuple[str, str | None] | None = None
+    config: Topic | None = None
+    replicas: tuple[Replicas | None, ...] = ()
+    """Those of the new partitions if somebody has chosen them, or those that a partition is reassigned to."""
 
 
-def changes_of(request: TopicsRequest) -> list[list[Change]]:
-    """What a request asks for each of its topics."""
+def config_of(topic: Topic) -> Topic:
+    """What can be changed of a topic."""
+    return replace(topic, partitions=0, replication_factor=0, replicas=())
+
+
+def changes_of(request: TopicsRequest) -> list[Change]:
+    """What a request asks for each of its topics or partitions."""
     if isinstance(request, protocol.CreateTopicsRequest):
-        return [
-            [Change(it.name, it.partitions, it), *(Change(it.name, setting=setting) for setting in it.configs)]
-            for it in request.topics
-        ]
+        pairs = zip_longest(request.topics, request.assignments)
+        return [Change(it.name, it.partitions, it, replicas=given or ()) for it, given in pairs]
     if isinstance(request, protocol.CreatePartitionsRequest):
-        return [[Change(name, partitions)] for name, partitions in request.topics]
+        return [Change(*it, replicas=given or ()) for it, given in zip_longest(request.topics, request.assignments)]
     if isinstance(request, protocol.AlterConfigsRequest):
-        return [[Change(name, setting=setting) for setting in settings] for name, settings in request.topics]
-    return [[Change(name)] for name in request.topics]
+        return [Change(it.name, config=config_of(it)) for it in request.topics]
+    if isinstance(request, protocol.AlterPartitionReassignmentsRequest):
+        return [Change(partition, replicas=(target,)) for partition, target in request.topics]
+    return [Change(name) for name in request.topics]
+
+
+def target_of(assignment: Assignment) -> Replicas:
+    """The replicas that a partition has when it is not reassigned any more."""
+    return tuple(it for it in assignment.replicas if it not in assignment.removing)
+
+
+def has_its_replicas(broker: Broker) -> bool:
+    """Whether a broker has just the replicas of its metadata, with their present configurations, also in the files."""
+    stored = ((it.log.files.log.config, it.state.topic) for it in broker.replicas.values() if it.log.files)
+    left = (
+        it.replicas[broker.number] for it in broker.context.partitions_of(broker.number) if it.id not in broker.replicas
+    )
+    return (
+        {number: it.state for number, it in broker.replicas.items()}
+        == dict(broker.metadata.partitions_at(broker.number))
+        and all((it.retention_ms, it.compacts) == (topic.retention_ms, topic.is_compacted) for it, topic in stored)
+        and not any(it.log.end_offset or it.leads or it.follows for it in left)
+    )
 
 
 class TopicRules:
@@ -55,10 +90,15 @@ class TopicRules:
         self.asked = Counter[Change]()
         """What was asked for, and has not happened yet."""
         self.done: list[Change] = []
+        """What has happened, in each form in which it can be asked for."""
         self.offset = 0
         """How many batches of the metadata log these are from."""
+        self.unfenced: dict[int, int] = {}
+        """How many changes there were when each broker was last unfenced."""
         self.topics: dict[str, list[int]] = {}
-        self.configs: dict[tuple[str, str], str | None] = {}
+        self.configs: dict[str, Topic] = {}
+        self.assignments: dict[PartitionId, Assignment] = {}
+        self.isrs: dict[PartitionId, frozenset[int]] = {}
         self.producer_ids = set[int]()
         self.described: dict[int, tuple[int, protocol.MetadataResponse]] = {}
         """The last response of each broker that was right, and how much of the log it had read."""
@@ -66,58 +106,118 @@ class TopicRules:
     def start(self) -> None:
         """The cluster has its first topics."""
         cluster = self.logs.cluster
-        self.topics = {name: list(partitions) for name, partitions in cluster.metadata.topics.items()}
-        self.configs = {(it.name, key): value for it in cluster.settings.first_topics for key, value in it.configs}
+        for topic in cluster.settings.first_topics:
+            numbers = cluster.metadata.topics[topic.name]
+            self.asked[Change(topic.name, topic.partitions, topic)] += 1
+            self.replay(tuple(PartitionRecord(it, cluster.metadata.partitions[it]) for it in numbers))
 
     def begin(self, call: Call[TopicsRequest]) -> None:
         """A request arrives. Its call notes how many changes there were before."""
         self.read_log()
-        self.asked.update(change for changes in changes_of(call.request) for change in changes)
+        self.asked.update(changes_of(call.request))
         call.end_before = len(self.done)
 
-    def create_partition(self, partition: Partition) -> None:
-        """A partition has as many replicas as its topic says, on different brokers."""
-        topic, replicas = partition.state.topic, partition.state.replicas
-        is_placed = replicas == topic.replicas if topic.replicas else len(replicas) == topic.replication_factor
-        if not is_placed or len(set(replicas)) != len(replicas):
-            self.complain("PART-4", "replicas_are_placed", "a partition has other replicas than its topic asks for")
+    def are_brokers(self, replicas: Replicas) -> bool:
+        """Whether a partition can have these replicas."""
+        return bool(replicas) and sorted(replicas) == [
+            n for n in range(len(self.logs.cluster.brokers)) if n in replicas
+        ]
 
-    def replay(self, records: Records) -> Iterator[Change]:
-        """The changes that a batch of the metadata log makes."""
+    def happen(self, *forms: Change, is_asked: bool = True) -> None:
+        """A committed change must have been asked for, in one of its forms."""
+        self.done += forms
+        if found := next((it for it in forms if self.asked[it]), None):
+            self.asked[found] -= is_asked
+        elif is_asked:
+            self.complain(GUARANTEE, "nothing_else_changes", "a topic has changed as nobody has asked")
+
+    def replay(self, records: Records) -> None:
+        """Follow a batch of the metadata log."""
         if new := [it for it in records if isinstance(it, PartitionRecord)]:
-            topic, there = new[0].state.topic, self.topics.setdefault(new[0].state.topic.name, [])
-            if [(it.state.topic, it.state.index) for it in new] != [(topic, len(there) + n) for n in range(len(new))]:
-                self.complain(GUARANTEE, "nothing_else_changes", "the partitions of a topic do not fit together")
-            yield Change(topic.name, len(there) + len(new), None if there else topic)
-            there += (it.partition for it in new)
+            self.add_partitions(new)
         for record in records:
             if isinstance(record, RemoveTopic):
-                self.topics.pop(record.name, None)
-                self.configs = {key: value for key, value in self.configs.items() if key[0] != record.name}
-                yield Change(record.name)
+                for partition in self.topics.pop(record.name, ()):
+                    del self.assignments[partition]
+                    self.done.append(Change(partition))
+                self.happen(Change(record.name))
             elif isinstance(record, ConfigChange):
-                if record.topic not in self.topics:
+                old = self.configs[record.topic.name]
+                if old.name not in self.topics:
                     self.complain(GUARANTEE, "nothing_else_changes", "a topic that does not exist gets a setting")
-                self.configs[record.topic, record.name] = record.value
-                yield Change(record.topic, setting=(record.name, record.value))
+                self.configs[old.name] = replace(
+                    record.topic,
+                    partitions=old.partitions,
+                    replication_factor=old.replication_factor,
+                    replicas=old.replicas,
+                )
+                self.happen(Change(old.name, config=config_of(record.topic)))
+            elif isinstance(record, PartitionChange) and record.partition in self.assignments:
+                if record.assignment is not None and not isinstance(records[0], ConfigChange):
+                    self.reassign(record.partition, record.assignment)
+                self.isrs[record.partition] = self.isrs[record.partition] if record.isr is None else record.isr
+            elif isinstance(record, BrokerChange) and not record.is_fenced:
+                self.unfenced[record.broker] = len(self.done)
+
+    def add_partitions(self, new: list[PartitionRecord]) -> None:
+        """They have as many replicas as the first one of their topic, on different brokers."""
+        name = new[0].state.topic.name
+        there, placed = self.topics.setdefault(name, []), tuple(it.state.replicas for it in new)
+        topic = self.configs[name] = self.configs[name] if there else new[0].state.topic
+        size = len(self.assignments[there[0]].replicas) if there else topic.replication_factor
+        change = Change(name, len(there) + len(new), None if there else topic, replicas=placed)
+        is_fixed = topic.replicas and not self.asked[change]
+        if [(it.state.topic, it.state.index) for it in new] != [(topic, len(there) + n) for n in range(len(new))]:
+            self.complain(GUARANTEE, "nothing_else_changes", "the partitions of a topic do not fit together")
+        if not all(self.are_brokers(it) and (it == topic.replicas if is_fixed else len(it) == size) for it in placed):
+            self.complain("PART-4", "replicas_are_placed", "a partition has other replicas than its topic asks for")
+        self.happen(change, change._replace(replicas=()), is_asked=bool(there) or name not in INTERNAL_TOPICS)
+        for partition, state in new:
+            there.append(partition)
+            self.assignments[partition], self.isrs[partition] = Assignment(state.replicas), state.isr
+
+    def reassign(self, partition: PartitionId, new: Assignment) -> None:
+        """Replicas go as soon as the new ones are in sync, and enough of those that stay; and none goes before."""
+        old, target, isr = self.assignments[partition], target_of(new), self.isrs[partition]
+        home, everyone = set(old.replicas) - old.adding, {*old.replicas, *target}
+        topic = next(self.configs[name] for name, partitions in self.topics.items() if partition in partitions)
+        is_enough = len(isr.intersection(target)) >= min(topic.min_insync_replicas, len(target))
+        is_due = everyone == home == set(target) or (set(target) - home <= isr and is_enough)
+        moving = (everyone, everyone - home, everyone - set(target))
+        right = (set(target), set[int](), set[int]()) if is_due else moving
+        if not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != right:
+            self.complain(
+                "PART-4", "replicas_move_when_in_sync", f"a partition with {old} and ISR {set(isr)} gets {new}"
+            )
+        is_back = set(target) == home and bool(old.adding | old.removing)
+        forms = (Change(partition, replicas=(it,)) for it in (target, *[None] * is_back))
+        self.happen(*forms, is_asked=target != target_of(old))
+        self.assignments[partition] = new
 
     def read_log(self) -> None:
-        """Each committed change must have been asked for. Brokers create internal topics by themselves."""
+        """Follow what was committed since the last time. The cluster must have just that."""
         cluster, count = self.logs.cluster, len(self.done)
         for records in cluster.log[self.offset :]:
-            self.done += self.replay(records) if records else ()
-        self.offset = len(cluster.log)
-        for change in self.done[count:]:
-            if self.asked[change]:
-                self.asked[change] -= 1
-            elif not (change.created and change.name in INTERNAL_TOPICS):
-                self.complain(GUARANTEE, "nothing_else_changes", "a topic has changed as nobody has asked")
+            self.replay(records)
+        self.offset, metadata = len(cluster.log), cluster.metadata
         if len(self.done) > count:
-            metadata, configs = cluster.metadata, {key: it for key, it in self.configs.items() if it is not None}
-            there = {(name, key): it for name, config in metadata.configs.items() for key, it in config.items()}
+            there = {
+                p: (it.topic, it.replicas, it.adding, it.removing, it.min_isr) for p, it in metadata.partitions.items()
+            }
             topics = {name: list(partitions) for name, partitions in metadata.topics.items()}
-            if (topics, there, {*metadata.partitions}) != (self.topics, configs, {*chain(*self.topics.values())}):
+            if (topics, there) != (self.topics, dict(self.partitions())):
                 self.complain(GUARANTEE, "memory_is_the_log", "the topics are others than the metadata log has")
+            elif any(cluster.partitions[p].state != it for p, it in metadata.partitions.items()):
+                self.complain(GUARANTEE, "memory_is_the_log", "a partition is another than the metadata log has")
+            elif any(it.elr and len(it.isr) >= it.min_isr for it in metadata.partitions.values()):
+                self.complain("REP-7", "only_small_isrs_have_an_elr", "a replica may be elected that may lack records")
+
+    def partitions(self) -> Iterator[tuple[PartitionId, tuple[object, ...]]]:
+        """Each partition with its topic, its assignment and its effective min.insync.replicas."""
+        for name, partitions in self.topics.items():
+            for partition in partitions:
+                topic, it = self.configs[name], self.assignments[partition]
+                yield partition, (topic, *it, min(topic.min_insync_replicas, len(set(it.replicas) - it.adding)))
 
     def check_controller(self, number: int) -> None:
         """An active controller that has written nothing but what is committed has exactly that."""
@@ -134,25 +234,45 @@ class TopicRules:
     def respond(self, call: Call[TopicsRequest], response: protocol.TopicsResponse) -> None:
         """A change is confirmed only after it is committed."""
         self.read_log()
-        for changes, error in zip(changes_of(call.request), response.errors, strict=True):
-            if not error and not set(changes) <= set(self.done[call.end_before :]):
+        for change, error in zip(changes_of(call.request), response.errors, strict=True):
+            if not error and change not in self.done[call.end_before :]:
                 self.complain(GUARANTEE, "responses_follow_commits", "a change of a topic is confirmed, not committed")
-            elif error and changes and not self.may_refuse(changes[0], error, call.end_before):
+            elif error and not self.may_refuse(change, error, call.end_before):
                 self.complain(GUARANTEE, "refusals_have_causes", f"a change of a topic is refused with {error.name}")
 
     def may_refuse(self, change: Change, error: Error, since: int) -> bool:
-        """Whether an error fits a topic, unless that has changed since the request. Brokers may be fenced."""
-        there = self.topics.get(change.name, ())
-        if any(it.name == change.name for it in self.done[since:]):
+        """Whether an error fits a topic or a partition, unless that has changed since the request."""
+        there = self.topics.get(change.name, []) if isinstance(change.name, str) else []
+        if error in (Error.REQUEST_TIMED_OUT, Error.NOT_CONTROLLER) or any(
+            it.name in (change.name, *there) for it in self.done[since:]
+        ):
             return True
+        if isinstance(change.name, int):
+            (target,), old = change.replicas, self.assignments.get(change.name)
+            if old is None:
+                return error is Error.UNKNOWN_TOPIC_OR_PARTITION
+            if target is None:
+                return error is Error.NO_REASSIGNMENT_IN_PROGRESS and not old.adding | old.removing
+            return error is Error.INVALID_REPLICA_ASSIGNMENT and not self.are_brokers(target)
         causes = {
             Error.TOPIC_ALREADY_EXISTS: change.created and there,
             Error.UNKNOWN_TOPIC_OR_PARTITION: not (change.created or there),
             Error.INVALID_TOPIC_EXCEPTION: not change.name.isalnum(),
-            Error.INVALID_REPLICA_ASSIGNMENT: not change.created or change.created.replicas,
+            Error.INVALID_REPLICA_ASSIGNMENT: change.partitions and self.is_misplaced(change, there, since),
             Error.INVALID_PARTITIONS: not len(there) < change.partitions <= PARTITIONS_MAX,
+            Error.INVALID_REPLICATION_FACTOR: change.partitions and not change.replicas,
         }
-        return bool(causes.get(error, True))
+        return bool(causes.get(error))
+
+    def is_misplaced(self, change: Change, there: list[PartitionId], since: int) -> bool:
+        """Whether new partitions can't have the replicas that were asked for. All of one may have been fenced."""
+        topic = change.created or (self.configs[str(change.name)] if there else Topic())
+        size = len(self.assignments[there[0]].replicas) if there else topic.replication_factor
+        fenced = self.logs.cluster.metadata.fenced | {broker for broker, at in self.unfenced.items() if at >= since}
+        given = [it or () for it in change.replicas]
+        if given and [len(it) for it in given] != [size] * (change.partitions - len(there)):
+            return True
+        return any(it and (not self.are_brokers(it) or set(it) <= fenced) for it in given or [topic.replicas])
 
     def describe(self, call: Call[protocol.MetadataRequest], response: protocol.MetadataResponse) -> None:
         """A broker tells what it has read."""
@@ -171,6 +291,8 @@ class TopicRules:
             self.complain(GUARANTEE, "metadata_is_the_log", "a broker describes other metadata than it has read")
         elif broker.metadata_offset == len(cluster.log) and metadata != cluster.metadata:
             self.complain(GUARANTEE, "memory_is_the_log", "a broker has other metadata than the log that it has read")
+        elif broker.metadata_offset == len(cluster.log) and not has_its_replicas(broker):
+            self.complain(GUARANTEE, "memory_is_the_log", "a broker has other replicas than the log that it has read")
 
     def give_producer_id(self, _call: Call[protocol.Request], response: protocol.InitProducerIdResponse) -> None:
         """No id is given out twice."""

@@ -38,6 +38,7 @@ from logproof.model.protocol import OFFSETS_TOPIC
 CONTROLLER = Property("QUO-6", "a_controller_is_active", "the quorum elects a controller in time", "convergence")
 LEADER = Property("REP-8", "partitions_have_leaders", "each partition gets a leader in time", "convergence")
 ISR = Property("REP-8", "isr_grows_back", "every replica returns to the ISR", "convergence")
+MOVES = Property("PART-4", "reassignments_complete", "a partition gets to its new replicas", "convergence")
 LOGS = Property("REP-8", "replicas_catch_up", "all replicas get the same log and high watermark", "convergence")
 CLIENTS = Property("REP-8", "clients_finish", "each send has an outcome, and consumers reach the end", "convergence")
 OWNER = Property("GRP-5", "partitions_have_owners", "each partition gets an owner in time", "convergence")
@@ -70,17 +71,19 @@ def pending_in(partition: Partition, missing: Collection[int], place: Place) -> 
     state = partition.state
     assert state.leader is not None
     replicas, log = (
-        [it for n, it in partition.replicas.items() if n not in missing],
+        [partition.replicas[n] for n in sorted(state.replicas) if n not in missing],
         partition.replicas[state.leader].log,
     )
     if len(state.isr) != len(replicas):
         return ISR.violated(f"the ISR stays {sorted(state.isr)}", place)
+    if (state.adding or state.removing) and not missing:
+        return MOVES.violated(f"it stays on the brokers {list(state.replicas)}", place)
     if state.topic.name == OFFSETS_TOPIC:  # groups never stop writing
         return None
     for it in replicas:
         if it.log.end_offset != log.end_offset or not (state.topic.removes_records or it.log.batches == log.batches):
             return LOGS.violated(f"the log of broker {it.number} differs from the leader's", place)
-        if it.high_watermark != log.end_offset:
+        if it.high_watermark != log.end_offset and len(state.isr) >= state.min_isr:
             return LOGS.violated(f"broker {it.number} stays at high watermark {it.high_watermark}", place)
     return None
 
@@ -101,7 +104,7 @@ def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
             is_unclean = isinstance(event, FailDisk) or (isinstance(event, Restart) and event.loss is not None)
             if is_unclean or (isinstance(event, Readd) and event.partition == number):
                 hit.add(event.broker)  # type: ignore[attr-defined]
-        if len(hit.intersection(state.replicas)) >= min(state.topic.min_insync_replicas, len(state.replicas)):
+        if len(hit.intersection(run.cluster.partitions[number].replicas)) >= state.min_isr:
             stalled[number] = "min.insync.replicas of its replicas were killed, lost data or were moved"
     return stalled
 

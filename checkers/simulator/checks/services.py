@@ -44,16 +44,16 @@ class Services(Check):
 
     def create_partition(self, partition: Partition) -> None:
         """Note the journal of a partition."""
-        if self.run.ledger.is_running:
-            self.where = None, partition.id
-            self.rules.topics.create_partition(partition)
-            if isinstance(partition.observer, PartitionStates):
-                self.logs.journals[partition.id] = partition.observer
+        if self.run.ledger.is_running and isinstance(partition.observer, PartitionStates):
+            self.logs.journals[partition.id] = partition.observer
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Judge a batch."""
         self.where = None, partition.id
-        self.rules.append(partition, batch)
+        leader = partition.leader_in(batch.header.leader_epoch)
+        self.rules.append(
+            partition, batch, self.run.now + (self.run.scheduler.clocks.get(leader.number, 0) if leader else 0)
+        )
 
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note outcomes of transactions, and markers."""
@@ -74,6 +74,7 @@ class Services(Check):
         del request_id
         self.where = broker, None
         self.rules.finish_request()
+        self.rules.records.partition = None
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         """Judge a response."""

@@ -52,7 +52,7 @@ class PartitionSpecs(Check):
         if self.run.ledger.is_running:
             states = PartitionStates(partition, self.run.cluster.metadata, self.run.events)
             self.judges.append(SpecJudge("cluster", states, place=self.run.ledger.places[partition.id]))
-            self.judges[-1].ids = {"replica": tuple(partition.replicas)}
+            self.judges[-1].ids = {"replica": states.brokers}
 
 
 # ---------------------------------------------------------------------------------------------------------- controllers

@@ -28,6 +28,9 @@ PATIENT: Final = Property("QUE-2", "requests_get_their_time", "a broker gives a 
 REGULAR: Final = Property("REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence")
 
 
+MAY_WAIT: Final = protocol.FetchRequest, protocol.ProduceRequest, protocol.DeleteRecordsRequest
+
+
 class LastFetch(NamedTuple):
     """What a leader has heard of a follower."""
 
@@ -45,7 +48,7 @@ class Waits(Check):
         super().__init__(run)
         self.fetches: dict[tuple[int, int], tuple[int, LastFetch]] = {}
         """For each partition and follower, the leader epoch of its last fetch, and that."""
-        self.calls: dict[tuple[int, RequestId], tuple[protocol.FetchRequest | protocol.ProduceRequest, int]] = {}
+        self.calls: dict[tuple[int, RequestId], tuple[Request, int]] = {}
         """The requests without a response, and when they have arrived."""
 
     @classmethod
@@ -101,13 +104,15 @@ class Waits(Check):
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request that may wait."""
-        if type(request) is protocol.FetchRequest or (type(request) is protocol.ProduceRequest and request.acks):
+        if type(request) in MAY_WAIT and getattr(request, "acks", 1):
             self.calls[broker, request_id] = request, now
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         """A response without news must have waited for its time."""
         request, since_ms = self.calls.pop((broker, request_id), (None, 0))
-        if isinstance(request, protocol.ProduceRequest) and isinstance(response, protocol.ProduceResponse):
+        if isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest) and isinstance(
+            response, protocol.ProduceResponse | protocol.OffsetsResponse
+        ):
             is_idle = any(it.error is Error.REQUEST_TIMED_OUT for it in response.partitions)
             limit_ms = request.timeout_ms
         elif isinstance(request, protocol.FetchRequest) and isinstance(response, protocol.FetchResponse):
@@ -145,6 +150,11 @@ class Waits(Check):
                 for replica, part in zip(replicas, request.partitions, strict=True):
                     if has_news(replica, part, is_read_committed=request.is_read_committed):
                         self.report(PROMPT, replica, f"it has news for the fetch of client {request_id.client}")
+            elif isinstance(request, protocol.DeleteRecordsRequest):
+                if all(not it.leads or it.low_watermark(frozenset()) == it.log.start_offset for it in replicas):
+                    self.report(
+                        PROMPT, replicas[0], f"it knows the outcome of the deletion of client {request_id.client}"
+                    )
             elif all(not it.leads or it.high_watermark == it.log.end_offset for it in replicas):
                 self.report(PROMPT, replicas[0], f"it knows the outcome of the write of client {request_id.client}")
 

@@ -21,7 +21,7 @@ from logproof.checkers.simulator.bugs import NO_BUGS, Bugs
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles.faults import draw_faults, draw_quorum_faults, faults_of_recipe
 from logproof.checkers.simulator.profiles.systems import draw_clients, draw_cluster, draw_quorum, draw_system
-from logproof.checkers.simulator.profiles.workloads import draw_quorum_workload, draw_workload
+from logproof.checkers.simulator.profiles.workloads import draw_administration, draw_quorum_workload, draw_workload
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.protocol import ACKS_ALL
@@ -57,6 +57,7 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
         else faults_of_recipe(options.recipe, system, exposed)
     )
     is_majority_first = options.profile == "replication" or choices.happens("a majority converges first", once_in=4)
+    workload += tuple(draw_administration(choices, system))
     events = options.events * (
         TRANSACTION_FACTOR if options.profile == "transactions" or options.size.transactions else 1
     )

@@ -9,10 +9,13 @@ from logproof.checkers.simulator.actions import Action, Every, Leader
 from logproof.checkers.simulator.bugs import Profile
 from logproof.checkers.simulator.workload import (
     KEYS,
+    AlterTopic,
     CreateTopic,
     DeleteOffsets,
+    DeleteRecords,
     DeleteTopic,
     GrowTopic,
+    MoveReplicas,
     Send,
     Write,
     WriteMetadata,
@@ -65,3 +68,19 @@ def draw_changes(choices: Choices, system: System, topics: list[Topic]) -> Itera
         yield from (GrowTopic(name, when=Every(interval_ms)), DeleteTopic(name, when=Every(interval_ms)))
         yield CreateTopic(name, when=Every(interval_ms // 10))
     yield from (DeleteOffsets(group.group_id, when=Every(interval_ms)) for group in system.cluster.groups)
+
+
+def draw_administration(choices: Choices, system: System) -> Iterator[Action]:
+    """In some runs with clients, the operator changes settings, moves replicas, or deletes records.
+
+    A partition with two replicas gets no third one, which would take a spec that must be compiled.
+    """
+    cluster = system.cluster
+    for topic in cluster.first_topics if system.producers or system.consumers else ():
+        anyone, when = Leader(topic.name, None), Every(choices.between(50, 600, "interval of administration in ms"))
+        if not topic.name.startswith("__") and choices.happens("settings change", once_in=6):
+            yield AlterTopic(topic.name, when=when)
+        if topic.replication_factor >= min(cluster.brokers, 3) and choices.happens("replicas move", once_in=6):
+            yield MoveReplicas(anyone, when=when)
+        if topic.retention_ms is not None and choices.flag("records are deleted"):
+            yield DeleteRecords(anyone, when=when)

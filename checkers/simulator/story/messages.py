@@ -21,6 +21,7 @@ from logproof.model.protocol import Error, Request, Response
 SILENT: Final = frozenset({
     "timeout_ms", "timeouts_ms", "max_wait_ms", "partition_max_bytes", "spare", "user_data", "require_stable",
     "brokers", "current_leader", "max_records", "log_start_offset", "is_read_committed", "version",
+    "log_append_time",
 })  # fmt: skip
 """The fields that a story leaves out."""
 SETS: Final = frozenset({"owned", "assignment", "partitions"})

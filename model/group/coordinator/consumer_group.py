@@ -11,6 +11,7 @@ Left out: answers without an assignment; the interval between two runs of the as
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import Final
 
 from logproof.model.events import NEVER
 from logproof.model.group.assignors.by_sets import Topics, all_of, assign, subscribed
@@ -35,6 +36,9 @@ from logproof.model.protocol import (
     Request,
     RequestId,
 )
+
+FIRST_EPOCH: Final = 1
+"""That of a group before its first member. The log has no record for it."""
 
 
 class ConsumerGroupObserver:
@@ -177,7 +181,7 @@ class ConsumerGroup:
 
     def begin_epoch(self) -> None:
         """The members or the topics have changed, so the assignor must run before anybody gets a new assignment."""
-        self.epoch += 1
+        self.epoch = max(self.epoch, FIRST_EPOCH) + 1
         self.outbox.records.append(Record(Key(Kind.GROUP_EPOCH), self.epoch))
 
     def run_assignor(self) -> None:

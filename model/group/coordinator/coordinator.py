@@ -23,6 +23,7 @@ from typing import Final
 from logproof.model.controller.metadata import Metadata
 from logproof.model.coordinator_log import CoordinatorLog
 from logproof.model.events import NEVER
+from logproof.model.group.assignors.by_sets import all_of, subscribed
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
 from logproof.model.group.coordinator.generations import ClassicGroupObserver
@@ -95,6 +96,7 @@ class HostedGroup:
     def __init__(self, settings: Settings, metadata: Metadata, observer: GroupCoordinatorObserver) -> None:
         """Nothing is known of the group yet."""
         self.settings, self.observer, self.outbox, self.offsets = settings, observer, Outbox(), Offsets()
+        self.topics = metadata.topics
         self.group: Group = (
             ConsumerGroup(settings, self.outbox, observer, metadata.topics)
             if settings.protocol is Protocol.CONSUMER
@@ -140,8 +142,10 @@ class HostedGroup:
         self.outbox.answers.append((request_id, OffsetCommitResponse(error or Error.NONE)))
 
     def delete_offsets(self, request_id: RequestId, request: OffsetDeleteRequest, staged: PartitionSet) -> None:
-        """Delete offsets, unless the group has members."""
-        error = Error.NONE if self.group.is_empty else Error.GROUP_SUBSCRIBED_TO_TOPIC
+        """Delete offsets, unless a member has subscribed to the topic of one."""
+        own = (self.settings.topics if it.topics is None else it.topics for it in self.group.members.values())
+        is_read = request.partitions & all_of(subscribed(self.topics, (name for names in own for name in names)))
+        error = Error.GROUP_SUBSCRIBED_TO_TOPIC if is_read else Error.NONE
         if not error:
             self.outbox.records += self.offsets.tombstones(lambda p: request.partitions >> p & 1, staged)
             self.observer.delete_offsets()

@@ -71,6 +71,7 @@ __all__ = [
     "peek_header",
     "read_header",
     "records",
+    "set_append_time",
     "set_offset_and_epoch",
     "set_producer",
 ]
@@ -165,6 +166,14 @@ def set_offset_and_epoch(data: bytes, base_offset: int, leader_epoch: int) -> by
     """The batch with another base offset and leader epoch. The CRC covers neither, so nothing else changes."""
     position = base_offset.to_bytes(8, "big", signed=True), leader_epoch.to_bytes(4, "big", signed=True)
     return b"".join((position[0], data[LENGTH_AT:LENGTH_END], position[1], data[MAGIC_AT:]))
+
+
+def set_append_time(data: bytes, now: int) -> bytes:
+    """The batch with a leader's timestamp for all records, and the CRC that follows. The records stay as they are."""
+    header = read_header(data)
+    return _with_crc(
+        header._replace(attributes=header.attributes | APPEND_TIME_BIT, max_timestamp=now), data[HEADER_BYTES:]
+    )
 
 
 def set_producer(data: bytes, producer: Producer) -> bytes:

@@ -45,7 +45,7 @@ TEXTS: Final[Mapping[int, str]] = {
     Error.INVALID_TOPIC_EXCEPTION: "A topic's name has 1 to 249 letters, digits, dots, hyphens and underscores.",
     Error.INVALID_PARTITIONS: "A topic has 1 to 10,000 partitions.",
     Error.INVALID_REPLICATION_FACTOR: "A partition has 1 to 3 replicas.",
-    Error.INVALID_REPLICA_ASSIGNMENT: "The replicas must be different ones of the brokers 0, 1 and 2, not all down.",
+    Error.INVALID_REPLICA_ASSIGNMENT: "Each partition needs equally many of the brokers 0, 1 and 2, not all down.",
 }
 """The texts of errors whose names say too little."""
 
@@ -222,7 +222,7 @@ class Call:
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
 
     async def ask_controller(self, request: TopicsRequest) -> None:
-        """Have one topic created, changed or deleted. Raises Refusal."""
+        """Have one topic created, changed or deleted, or one partition moved. Raises Refusal."""
         (error,) = (await self.ask(request)).errors
         require(not error, error)
 
@@ -230,6 +230,10 @@ class Call:
         """Raise Refusal unless the broker knows a topic."""
         require(TOPIC_NAME.fullmatch(name), Error.INVALID_TOPIC_EXCEPTION)
         require(name in self.metadata.topics, Error.UNKNOWN_TOPIC_OR_PARTITION)
+
+    def config_of(self, name: str) -> dict[str, str]:
+        """What is set for a topic. Nothing if the broker does not know it."""
+        return dict(self.metadata.topic(name).configs) if name in self.metadata.topics else {}
 
     def replica(self, partition: PartitionId | None) -> Replica | None:
         """The broker's replica of a partition, if it has one."""

@@ -1,6 +1,7 @@
-"""DescribeCluster, DescribeQuorum, DescribeLogDirs, ElectLeaders and ListPartitionReassignments.
+"""DescribeCluster, DescribeQuorum, DescribeLogDirs, ElectLeaders, and the requests about reassignments.
 
-Source: KafkaApis and ReplicationControlManager of Apache Kafka; KIP-113, KIP-460, KIP-836, KIP-919, KIP-1073.
+Source: KafkaApis and ReplicationControlManager of Apache Kafka; KIP-113, KIP-455, KIP-460, KIP-836, KIP-919,
+KIP-1073.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from typing import Final
 
 from logproof.model.cluster import events
 from logproof.model.events import CONTROLLER
-from logproof.model.protocol import Error
+from logproof.model.protocol import AlterPartitionReassignmentsRequest, Error
 from logproof.systems.wire.apis.call import CLUSTER_ID, Call, RequestedPartition, by_topic, failure, outcome_of, require
 from logproof.systems.wire.apis.topics import CLUSTER_OPERATIONS
 from logproof.systems.wire.codec import ErrorCode, Fields
@@ -53,9 +54,11 @@ async def describe_quorum(call: Call) -> Fields:
     return {"topics": topics, "nodes": [{"node_id": CONTROLLER}]}
 
 
-def asked_or_all(call: Call, topics: list[Fields] | None) -> list[RequestedPartition]:
+def asked_or_all(call: Call, topics: list[Fields] | None, key: str = "partitions") -> list[RequestedPartition]:
     """The partitions of a request in which null stands for all."""
-    return call.partitions(call.as_topics(call.metadata.partitions) if topics is None else topics, "partitions")
+    if topics is None:
+        return call.partitions(call.as_topics(call.metadata.partitions), "partitions")
+    return call.partitions(topics, key)
 
 
 async def describe_log_dirs(call: Call) -> Fields:
@@ -96,6 +99,30 @@ async def elect_leaders(call: Call) -> Fields:
     return {"replica_election_results": by_topic(told, "partition_result")}
 
 
-async def list_partition_reassignments(_call: Call) -> Fields:
-    """There are none, since none can be begun."""
-    return {}
+async def alter_partition_reassignments(call: Call) -> Fields:
+    """Begin to move partitions, or take that back."""
+    may_resize = call.body.get("allow_replication_factor_change", True)
+
+    async def reassign(partition: int | None, replicas: list[int] | None) -> None:
+        require(partition in call.metadata.partitions, Error.UNKNOWN_TOPIC_OR_PARTITION)
+        assert partition is not None
+        state = call.metadata.partitions[partition]
+        is_allowed = may_resize or replicas is None or len(replicas) == len(state.replicas) - len(state.adding)
+        require(is_allowed, Error.INVALID_REPLICATION_FACTOR, "The request does not allow another number of replicas.")
+        target = None if replicas is None else tuple(replicas)
+        await call.ask_controller(AlterPartitionReassignmentsRequest(((partition, target),)))
+
+    named = call.partitions(call.body["topics"], "partitions")
+    results = [(it, await outcome_of(reassign(it.partition, it.fields["replicas"]))) for it in named]
+    return {"allow_replication_factor_change": may_resize, "responses": by_topic(results)}
+
+
+async def list_partition_reassignments(call: Call) -> Fields:
+    """Tell which partitions are being moved."""
+    named = (it for it in asked_or_all(call, call.body["topics"], "partition_indexes") if it.partition is not None)
+    moving = (
+        (one, {"replicas": it.replicas, "adding_replicas": sorted(it.adding), "removing_replicas": sorted(it.removing)})
+        for one in named
+        if (it := call.metadata.partitions[one.partition or 0]).adding or it.removing
+    )
+    return {"topics": by_topic(moving)}

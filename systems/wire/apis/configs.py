@@ -18,11 +18,10 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import (
     LIST,
     OF_BROKERS,
-    OF_DURABILITY,
     OF_TOPICS,
     Setting,
-    changed,
     complaint_about,
+    topic_of,
     value_in,
     warnings_about,
 )
@@ -54,7 +53,7 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
     require(kind in RESOURCES, ErrorCode.invalid_request, f"Unknown resource type {kind}.")
     if kind == TOPIC:
         call.require_topic(name)
-        return entries_of_topic(call, call.metadata.configs.get(name, {}))
+        return entries_of_topic(call, call.config_of(name))
     if kind == BROKER and name:
         require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
         return [entry_of(call, key, it, None, key) | {"read_only": True} for key, it in OF_BROKERS.items()]
@@ -91,17 +90,15 @@ async def alter_configs(call: Call) -> Fields:
     async def alter(kind: int, name: str, changes: list[Fields]) -> None:
         require(counts[kind, name] == 1, ErrorCode.invalid_request, "Each resource must appear at most once.")
         require(kind == TOPIC, ErrorCode.invalid_request, "Here, only the settings of topics can be changed.")
-        old = call.metadata.configs.get(name, {})
+        old = call.config_of(name)
         own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes)
         new = call.settings.of_topics | own
         require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
         if complaint := complaint_about(new):
             raise Refusal(ErrorCode.invalid_config, complaint)
         call.require_topic(name)
-        fixed = ", ".join(it for it in changed(old, new) if it in OF_DURABILITY)
-        require(not fixed, ErrorCode.invalid_config, f"Here, {fixed} can only be set when a topic is created.")
         if not call.body["validate_only"]:
-            await call.ask_controller(AlterConfigsRequest(((name, tuple((it, new.get(it)) for it in {**old, **new})),)))
+            await call.ask_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
             call.site.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, old))
 
     asked = ((it, alter(it["resource_type"], it["resource_name"], it["configs"])) for it in resources)

@@ -1,7 +1,7 @@
 """FindCoordinator, and the requests with which consumers join and leave groups of both protocols.
 
-What a member of a classic group subscribes to and is assigned is opaque. The coordinator gets a number for it, where
-its own clients give a set of partitions.
+What a member of a classic group joins with and is assigned is opaque, but for the names of a consumer's topics. The
+coordinator gets a number for it, where its own clients give a set of partitions.
 
 Source: GroupMetadataManager and ClassicGroup (selectProtocol, supportsProtocols) of Apache Kafka; KIP-394, KIP-848.
 """
@@ -11,12 +11,14 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
 from msgspec import structs
 
 from logproof.model.group.assignors.catalogue import assignors_of
 from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
 from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.group.settings import Protocol
@@ -38,7 +40,7 @@ from logproof.model.protocol import (
 )
 from logproof.systems.wire.apis.call import Call, Offer, failure
 from logproof.systems.wire.apis.topics import is_internal
-from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.wire.codec import Cursor, ErrorCode, Fields
 
 ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
 GROUP, TRANSACTION = 0, 1
@@ -97,6 +99,16 @@ def elected(offers: Sequence[Offer]) -> str | None:
     return votes.most_common(1)[0][0] if votes else None
 
 
+def subscription_in(offer: Offer) -> tuple[str, ...]:
+    """The topics of a consumer. In each version of its metadata, they follow the number of that."""
+    with suppress(ValueError):
+        if offer.protocol_type == "consumer" and offer.protocols:
+            cursor = Cursor(offer.protocols[0][1], 2)
+            count = cursor.count("topics", int.from_bytes(cursor.take(4)))
+            return tuple(cursor.take(int.from_bytes(cursor.take(2))).decode() for _ in count)
+    return ()
+
+
 async def join_group(call: Call) -> Fields:
     """Let a member join a classic group. A client of an old version need not ask for its member id first."""
     body, registry, group_id = call.body, call.registry, call.body["group_id"]
@@ -117,6 +129,7 @@ async def join_group(call: Call) -> Fields:
     request = JoinGroupRequest(
         *(member, spare, instance, NO_GENERATION, registry.offers.number(offer)),
         timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
+        topics=subscription_in(offer),
         group_id=group_id,
     )
     response: JoinGroupResponse = await call.ask(request)
@@ -233,6 +246,7 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     request = ConsumerGroupHeartbeatRequest(
         member, instance, body["member_epoch"], owned, topics, timeout_ms, group_id=body["group_id"]
     )
+    had = assignment_of(hosted_group(call, body["group_id"]), member)
     response = await call.ask(request)
     if response.error:
         is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
@@ -245,8 +259,22 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
         "member_id": registry.member_id(member),
         "member_epoch": response.member_epoch,
         "heartbeat_interval": interval_ms if response.member_epoch >= JOINS else 0,
-        "assignment": assignment if response.member_epoch > JOINS else None,
+        "assignment": assignment
+        if response.member_epoch > JOINS and (is_full(body) or response.assignment != had)
+        else None,
     }
+
+
+def assignment_of(hosted: HostedGroup | None, member: int) -> int | None:
+    """The partitions of a member of KIP-848, if it is one."""
+    known = hosted.group.members.get(member) if hosted and isinstance(hosted.group, ConsumerGroup) else None
+    return None if known is None else known.assigned
+
+
+def is_full(heartbeat: Fields) -> bool:
+    """Whether a heartbeat leaves nothing out, as after an error. Others get only an assignment that has changed."""
+    has_topics = heartbeat["subscribed_topic_names"] is not None or heartbeat.get("subscribed_topic_regex") is not None
+    return has_topics and heartbeat["rebalance_timeout"] != -1 and heartbeat["topic_partitions"] is not None
 
 
 def complaint_about_heartbeat(call: Call) -> str | None:

@@ -13,6 +13,7 @@ from logproof.model.protocol import (
     NO_EPOCH,
     NO_GENERATION,
     NO_OFFSET,
+    Error,
     OffsetCommitRequest,
     OffsetDeleteRequest,
     OffsetFetchRequest,
@@ -103,15 +104,18 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
 
 
 async def offset_delete(call: Call) -> Fields:
-    """Delete offsets of a group without members."""
+    """Delete offsets of the topics that no member has subscribed to."""
     group = find(call, group_id) if (group_id := call.body["group_id"]) else ErrorCode.invalid_group_id
     if isinstance(group, ErrorCode):
         return {"error_code": group}
     if any(it.protocol_type != "consumer" for it in offers_in(call, group_id).values()):
         return {"error_code": ErrorCode.non_empty_group}
     named = call.partitions(call.body["topics"], "partitions")
-    wanted = set_of(one.partition for one in named if one.partition is not None)
-    error = (await call.ask(OffsetDeleteRequest(wanted, group_id=group_id))).error
-    if error and error != ErrorCode.group_subscribed_to_topic:
-        return {"error_code": error}
-    return {"topics": by_topic((one, {"error_code": one.unknown if one.partition is None else error}) for one in named)}
+    errors = dict[str, Error]()
+    for name in {one.topic["name"]: None for one in named}:
+        wanted = set_of(one.partition for one in named if one.partition is not None and one.topic["name"] == name)
+        error = errors[name] = (await call.ask(OffsetDeleteRequest(wanted, group_id=group_id))).error
+        if error and error != Error.GROUP_SUBSCRIBED_TO_TOPIC:
+            return {"error_code": error}
+    answers = ((it, {"error_code": it.unknown if it.partition is None else errors[it.topic["name"]]}) for it in named)
+    return {"topics": by_topic(answers)}

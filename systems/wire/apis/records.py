@@ -1,4 +1,4 @@
-"""Produce, Fetch, ListOffsets and OffsetForLeaderEpoch.
+"""Produce, Fetch, DeleteRecords, ListOffsets and OffsetForLeaderEpoch.
 
 Source: KafkaApis of Apache Kafka; KIP-227 for fetches without a session; KIP-734.
 Left out: fetch sessions, fetching from followers, hints at the new leader.
@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, cast
+from functools import lru_cache
+from typing import Final, NamedTuple, cast
 
 from msgspec import structs
 
@@ -25,7 +26,15 @@ from logproof.model.log.records.batch import (
     read_header,
     records,
 )
-from logproof.model.log.records.header import ATTRIBUTES_AT, COMPRESSION_MASK, LENGTH_AT, LENGTH_END, TRANSACTIONAL_BIT
+from logproof.model.log.records.header import (
+    ATTRIBUTES_AT,
+    CHECKED,
+    COMPRESSION_MASK,
+    HEADER_BYTES,
+    LENGTH_AT,
+    LENGTH_END,
+    TRANSACTIONAL_BIT,
+)
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import split_batches
 from logproof.model.protocol import (
@@ -34,6 +43,8 @@ from logproof.model.protocol import (
     LATEST,
     NO_EPOCH,
     NO_OFFSET,
+    DeletePartition,
+    DeleteRecordsRequest,
     EpochQuery,
     Error,
     Fetched,
@@ -69,29 +80,55 @@ OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
 """The first version of Produce that has an error, and what earlier ones get."""
 
 
+class Write(NamedTuple):
+    """The partitions of a Produce, each with the error that keeps it from the broker, and the request for the rest."""
+
+    named: list[tuple[RequestedPartition, int]]
+    request: ProduceRequest
+
+    @staticmethod
+    def of(call: Call) -> Write:
+        """That of a call."""
+        asked = call.partitions(call.body["topic_data"], "partition_data", "index")
+        named = [(one, refusal_of_batch(call, one)) for one in asked]
+        batches = [(one.partition or 0, with_max_timestamp(one.fields["records"])) for one, error in named if not error]
+        return Write(named, ProduceRequest(call.body["acks"], call.body["timeout"], tuple(batches)))
+
+    def response(self, call: Call, results: Iterable[Produced]) -> Fields:
+        """The response, from the results of the request."""
+        left = iter(results)
+        answers = [
+            (one, produced(call, one, Produced(cast("Error", error)) if error else next(left)))
+            for one, error in self.named
+        ]
+        return {"responses": by_topic(answers, "partition_responses")}
+
+
 async def produce(call: Call) -> Fields | None:
     """Append batches. With acks=0, there is no response, and a refusal closes the connection."""
-    body = call.body
-    named = [
-        (one, refusal_of_batch(call, one)) for one in call.partitions(body["topic_data"], "partition_data", "index")
-    ]
-    batches = tuple(
-        (one.partition or 0, with_max_timestamp(bytes(one.fields["records"]))) for one, error in named if not error
-    )
-    request = ProduceRequest(body["acks"], body["timeout"], batches)
+    named, request = write = Write.of(call)
     if not request.acks:
-        response = await call.ask(ProduceRequest(1, request.timeout_ms, batches))  # only to learn of refusals
+        response = await call.ask(ProduceRequest(1, request.timeout_ms, request.batches))  # only to learn of refusals
         if call.refusal or any(error for _, error in named) or any(it.error for it in response.partitions):
             raise Disconnect
         return None
-    if not any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in batches):
-        results = iter((await call.ask(request)).partitions)
-    else:
-        results = iter([await produce_in_transaction(call, *batch) for batch in batches])
-    answers = [
-        (one, produced(call, one, Produced(cast("Error", error)) if error else next(results))) for one, error in named
+    if not any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in request.batches):
+        return write.response(call, (await call.ask(request)).partitions)
+    return write.response(call, [await produce_in_transaction(call, *batch) for batch in request.batches])
+
+
+def is_plain_write(call: Call) -> bool:
+    """Whether a request is a Produce with a response, and without a transaction."""
+    return call.api == "Produce" and call.body["acks"] != 0 and call.body["transactional_id"] is None
+
+
+async def produce_together(calls: Sequence[Call]) -> list[Fields]:
+    """Serve plain writes of one connection. The followers fetch when the leader has appended all of them."""
+    writes = list(map(Write.of, calls))
+    responses = calls[0].site.cluster.ask_together(calls[0].broker, [it.request for it in writes])
+    return [
+        it.response(call, (await found).partitions) for it, call, found in zip(writes, calls, responses, strict=True)
     ]
-    return {"responses": by_topic(answers, "partition_responses")}
 
 
 async def produce_in_transaction(call: Call, partition: PartitionId, batch: bytes) -> Produced:
@@ -110,11 +147,17 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
 
 def with_max_timestamp(data: bytes) -> bytes:
     """A batch whose max timestamp is set, as Apache Kafka's leader does it. sarama left it at -1 until 2025."""
-    with suppress(CorruptBatch, InvalidBatch):
-        header = read_header(data)
-        if header.max_timestamp < header.base_timestamp and header.size_bytes == len(data):
-            return encode(replace(decode(data), max_timestamp=None))
+    base_timestamp, max_timestamp = timestamps_of(data)
+    if max_timestamp < base_timestamp:
+        with suppress(CorruptBatch, InvalidBatch):
+            if read_header(data).size_bytes == len(data):
+                return encode(replace(decode(data), max_timestamp=None))
     return data
+
+
+def timestamps_of(batch: bytes) -> tuple[int, ...]:
+    """The base and the max timestamp of a batch that was not checked yet."""
+    return CHECKED.unpack_from(batch, ATTRIBUTES_AT)[2:4] if len(batch) >= HEADER_BYTES else (0, 0)
 
 
 def attributes_of(batch: bytes | None) -> int:
@@ -141,12 +184,19 @@ def refusal_of_batch(call: Call, one: RequestedPartition) -> int:
     return Error.NONE if has_timely_records(call, one, data) else ErrorCode.invalid_timestamp
 
 
+@lru_cache(maxsize=64)
+def time_limits_of(configs: tuple[tuple[str, str], ...]) -> tuple[int, int]:
+    """By how much the timestamp of a record may be before the broker's time, and after it."""
+    config = dict(configs)
+    before, after = (int(value_in(config, f"message.timestamp.{it}.max.ms")) for it in ("before", "after"))
+    return (before, after) if value_in(config, "message.timestamp.type") == "CreateTime" else (1 << 64, 1 << 64)
+
+
 def has_timely_records(call: Call, one: RequestedPartition, data: bytes) -> bool:
     """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
-    config, now = call.metadata.configs.get(one.topic["name"], {}), call.site.cluster.now
-    first, last = (int(value_in(config, f"message.timestamp.{it}.max.ms")) for it in ("before", "after"))
-    with suppress(CorruptBatch):
-        if (first < now or read_header(data).max_timestamp > now + last) and leads(call, one):
+    (first, last), now = time_limits_of(call.metadata.topic(one.topic["name"]).configs), call.site.cluster.now
+    if (first < now or timestamps_of(data)[1] > now + last) and leads(call, one):
+        with suppress(CorruptBatch):
             return all(
                 now - first <= it.timestamp <= now + last for it in records(data) if it.timestamp != NO_TIMESTAMP
             )
@@ -163,7 +213,24 @@ def produced(call: Call, one: RequestedPartition, result: Produced) -> Fields:
     if result.error:
         return failure(result.error) | {"base_offset": NO_OFFSET}
     replica = call.replica(one.partition)
-    return {"base_offset": result.base_offset, "log_start_offset": replica.log.start_offset if replica else NO_OFFSET}
+    start_offset = replica.log.start_offset if replica else NO_OFFSET
+    return {
+        "base_offset": result.base_offset,
+        "log_append_time": result.log_append_time,
+        "log_start_offset": start_offset,
+    }
+
+
+async def delete_records(call: Call) -> Fields:
+    """Let logs start later. Of several offsets for a partition, the last one counts."""
+    named = {(it.topic["name"], it.number): it for it in call.partitions(call.body["topics"], "partitions")}.values()
+    parts = tuple(DeletePartition(it.partition, it.fields["offset"]) for it in named if it.partition is not None)
+    response = await call.ask(DeleteRecordsRequest(parts, call.body["timeout"]))
+    results = ((one, it or FoundOffset(one.unknown)) for one, it in paired(named, response.partitions))
+    answers = (
+        (one, {"error_code": it.error, "low_watermark": NO_OFFSET if it.error else it.offset}) for one, it in results
+    )
+    return {"topics": by_topic(answers)}
 
 
 async def fetch(call: Call) -> Fields:
@@ -298,7 +365,7 @@ def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterat
     if replica is not None:
         log = replica.log
         for batch in log.read(max(offset, log.start_offset), len(log.batches), replica.high_watermark):
-            yield from (record for record in records(batch.data) if record.offset >= offset)
+            yield from (record for record in records(batch.data) if record.offset >= max(offset, log.start_offset))
 
 
 async def offset_for_leader_epoch(call: Call) -> Fields:

@@ -1,14 +1,12 @@
 """Metadata, DescribeTopicPartitions, and the requests that create, grow and delete topics.
 
 Source: KafkaApis, ReplicationControlManager and AutoTopicCreationManager of Apache Kafka; KIP-966.
-Left out: different replicas for the partitions of one topic, if the client places them.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from typing import Final
 
 from logproof.model.cluster.controller import TOPIC_NAME, Controller
@@ -22,6 +20,7 @@ from logproof.model.protocol import (
     DeleteTopicsRequest,
     Error,
     MetadataRequest,
+    Replicas,
     TopicsRequest,
 )
 from logproof.systems.wire.apis.call import CLUSTER_ID, Call, Refusal, outcome_of, require, topic_id_of
@@ -126,32 +125,29 @@ async def create(
     if complaint := complaint_about(whole := {**call.settings.of_topics, **config}):
         raise Refusal(ErrorCode.invalid_config, complaint)
     brokers = placement(size, placed) if placed else ()
-    size = (len(placed), len(brokers)) if placed else size
+    size = (len(placed), len(brokers[0])) if placed else size
     partitions = call.settings.number("num.partitions") if size[0] == -1 else size[0]
     replicas = call.settings.number("default.replication.factor") if size[1] == -1 else size[1]
     require(replicas > 0, Error.INVALID_REPLICATION_FACTOR)
     require_room(call, partitions)
-    topic = replace(topic_of(name, partitions, replicas, whole), replicas=brokers)
+    topic = topic_of(name, partitions, replicas, whole)
     is_dry = call.body.get("validate_only")
-    await carry_out(
-        call, CreateTopicsRequest((topic,)), Controller(call.metadata).create_topic(topic) if is_dry else None
-    )
+    dry_run = Controller(call.metadata).create_topic(topic, brokers) if is_dry else None
+    await carry_out(call, CreateTopicsRequest((topic,), (brokers,)), dry_run)
     call.site.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(whole) if not is_dry)
     topic_id = topic_id_of(ids) if (ids := call.metadata.topics.get(name)) else None
     configs = entries_of_topic(call, whole)
     return {"topic_id": topic_id, "num_partitions": partitions, "replication_factor": replicas, "configs": configs}
 
 
-def placement(size: tuple[int, int], placed: Sequence[Fields]) -> tuple[int, ...]:
+def placement(size: tuple[int, int], placed: Sequence[Fields]) -> tuple[Replicas, ...]:
     """The replicas that a client gives to each partition. Raises Refusal."""
     text = "With an assignment, the numbers of partitions and of replicas must be -1."
     require(size == (-1, -1), ErrorCode.invalid_request, text)
-    indexes, brokers = sorted(it["partition_index"] for it in placed), {tuple(it["broker_ids"]) for it in placed}
-    is_whole = indexes == list(range(len(placed))) and all(brokers)
+    brokers = {it["partition_index"]: tuple(it["broker_ids"]) for it in placed}
+    is_whole = all(brokers.get(index) for index in range(len(placed)))
     require(is_whole, Error.INVALID_REPLICA_ASSIGNMENT, "The partitions from 0 on must each have replicas.")
-    text = "Here, all partitions of a topic must have the same replicas in the same order."
-    require(len(brokers) == 1, Error.INVALID_REPLICA_ASSIGNMENT, text)
-    return brokers.pop()
+    return tuple(brokers[index] for index in range(len(placed)))
 
 
 def require_room(call: Call, partitions: int) -> None:
@@ -182,7 +178,7 @@ async def create_topics(call: Call) -> Fields:
 
 
 async def create_partitions(call: Call) -> Fields:
-    """Let topics grow. New partitions of a topic that was placed by its client get the same replicas."""
+    """Let topics grow."""
     counts = Counter(it["name"] for it in call.body["topics"])
 
     async def grow(name: str, count: int, placed: list[Fields] | None) -> None:
@@ -190,13 +186,10 @@ async def create_partitions(call: Call) -> Fields:
         require(ids := call.metadata.topics.get(name, ()), Error.UNKNOWN_TOPIC_OR_PARTITION)
         require(count > len(ids), Error.INVALID_PARTITIONS, f"Topic '{name}' already has {len(ids)} partitions.")
         require_room(call, count - len(ids))
-        if placed:
-            own = [*call.metadata.partitions[ids[0]].topic.replicas]
-            is_same = own and [it["broker_ids"] for it in placed] == [own] * (count - len(ids))
-            text = "Here, each new partition must have the replicas that its topic was created with."
-            require(is_same, Error.INVALID_REPLICA_ASSIGNMENT, text)
-        dry_run = Controller(call.metadata).create_partitions(name, count) if call.body["validate_only"] else None
-        await carry_out(call, CreatePartitionsRequest(((name, count),)), dry_run)
+        require(placed != [], Error.INVALID_REPLICA_ASSIGNMENT, "Each new partition must have replicas.")
+        brokers, is_dry = tuple(tuple(it["broker_ids"]) for it in placed or ()), call.body["validate_only"]
+        dry_run = Controller(call.metadata).create_partitions(name, count, brokers) if is_dry else None
+        await carry_out(call, CreatePartitionsRequest(((name, count),), (brokers,)), dry_run)
 
     topics = {it["name"]: it for it in call.body["topics"]}.values()
     return {"results": [it | await outcome_of(grow(it["name"], it["count"], it["assignments"])) for it in topics]}

@@ -35,7 +35,10 @@ def drive(*steps, topics=(), workload=SENDS, **features):
         (lambda: drive(50, "heal", s.Stop(0), 50), "the workload under Stop(0): `heal` had ended it"),
         (lambda: drive(50, workload=()), "no record was committed"),
         (lambda: drive(50, workload=(), members=1), "no record was committed"),
-        (lambda: drive(50, topics=[s.Topic("orders", 1, 2, 3)]), "no record was committed"),
+        (
+            lambda: drive(50, topics=[s.Topic("orders", configs=(("max.message.bytes", "1"),))]),
+            "no record was committed",
+        ),
     ],
 )
 def test_what_was_not_tried_is_no_pass(make, reason):

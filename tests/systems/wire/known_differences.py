@@ -51,11 +51,6 @@ KNOWN = (
         versions=range(12, 14),
     ),
     Known(
-        r"ConsumerGroup\w+ .*(member|group|assignment)_epoch: [1-9]\d* there, [1-9]\d* here",
-        "the epochs of a group of KIP-848 begin at 1, not at 2",
-    ),
-    Known(r"ConsumerGroupHeartbeat .assignment: null there, .*", "each response has the assignment, changed or not"),
-    Known(
         r"(DeleteGroups|OffsetDelete|OffsetCommit) .*error_code: (0|25) there, (69|22) here|ListGroups .groups: .*"
         r"|JoinGroup .error_code: 23 there, 25 here"
         r'|DescribeGroups .groups.(group_state: .*"Dead".*|error_code: (0|69) there, (0|69) here)',
@@ -64,18 +59,7 @@ KNOWN = (
         after="JoinGroup (23|79)",
     ),
     Known(
-        r"OffsetDelete .topics.partitions.error_code: 0 there, 86 here",
-        "a group with members refuses to delete any offset, not only those of its topics",
-        diverges=True,
-    ),
-    Known(
         r"Produce .*(log_start_offset: 0 there, -1|record_errors: .* there, \[\]) here",
         "a refusal tells neither the start of the log nor the record",
-    ),
-    Known(r"Produce .*log_append_time: \d+ there, -1 here", "the response to a duplicate has no timestamp"),
-    Known(
-        r"(Incremental)?AlterConfigs .responses.error_code: 0 there, 40 here",
-        "min.insync.replicas and unclean.leader.election.enable of a topic can't change",
-        diverges=True,
     ),
 )

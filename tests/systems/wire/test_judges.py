@@ -9,13 +9,14 @@ from functools import partial
 import pytest
 
 from logproof.model import protocol
+from logproof.model.cluster.replica import Replica
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.partitions import set_of
 from logproof.model.transactions.settings import TransactionSettings, TransactionSwitches
 from logproof.systems.wire import live_cluster
-from logproof.systems.wire.control import Control
+from logproof.systems.wire.control import Control, until
 
 CONSUMERS = 4
 
@@ -153,3 +154,79 @@ def test_a_known_bug_of_the_transaction_coordinator_is_refused(monkeypatch):
     with_bug = partial(TransactionSettings, switches=TransactionSwitches(any_epoch_fences=True))
     monkeypatch.setattr(live_cluster, "TransactionSettings", with_bug)
     assert any(asyncio.run(judges_of_transactions(1, seed)).wrong for seed in range(10))
+
+
+async def judges_of_a_long_life(seed, batches, outage):
+    """A partition gets batches, while its leaders change, and a broker is away for so many of them."""
+    chance, control = random.Random(seed), Control()  # noqa: S311
+    await control.start()
+    await control.create_topic("t")
+    cluster, partition, data = control.cluster, control.partition("t", 0), control.batch_of([(None, b"")] * 2)
+    away, faults = None, ((cluster.kill, cluster.restart), (cluster.cut_off, cluster.reconnect))
+    for number in range(batches):
+        assert await control.write("t", 0, data) == 2 * number
+        await asyncio.sleep(0)
+        if away is not None and number >= away[0]:
+            away[1](away[2])
+            state = cluster.model.partitions[partition]
+            await until(lambda it=state: len(it.state.isr) == 3, "a full ISR")
+            away = None
+        elif away is not None and away[2] in cluster.cut and chance.random() < 0.01:
+            cluster.ask(away[2], protocol.ProduceRequest(1, 0, ((partition, data),))).cancel()
+        elif away is None and number % 300 == 20:
+            (begin, end), broker = chance.choice(faults), chance.randrange(3)
+            begin(broker)
+            away = number + outage, end, broker
+        elif chance.random() < 0.01:
+            cluster.move_leader(partition)
+    with suppress(AssertionError):
+        cluster.close()
+    return cluster.judges
+
+
+@pytest.mark.parametrize(
+    ("seeds", "batches", "outage"),
+    [
+        pytest.param(range(1), 1300, 850, marks=pytest.mark.slow),
+        pytest.param(range(1, 6), 3200, 500, marks=pytest.mark.deep),
+    ],
+)
+def test_the_spec_follows_a_partition_beyond_its_room(monkeypatch, seeds, batches, outage):
+    monkeypatch.setattr("logproof.checkers.refinement.cluster_states.ROOM_MAX", 512)
+    monkeypatch.setattr(live_cluster, "LOSS_SECONDS", 0.01)
+    monkeypatch.setattr(live_cluster, "SETTINGS", replace(live_cluster.SETTINGS, broker_heartbeat_interval_ms=20))
+    for seed in seeds:
+        judges = asyncio.run(judges_of_a_long_life(seed, batches, outage))
+        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
+        assert judges.steps["replication"] > 6 * batches
+
+
+@pytest.mark.slow
+def test_a_bug_is_refused_in_a_later_journal(monkeypatch):
+    def next_high_watermark(self):
+        return self.log.end_offset if self.log.end_offset > 1000 else right(self)
+
+    right = Replica.next_high_watermark
+    monkeypatch.setattr(Replica, "next_high_watermark", next_high_watermark)
+    (wrong,) = asyncio.run(judges_of_a_long_life(0, 520, 999)).wrong
+    assert wrong.startswith("t-0: leader_advance_high_watermark")
+
+
+def test_the_spec_goes_on_when_the_replicas_and_their_minimum_change():
+    async def run():
+        control = Control()
+        await control.start()
+        await control.create_topic("t", 1, 1)
+        cluster, partition, data = control.cluster, control.partition("t", 0), control.batch_of([(None, b"")])
+        for replicas in ((0, 1, 2), (2,), (1, 0, 2)):
+            await control.write("t", 0, data)
+            await cluster.ask(0, protocol.AlterPartitionReassignmentsRequest(((partition, replicas),)))
+            await until(lambda: not cluster.model.partitions[partition].state.adding, "the reassignment")
+            assert [it.number for it in cluster.model.brokers if partition in it.replicas] == sorted(replicas)
+        cluster.judges.judge()
+        steps = cluster.judges.steps["replication"]
+        await control.write("t", 0, data)
+        cluster.close()
+        return len(control.read("t", 0)), cluster.judges.steps["replication"] - steps
+
+    assert asyncio.run(run()) == (4, 10)

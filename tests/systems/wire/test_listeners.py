@@ -15,6 +15,7 @@ import pytest
 from logproof.cli.main import main
 from logproof.model.log.records.record import Record
 from logproof.systems.wire.apis.table import APIS
+from logproof.systems.wire.codec import Header, decode_response, encode_request
 from logproof.systems.wire.control import Control, until
 from logproof.systems.wire.listeners import Listeners
 from logproof.systems.wire.recording import Recording
@@ -228,3 +229,33 @@ def test_no_connection_leaks_that_comes_while_the_listeners_close():
 
     for turns in range(5):
         asyncio.run(close_after(turns))
+
+
+def test_writes_that_arrive_together_are_answered_in_order_up_to_a_bad_one():
+    async def run():
+        control, complaints = Control(), []
+        listeners = Listeners(control.new_site(), complain=complaints.append)
+        await control.start()
+        await control.create_topic("t")
+        await listeners.open()
+        reader, writer = await asyncio.open_connection(*listeners.site.addresses[control.leader("t", 0)])
+        frames = [
+            encode_request(
+                Header(0, 9, n),
+                "",
+                {"acks": acks, "timeout": 9000, "transactional_id": None, "topic_data": [TOPIC | {"name": name}]},
+            )
+            for n, (acks, name) in enumerate([(-1, "t")] * 20 + [(1, "t"), (-1, "u"), (0, "t"), (-1, "t")])
+        ]
+        writer.write(b"".join((*frames, (20).to_bytes(4), frames[0][4:24], frames[0])))
+        data, found = await reader.read(), []
+        while data:
+            frame, data = data[4 : 4 + int.from_bytes(data[:4])], data[4 + int.from_bytes(data[:4]) :]
+            (result,) = decode_response(Header(0, 9, 0), frame)["responses"][0]["partition_responses"]
+            found.append((int.from_bytes(frame[:4]), result["base_offset"]))
+        writer.close()
+        await listeners.close()
+        control.cluster.close()
+        return found, len(control.read("t", 0)), len(complaints)
+
+    assert asyncio.run(run()) == ([*enumerate([*range(21), -1]), (23, 22)], 23, 1)

@@ -24,7 +24,7 @@ def test_a_partition_rests_when_all_replicas_know_all(fault, broker):
         await control.write("t", 0, control.batch_of([(None, b"v")]))
         partition, journal = (
             control.cluster.model.partitions[control.partition("t", 0)],
-            control.cluster.judges.partitions[-1].states.journal,
+            control.cluster.judges.partitions[control.partition("t", 0)].states.journal,
         )
         await until(lambda: {it.high_watermark for it in partition.replicas.values()} == {count}, "the followers")
         await until(lambda: len(partition.state.isr) == 3, "the ISR")

@@ -65,7 +65,12 @@ FUTURE = encode(Batch(0, [Record(0, 1 << 42, None, b"")]))
     [
         ("auto.create.topics.enable", False, ("Metadata", 9, {"topics": [{"name": "u"}]}), (0, 3)),
         ("delete.topic.enable", "FALSE", ("DeleteTopics", 4, {"topic_names": ["t"]}), (0, 73)),
-        ("num.partitions", 2, ("CreatePartitions", 1, {"topics": [{"name": "t", "count": 2}]}), (0, 37)),
+        (
+            "num.partitions",
+            2,
+            ("CreatePartitions", 1, {"topics": [{"name": "t", "count": 2, "assignments": None}]}),
+            (0, 37),
+        ),
         ("message.max.bytes", 61, write(batch()), (0, 10)),
         ("log.message.timestamp.before.max.ms", 1000, write(batch()), (0, 32)),
         ("log.message.timestamp.after.max.ms", 1 << 50, write(FUTURE), (32, 0)),
@@ -84,6 +89,23 @@ FUTURE = encode(Batch(0, [Record(0, 1 << 42, None, b"")]))
 def test_a_setting_of_brokers_has_its_effect(name, value, asked, errors):
     found = (responses(given, asked)[0][0] for given in ({}, {name: value}))
     assert tuple(next(errors_in(it), 0) for it in found) == errors
+
+
+DELETE = "DeleteRecords", 2, {"topics": [{"name": "t", "partitions": [{"offset": -1}]}]}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "asked", "errors"),
+    [
+        ("cleanup.policy", "compact", write(encode(Batch(0, [Record(0, 0, None, b"")]))), (0, 87)),
+        ("cleanup.policy", "compact", DELETE, (0, 44)),
+        ("cleanup.policy", "compact,delete", DELETE, (0, 0)),
+        ("message.timestamp.type", "LogAppendTime", write(FUTURE), (32, 0)),
+    ],
+)
+def test_a_later_change_of_a_topic_has_its_effect(name, value, asked, errors):
+    (before, _, after), warnings = responses({}, asked, alter(name, value), asked)
+    assert (next(errors_in(before), 0), next(errors_in(after), 0), warnings) == (*errors, [])
 
 
 def test_a_topic_gets_the_default_number_of_replicas():
@@ -105,8 +127,8 @@ def test_a_topic_falls_back_to_the_setting_of_the_brokers():
     [
         ({"retention.ms": "1", "flush.ms": str(2**63 - 1)}, ("max.message.bytes", "9"), 0, []),
         ({"retention.bytes": "9"}, ("retention.bytes", "9"), 0, ["topic t: retention.bytes=9 has no effect here"]),
-        ({}, ("retention.ms", "9"), 0, ["topic t: retention.ms=9 has no effect here once a topic exists"]),
-        ({}, ("min.insync.replicas", "1"), 40, []),
+        ({}, ("flush.ms", "9"), 0, ["topic t: flush.ms=9 has no effect here"]),
+        ({}, ("remote.storage.enable", "true"), 40, []),
     ],
 )
 def test_what_has_no_effect_is_refused_or_warned_of(config, change, error, warnings):
@@ -143,6 +165,4 @@ def test_a_marker_configures_the_fixture(kafka_cluster):
 def test_the_manual_lists_the_settings_that_have_an_effect():
     page = (Path(__file__).parents[3] / "docs/served-cluster.md").read_text("utf-8")
     own = settings.OF_BROKERS.keys() - {it.of_broker for it in settings.OF_TOPICS.values()}
-    assert {*own, *settings.CHANGEABLE, *settings.OF_DURABILITY, *settings.OF_CLEANUP} <= {
-        *re.findall(r"`([a-z.]+)`", page)
-    }
+    assert {*own, *settings.EFFECTIVE} <= {*re.findall(r"`([a-z.]+)`", page)}

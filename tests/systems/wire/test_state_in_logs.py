@@ -7,7 +7,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import AlterConfigsRequest, Error, ProduceRequest
+from logproof.model.protocol import AlterConfigsRequest, Error, ProduceRequest, Topic
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.apis.records import produce_in_transaction
 from logproof.systems.wire.apis.transactions import add_partitions_to_txn, end_txn, init_producer_id
@@ -48,11 +48,13 @@ def test_a_broker_that_is_cut_off_has_the_old_config_until_it_reads_the_metadata
         cluster, leader = control.cluster, control.leader("t", 0)
         away, batch = (leader + 1) % 3, control.batch_of([(None, b"x" * 200)])
         cluster.cut_off(away)
-        await cluster.ask(leader, AlterConfigsRequest((("t", (("max.message.bytes", "100"),)),)))
+        await cluster.ask(leader, AlterConfigsRequest((Topic("t", configs=(("max.message.bytes", "100"),)),)))
         (result,) = (
             await cluster.ask(leader, ProduceRequest(1, 100, ((control.partition("t", 0), batch),)))
         ).partitions
-        limits = [cluster.model.brokers[n].metadata.configs["t"]["max.message.bytes"] for n in (leader, away)]
+        limits = [
+            dict(cluster.model.brokers[n].metadata.topic("t").configs)["max.message.bytes"] for n in (leader, away)
+        ]
         cluster.close()
         return result.error, limits
 

@@ -18,7 +18,7 @@ from logproof.model.client.events import Send
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.producer_batch import size_of
 from logproof.model.client.settings import ProducerSettings
-from logproof.model.cluster.record_service import FETCH_BATCHES_MAX
+from logproof.model.cluster.partition import FETCH_BATCHES_MAX
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT

@@ -88,7 +88,8 @@ def test_a_follower_takes_no_batch(brokers):
 
 def test_a_repeated_batch_is_appended_once_also_after_its_leader_has_restarted(brokers):
     producer = Producer(7, 0, 0)
-    assert [brokers.produce(2, producer=producer) for _ in range(2)] == [Produced(Error.NONE, 1)] * 2
+    first, again = (brokers.produce(2, producer=producer) for _ in range(2))
+    assert (first, again.error, again.base_offset) == (Produced(Error.NONE, 1), Error.NONE, 1)
     brokers.cut((0, CONTROLLER))
     brokers.wait(1)
     brokers.happen(events.Fence(0))
@@ -96,7 +97,7 @@ def test_a_repeated_batch_is_appended_once_also_after_its_leader_has_restarted(b
     brokers.happen(events.Restart(0, 1))
     brokers.wait(100)
     brokers.elect(0, 0)
-    assert brokers.produce(2, producer=producer) == Produced(Error.NONE, 1)
+    assert brokers.produce(2, producer=producer) == again
     assert fetch(brokers).high_watermark == 3
 
 

@@ -38,8 +38,8 @@ REQUESTS: dict[Protocol, tuple[Request, ...]] = {
         HeartbeatRequest(0, 0, 1),
     ),
     Protocol.CONSUMER: (
-        ConsumerGroupHeartbeatRequest(0, 0, JOINS, 0), ConsumerGroupHeartbeatRequest(0, 0, 1, 0b11),
-        ConsumerGroupHeartbeatRequest(0, 0, 1, 0b11),
+        ConsumerGroupHeartbeatRequest(0, 0, JOINS, 0), ConsumerGroupHeartbeatRequest(0, 0, 2, 0b11),
+        ConsumerGroupHeartbeatRequest(0, 0, 2, 0b11),
     ),
 }  # fmt: skip
 """A static member joins, gets both partitions, and lives on."""
@@ -93,14 +93,14 @@ def group_of_two(log: MemoryLog) -> Coordinator:
     coordinator = coordinator_of(log, MODERN, 0)
     send(coordinator, ConsumerGroupHeartbeatRequest(0, None, JOINS, 0), 1000)
     send(coordinator, ConsumerGroupHeartbeatRequest(1, None, JOINS, 0), 2000)
-    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 1, 0b11), 3000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 2, 0b11), 3000)
     return coordinator
 
 
 def test_a_member_that_keeps_a_partition_of_another_one_is_removed() -> None:
     log = MemoryLog()
     coordinator = group_of_two(log)
-    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 1, 0b11), 4000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 2, 0b11), 4000)
     assert time_of_removal(coordinator_of(MemoryLog(log.batches), MODERN, 7000), 0) == 7000 + REBALANCE_MS
     assert time_of_removal(coordinator, 0) == 3000 + REBALANCE_MS
 
@@ -108,19 +108,19 @@ def test_a_member_that_keeps_a_partition_of_another_one_is_removed() -> None:
 @pytest.mark.parametrize(
     ("epoch", "owned", "error"),
     [
+        (3, 0b01, Error.NONE),
         (2, 0b01, Error.NONE),
-        (1, 0b01, Error.NONE),
-        (1, 0b11, Error.FENCED_MEMBER_EPOCH),
-        (3, 0b01, Error.FENCED_MEMBER_EPOCH),
+        (2, 0b11, Error.FENCED_MEMBER_EPOCH),
+        (4, 0b01, Error.FENCED_MEMBER_EPOCH),
     ],
     ids=["present epoch", "missed answer", "missed answer, but more partitions", "later epoch"],
 )
 def test_only_a_member_that_has_missed_an_answer_may_name_another_epoch(epoch: int, owned: int, error: Error) -> None:
     coordinator = group_of_two(MemoryLog())
-    assert send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 1, 0b01), 4000) is Error.NONE
+    assert send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 2, 0b01), 4000) is Error.NONE
     group = coordinator.groups[""].group
     assert isinstance(group, ConsumerGroup)
-    assert (group.members[0].epoch, group.members[0].assigned) == (2, 0b01)
+    assert (group.members[0].epoch, group.members[0].assigned) == (3, 0b01)
     assert send(coordinator, ConsumerGroupHeartbeatRequest(0, None, epoch, owned), 5000) is error
 
 
@@ -130,7 +130,7 @@ def test_only_a_member_that_has_missed_an_answer_may_name_another_epoch(epoch: i
         (CLASSIC, LeaveGroupRequest(0)),
         (CLASSIC, OffsetCommitRequest(0, 0, 1, (PartitionOffset(0, 7),))),
         (MODERN, ConsumerGroupHeartbeatRequest(0, 0, LEAVES, 0)),
-        (MODERN, OffsetCommitRequest(0, 0, 1, (PartitionOffset(0, 7),))),
+        (MODERN, OffsetCommitRequest(0, 0, 2, (PartitionOffset(0, 7),))),
     ],
     ids=lambda value: value.protocol.value if isinstance(value, Settings) else type(value).__name__,
 )
@@ -221,14 +221,14 @@ def test_a_new_member_neither_gets_nor_commits_what_another_one_still_has() -> N
     coordinator = group_of_one(MemoryLog(), MODERN)
     send(coordinator, ConsumerGroupHeartbeatRequest(1, None, JOINS, 0), 3000)
     assert assignments(coordinator) == {0: 0b11, 1: 0}
-    commit = OffsetCommitRequest(1, None, 2, (PartitionOffset(0, 5),))
+    commit = OffsetCommitRequest(1, None, 3, (PartitionOffset(0, 5),))
     assert send(coordinator, commit, 4000) is Error.STALE_MEMBER_EPOCH
 
 
 def test_a_new_partition_gets_an_owner() -> None:
     coordinator = group_of_one(MemoryLog(), MODERN)
     coordinator.metadata.topics["t"] = (0, 1, 2)
-    send(coordinator, ConsumerGroupHeartbeatRequest(0, 0, 1, 0b11), 3000)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, 0, 2, 0b11), 3000)
     assert assignments(coordinator) == {0: 0b111}
 
 
@@ -237,8 +237,15 @@ def test_a_static_member_that_has_not_left_keeps_its_partitions() -> None:
     assert send(coordinator, ConsumerGroupHeartbeatRequest(1, 0, JOINS, 0), 3000) is Error.UNRELEASED_INSTANCE_ID
 
 
-def test_the_offsets_of_a_group_with_members_are_not_deleted() -> None:
-    assert send(group_of_one(MemoryLog(), MODERN), OffsetDeleteRequest(0b11), 3000) is Error.GROUP_SUBSCRIBED_TO_TOPIC
+def test_a_group_with_members_keeps_only_the_offsets_of_their_topics() -> None:
+    coordinator = coordinator_of(MemoryLog(), MODERN, 0)
+    coordinator.metadata.topics["other"] = (2,)
+    offsets = (PartitionOffset(0, 5), PartitionOffset(2, 5))
+    send(coordinator, OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets), 1)
+    send(coordinator, ConsumerGroupHeartbeatRequest(0, None, JOINS, 0), 2)
+    assert send(coordinator, OffsetDeleteRequest(0b101), 3) is Error.GROUP_SUBSCRIBED_TO_TOPIC
+    assert send(coordinator, OffsetDeleteRequest(0b100), 4) is Error.NONE
+    assert [it.offset for it in coordinator.groups[""].offsets.fetch(0b101).offsets] == [5, -1]
 
 
 def test_a_group_keeps_its_offsets_when_it_changes_its_protocol() -> None:

@@ -1,0 +1,94 @@
+"""Checks the records of a large batch in machine code, without decoding them. See `model.log.records.record`.
+
+It only ever says that all is well. Any other batch goes to the model's check, which finds the error if there is one.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+
+from logproof.checkers.machine_code.kernel import machine_code
+from logproof.model.log.config import LogConfig
+from logproof.model.log.records.batch import HEADER_BYTES, ITEMS_MAX, UNCOMPRESSED_BYTES_MAX, BatchHeader
+from logproof.model.log.records.compression import CompressionError, decompress
+from logproof.model.log.records.header import APPEND_TIME_BIT, DELETE_HORIZON_BIT
+from logproof.model.log.records.record import RECORD_BYTES_MIN
+from logproof.model.log.validation import check_records
+
+RECORDS_MIN: Final = 40
+"""Fewer records are decoded sooner than machine code is called."""
+UNUSUAL: Final = -1 << 60
+"""In place of a number that is cut off or has more bytes than usual, and of a result for records that are not sound."""
+
+
+def check_records_quickly(header: BatchHeader, data: bytes, config: LogConfig) -> None:
+    """The same as `check_records`."""
+    if header.record_count < RECORDS_MIN or not is_sound(header, data, config):
+        check_records(header, data, config)
+
+
+def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
+    """Whether a batch without gaps has the records that its header tells, and all of them are usual ones."""
+    if header.attributes & (APPEND_TIME_BIT | DELETE_HORIZON_BIT) or not UNUSUAL < header.base_timestamp < -UNUSUAL:
+        return False
+    try:
+        body = decompress(header.compression, data[HEADER_BYTES:], UNCOMPRESSED_BYTES_MAX)
+    except CompressionError:
+        return False
+    room = min(config.max_message_bytes // RECORD_BYTES_MIN, ITEMS_MAX) - header.record_count
+    cursor, least_key = np.zeros(1, np.int64), 0 if config.compacts else -1
+    delta = largest_timestamp_delta(
+        np.frombuffer(bytearray(body), np.uint8), cursor, header.record_count, room, least_key
+    )
+    return bool(delta != UNUSUAL and header.base_timestamp + delta == header.max_timestamp)
+
+
+@machine_code
+def next_number(data: Any, cursor: Any, bytes_max: int) -> int:
+    """The zigzag varint at the cursor, which goes on behind it."""
+    value = 0
+    for place in range(bytes_max):
+        if cursor[0] >= data.shape[0]:
+            return UNUSUAL
+        byte = data[cursor[0]]
+        cursor[0] += 1
+        value |= (byte & 0x7F) << (7 * place)
+        if byte < 0x80:
+            return (value >> 1) ^ -(value & 1)
+    return UNUSUAL
+
+
+@machine_code
+def skip_bytes(data: Any, cursor: Any, least: int) -> bool:
+    """Pass a key or a value, if it has a length of at least so much. That of null is -1."""
+    length = next_number(data, cursor, 4)
+    cursor[0] += max(length, 0)
+    return length >= least
+
+
+@machine_code
+def largest_timestamp_delta(data: Any, cursor: Any, count: int, headers_max: int, least_key: int) -> int:
+    """That of the records which fill some bytes, and whose offset deltas count from 0."""
+    largest = UNUSUAL
+    for offset in range(count):
+        length = next_number(data, cursor, 4)
+        end = cursor[0] + length
+        cursor[0] += 1
+        delta = next_number(data, cursor, 8)
+        if delta == UNUSUAL or next_number(data, cursor, 4) != offset:
+            return UNUSUAL
+        if not (skip_bytes(data, cursor, least_key) and skip_bytes(data, cursor, -1)):
+            return UNUSUAL
+        headers = next_number(data, cursor, 4)
+        headers_max -= headers
+        if headers < 0 or headers_max < 0:
+            return UNUSUAL
+        for _ in range(headers):
+            if not (skip_bytes(data, cursor, 0) and skip_bytes(data, cursor, -1)):
+                return UNUSUAL
+        if cursor[0] != end:
+            return UNUSUAL
+        largest = max(largest, delta)
+    return largest if cursor[0] == data.shape[0] else UNUSUAL
