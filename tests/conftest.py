@@ -16,7 +16,7 @@ pytest_plugins = ("tests.guarantees.plugin",)
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""
-SELECTIONS = ("keyword", "lf", "trace", "mutant", "benchmark_only")
+SELECTIONS = ("keyword", "lf", "trace", "mutant", "benchmark_only", "start", "bootstrap")
 """Options that select a few tests, or tests that need the machine for themselves."""
 CASE_NAME_MAX = 60
 """How many characters of a value are part of the name of a test."""
@@ -84,6 +84,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         metavar="NAME",
         help="in tests/guarantees: plant a known bug, by its id or the name of its ablation, and see the tests fail",
     )
+    broker = parser.getgroup("broker", "in tests/guarantees: check any broker, with the options of `logproof verify`")
+    kinds = {"start": str, "bootstrap": str, "nodes": int, "patience": float}
+    for name, kind in (kinds | dict.fromkeys(("command-config", "expected-failures", "scripts"), Path)).items():
+        broker.addoption(f"--{name}", type=kind)
+    broker.addoption("--in-memory", action="store_true")
+    broker.addoption("--strict-protocol", action="store_true", help="what --strict is for `logproof verify`")
 
 
 def pytest_make_parametrize_id(val: object) -> str | None:

@@ -84,6 +84,7 @@ EXAMPLES: Mapping[str, Sequence[str]] = {
         "verify",
         "verify --quick",
         "verify REP-3 txn",
+        "verify --start './broker --port {port} --data {directory}'",
         "verify --format github --junit results.xml --max-seconds 600",
     ),
     "app": (

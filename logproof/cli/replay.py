@@ -17,6 +17,7 @@ from logproof.checkers.files.json_input import read_json
 from logproof.checkers.load_spec import relative_subject
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.checkers.verdict import UserError, Violated
+from logproof.cli import broker_options as broker
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import Instance
@@ -38,6 +39,7 @@ def add(parser: ArgumentParser) -> None:
     runs = parser.add_argument_group("saved runs of the reference cluster")
     runs.add_argument("--evidence", action="store_true", help="judge the saved trace or history, and run no cluster")
     runs.add_argument("--save", type=Path, metavar="FILE", help="save the run again, in the newest format")
+    broker.add_target(parser)
 
 
 def run(arguments: Namespace) -> int:
@@ -46,6 +48,11 @@ def run(arguments: Namespace) -> int:
         refuse_unwritable(path)
     committed = (folder / f"{arguments.file}.json" for folder in (FOLDER, KNOWN_RUNS))
     node = read_json(next((path for path in committed if path.is_file()), arguments.file))
+    is_script = isinstance(node.value, dict) and node.value.get("kind") == "broker"
+    if broker.is_named(arguments) or is_script:
+        from logproof.cli.verify_broker import replay_script  # noqa: PLC0415 - it needs the extra `wire`
+
+        return replay_script(node, arguments)
     if isinstance(node.value, dict) and (node.value.get("kind") == "cluster" or "cluster_version" in node.value):
         from logproof.cli.replay_run import replay_run  # noqa: PLC0415 - specs replay without the cluster
 

@@ -20,6 +20,7 @@ from logproof.checkers.evidence.results.runner import Resources, Result, run_che
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
+from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.terminal import print_command
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
@@ -57,6 +58,7 @@ def add(parser: ArgumentParser) -> None:
     )
     parser.add_argument("--json", action="store_const", const="json", dest="format", help="short for --format json")
     parser.set_defaults(effort="default")
+    broker.add_for_verify(parser)
 
 
 def run(arguments: Namespace) -> int:
@@ -65,6 +67,10 @@ def run(arguments: Namespace) -> int:
     refuse_unwritable(arguments.junit)
     refuse_unwritable(arguments.html)
     ids = select_guarantees(arguments.ids)
+    if broker.is_named(arguments):
+        from logproof.cli.verify_broker import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
+
+        return verify_broker(arguments, ids)
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
     checks, others = select_checks(ids, arguments.effort)
     results = run_all(checks, Resources(arguments.workers, arguments.executor, arguments.max_seconds), kept)

@@ -76,6 +76,8 @@ def as_junit(results: Sequence[Result]) -> bytes:
         )
         complaint = result.outcome.complaint
         if complaint is None:
+            if result.outcome.figures.get("is_skipped"):
+                SubElement(case, "skipped", message=allowed_in_xml(result.outcome.summary))
             SubElement(case, "system-out").text = allowed_in_xml(result.outcome.summary)
             continue
         kind = "error" if result.outcome.exit_code == 2 else "failure"

@@ -26,11 +26,14 @@ CHUNK_BYTES = 1 << 16
 
 
 class Proxy:
-    """Listens on a port, and forwards to a local one, in a thread of its own. Raises UserError if it is in use."""
+    """Listens on a port, and forwards to a local one, in a thread of its own. Raises UserError if it is in use.
 
-    def __init__(self, port: int, target: int, host: str = LOOPBACK) -> None:
+    For another protocol than Kafka's, it can only cut and refuse.
+    """
+
+    def __init__(self, port: int, target: int, host: str = LOOPBACK, *, is_kafka: bool = True) -> None:
         require_free_port(port, "a proxy", host)
-        self.port, self._target = port, target
+        self.port, self._target, self._is_kafka = port, target, is_kafka
         self._wanted: int | None = None
         self._held: tuple[asyncio.StreamWriter, bytes] | None = None
         self._has_held = Event()
@@ -143,7 +146,9 @@ class Proxy:
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, sender: asyncio.StreamWriter
     ) -> None:
         with suppress(OSError, asyncio.IncompleteReadError):
-            while True:
+            while not self._is_kafka and (data := await reader.read(CHUNK_BYTES)):
+                await self._forward(writer, data)
+            while self._is_kafka:
                 size = await reader.readexactly(4)
                 request = size + await reader.readexactly(int.from_bytes(size))
                 if (api_key := int.from_bytes(request[4:6])) == self._unanswered:

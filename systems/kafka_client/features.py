@@ -11,6 +11,7 @@ import os
 import socket
 import ssl
 from collections.abc import Mapping
+from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
@@ -46,6 +47,28 @@ def connect(host: str, port: int, settings: Mapping[str, str], seconds: float) -
     context = tls_context(settings) if "SSL" in settings.get(PROTOCOL, "") else None
     connection = socket.create_connection((host, port), timeout=seconds)
     return connection if context is None else context.wrap_socket(connection, server_hostname=host)
+
+
+def log_in(connection: socket.socket, settings: Mapping[str, str]) -> None:
+    """Log in by SASL with PLAIN or SCRAM, if the settings ask for it. Raises UserError if that is refused."""
+    if "SASL" not in settings.get(PROTOCOL, ""):
+        return
+    mechanism, user, password = (settings.get(f"sasl.{it}", "") for it in ("mechanism", "username", "password"))
+    if mechanism not in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
+        raise UserError(f"sasl.mechanism={mechanism}: this command logs in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
+
+    def ask(api: str, fields: Mapping[str, object]) -> str:
+        if (response := exchange(connection, api, 1, fields))["error_code"]:
+            raise UserError(f"the login of {user} with {mechanism} is refused with error {response['error_code']}")
+        return str(response.get("auth_bytes", b"").decode(errors="replace"))
+
+    ask("SaslHandshake", {"mechanism": mechanism})
+    if mechanism == "PLAIN":
+        ask("SaslAuthenticate", {"auth_bytes": f"\0{user}\0{password}".encode()})
+        return
+    scram = import_module("scramp").ScramClient([mechanism], user, password)
+    scram.set_server_first(ask("SaslAuthenticate", {"auth_bytes": scram.get_client_first().encode()}))
+    scram.set_server_final(ask("SaslAuthenticate", {"auth_bytes": scram.get_client_final().encode()}))
 
 
 def tls_context(settings: Mapping[str, str]) -> ssl.SSLContext:

@@ -12,10 +12,13 @@ from __future__ import annotations
 import socket
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.system import Refused
+
+if TYPE_CHECKING:
+    from logproof.systems.wire.codec import Header
 
 ANSWER_SECONDS = 60.0
 ANSWER_MILLISECONDS = 50_000
@@ -39,14 +42,26 @@ def exchange(connection: socket.socket, api: str, version: int, fields: Mapping[
 
     Raises ConnectionError if the broker closes the connection instead, and ValueError if that is no response.
     """
+    return receive(connection, send(connection, api, version, fields))
+
+
+def send(connection: socket.socket, api: str, version: int, fields: Mapping[str, Any]) -> Header:
+    """The first half of `exchange`."""
     from logproof.systems.wire import codec  # noqa: PLC0415 - only who asks a broker needs kio
 
     header = codec.Header(codec.API_KEYS[api], version, 7)
     connection.sendall(codec.encode_request(header, "", dict(fields)))
+    return header
+
+
+def receive(connection: socket.socket, header: Header) -> dict[str, Any]:
+    """The second half."""
+    from logproof.systems.wire import codec  # noqa: PLC0415
+
     with connection.makefile("rb") as stream:
         data = stream.read(min(int.from_bytes(stream.read(4)), ANSWER_BYTES_MAX))
     if not data:
-        raise ConnectionError(f"the broker has closed the connection instead of answering {api}")
+        raise ConnectionError("the broker has closed the connection instead of answering")
     return codec.decode_response(header, data)
 
 
@@ -58,8 +73,8 @@ def ask(port: int, api: str, version: int, **fields: Any) -> dict[str, Any]:
 
 def errors_in(response: Any) -> Iterator[int]:
     """The error codes at all levels of a response, but 0."""
-    if isinstance(response, dict) and response.get("error_code"):
-        yield response["error_code"]
+    if isinstance(response, dict) and (error := response.get("error_code") or response.get("partition_error_code")):
+        yield error
     for part in response.values() if isinstance(response, dict) else response if isinstance(response, list) else ():
         yield from errors_in(part)
 

@@ -17,6 +17,18 @@ BROKEN = "breaks this guarantee"
 MISSED = "has not reached these"
 """The property of a test that shares some goals with others: how many such tests there are, and what it has missed."""
 
+BROKER_OPTIONS = (
+    "start",
+    "bootstrap",
+    "nodes",
+    "in_memory",
+    "patience",
+    "command_config",
+    "expected_failures",
+    "scripts",
+)
+"""Those of `logproof verify` that pytest has, too."""
+
 LONGER = 20
 """So many times as many runs a long session has."""
 
@@ -58,6 +70,8 @@ def keep_only(config, items, wanted):
 def pytest_collection_modifyitems(config, items):
     """`-k REP-1` does not select REP-10. `--mutant` selects the tests that the bug concerns, also deep ones."""
     keyword = config.option.keyword.strip().upper()
+    has_broker = config.option.start is not None or config.option.bootstrap is not None
+    keep_only(config, items, lambda item: ("guarantees/test_broker.py" in item.nodeid) == has_broker)
     if keyword in GUARANTEES:
         keep_only(config, items, lambda item: keyword in guarantees_of(item.nodeid) or not guarantees_of(item.nodeid))
     if config.option.mutant:

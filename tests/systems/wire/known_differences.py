@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 
 class Known(NamedTuple):
-    """A pattern for the API and a line of `player.differences`. If the states then differ, too, a comparison ends."""
+    """A pattern for the API and a line of `differences`. If the states then differ, too, a comparison ends."""
 
     pattern: str
     reason: str

@@ -7,21 +7,20 @@ temporary folder those that show something new, with Apache Kafka's responses, t
 import json
 import os
 from contextlib import contextmanager
-from pathlib import Path
 
 import pytest
 import zstandard
 from hypothesis import HealthCheck, given, settings
 
+from logproof.systems.blackbox.sequences import RECORDED, differences, recorded_sequences
 from logproof.systems.brokers.kafka_cluster import KafkaCluster as ApacheKafka
 from logproof.systems.kafka_client.requests import errors_in
 from logproof.systems.wire.control import Control
 from logproof.testing import kafka_cluster
 from tests.systems.wire.known_differences import KNOWN
-from tests.systems.wire.player import Cluster, differences
+from tests.systems.wire.player import Cluster
 from tests.systems.wire.sequences import THEMES, sequences_of
 
-RECORDED = Path(__file__).with_name("apache_kafka_sequences.jsonl.zst")
 SHARED = {
     "auto.create.topics.enable": "false",
     "default.replication.factor": "3",
@@ -80,7 +79,7 @@ def save_what_is_new(runs, path):
 
 @pytest.mark.slow
 def test_the_recorded_sequences_show_only_known_differences(tmp_path):
-    runs = list(map(json.loads, zstandard.decompress(RECORDED.read_bytes()).splitlines()))
+    runs = recorded_sequences()
     with served(tmp_path) as cluster:
         results = [compare(sequence, there, cluster.play(sequence)) for sequence, there in runs]
     assert {number: unknown for number, (unknown, _) in enumerate(results) if unknown} == {}

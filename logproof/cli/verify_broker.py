@@ -1,0 +1,190 @@
+"""`logproof verify` and `logproof replay` with --start or --bootstrap: the guarantees of any broker."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import shlex
+import sys
+from argparse import Namespace
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.files.atomic_write import explained_errors, write_atomically
+from logproof.checkers.files.json_input import Node
+from logproof.checkers.printable import printable
+from logproof.checkers.verdict import UserError
+from logproof.cli.broker_options import SCRIPTS
+from logproof.cli.connection import connection_settings
+from logproof.cli.terminal import print_command
+from logproof.reports import broker_verdicts as told
+from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
+from logproof.reports.evidence.machine_readable import as_json, as_junit
+from logproof.specs.guarantees import GUARANTEES
+from logproof.systems.blackbox.expected import Expected, read_expected
+from logproof.systems.blackbox.protocol import Comparison, compare_protocol
+from logproof.systems.blackbox.runner import Runner
+from logproof.systems.blackbox.steps import SavedScript, read_script
+from logproof.systems.blackbox.suite import REPEATS, VISIBLE, Failure, Verdict, obstacle, verify
+from logproof.systems.blackbox.targets import TargetOptions
+
+
+class Checked(NamedTuple):
+    """What came of a run. `replays` has the command that repeats each violated property."""
+
+    verdicts: list[Verdict]
+    comparison: Comparison | None
+    expected: Expected
+    replays: dict[str, str]
+    results: list[Result]
+
+
+def tell(text: str) -> None:
+    """Say what is going on."""
+    print(printable(text), file=sys.stderr, flush=True)
+
+
+def show(lines: Iterable[str]) -> None:
+    """Print lines that may have a broker's words."""
+    print("\n".join(map(printable, lines)))
+
+
+@contextmanager
+def running(arguments: Namespace, nodes: int = 1) -> Iterator[Runner]:
+    """The broker that the options name. Raises UserError."""
+    if arguments.patience is not None and not 0 < arguments.patience < math.inf:
+        raise UserError(f"--patience {arguments.patience:g}: must be a number of seconds above 0")
+    security = arguments.command_config and connection_settings(arguments.command_config)
+    nodes = (nodes if arguments.start is not None else 1) if arguments.nodes is None else arguments.nodes
+    target = TargetOptions(arguments.start, arguments.bootstrap, nodes, arguments.in_memory, security).target()
+    runner = Runner(target, arguments.patience, getattr(arguments, "max_seconds", None))
+    if not runner.is_started:
+        tell(f"all topics, groups and ids begin with {runner.prefix}; the topics and groups are removed afterwards")
+    try:
+        with runner:
+            yield runner
+    finally:
+        if runner.left and not runner.is_started:
+            tell(f"not all that begins with {runner.prefix} is removed: {'; '.join(dict.fromkeys(runner.left))}")
+
+
+def target_words(arguments: Namespace) -> list[str]:
+    """The options that name the broker."""
+    names = "start", "bootstrap", "nodes", "patience", "command_config"
+    given = {f"--{name.replace('_', '-')}": getattr(arguments, name) for name in names}
+    words = [word for option, value in given.items() if value is not None for word in (option, str(value))]
+    return words + ["--in-memory"] * arguments.in_memory
+
+
+def save(failure: Failure, arguments: Namespace) -> str:
+    """Save a script. Returns the command that repeats it, or why there is none."""
+    violation, folder = failure.violation, arguments.scripts or SCRIPTS
+    path = folder / f"{violation.guarantee}-{violation.property}.json"
+    saved = SavedScript(failure.script, violation.guarantee, violation.property, arguments.nodes or 1)
+    try:
+        with explained_errors(path):
+            folder.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, saved.as_bytes())
+    except UserError as error:
+        return f"# {error}"
+    return shlex.join(["logproof", "replay", str(path), *target_words(arguments)])
+
+
+def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
+    """Check some guarantees. With all of them come random scripts and the protocol. Raises UserError."""
+    if not (wanted := [name for name in VISIBLE if name in ids]):
+        raise UserError(f"clients can't see {', '.join(sorted(ids))}; they can see {', '.join(VISIBLE)}")
+    expected = read_expected(arguments.expected_failures) if arguments.expected_failures else {}
+    comparison = None
+    with running(arguments) as runner:
+        verdicts, random = verify(runner, wanted, arguments.effort, arguments.seed or 0, tell)
+        verdicts += [told.random_verdict(random)] if random else []
+        if arguments.strict or (arguments.effort != "quick" and len(wanted) == len(VISIBLE)):
+            tell("comparing its responses with those of Apache Kafka")
+            comparison = compare_protocol(runner)
+            verdicts.append(told.protocol_verdict(comparison, is_strict=arguments.strict))
+    replays = {it.violation.property: save(it, arguments) for verdict in verdicts for it in verdict.failures}
+    results = []
+    for verdict in verdicts:
+        again = ["logproof", "verify", *[verdict.guarantee] * (verdict.guarantee in VISIBLE), *target_words(arguments)]
+        command = replays[verdict.failures[0].violation.property] if verdict.failures else shlex.join(again)
+        results.append(told.result_of(verdict, expected, command))
+    return Checked(verdicts, comparison, expected, replays, results)
+
+
+def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
+    """Returns 1 if something is violated or out of date, and 2 if something is not checked without an excuse."""
+    if arguments.executor is not None or arguments.workers is not None:
+        raise UserError("--workers and --executor don't apply to a broker: one process plays all scripts")
+    checked = check_broker(arguments, ids)
+    pairs = [pair for pair in zip(checked.verdicts, checked.results, strict=True) if pair[0].guarantee in GUARANTEES]
+    covered, results = [told.coverage_of(*pair) for pair in pairs], checked.results
+    if arguments.format == "json":
+        rows = [as_json(it, results) | status_of(verdict) for it, (verdict, _) in zip(covered, pairs, strict=True)]
+        others = {it.guarantee: status_of(it) for it in checked.verdicts if it.guarantee not in GUARANTEES}
+        if checked.comparison is not None:
+            others["protocol"]["differences"] = [it._asdict() for it in checked.comparison.differences]
+        print(json.dumps({"guarantees": rows, **others}))
+    else:
+        show(text_lines(checked, everything=arguments.full))
+    if arguments.format == "github":
+        for line in annotate(results):
+            print_command(line)
+        if os.environ.get(SUMMARY_VARIABLE):
+            with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8") as file:
+                file.write(job_summary(covered, results))
+    if arguments.junit is not None:
+        write_atomically(arguments.junit, as_junit(results))
+    if arguments.html is not None:
+        from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
+
+        write_atomically(arguments.html, guarantees_page(covered, results).encode())
+    codes = {result.outcome.exit_code for result in results}
+    return next((code for code in (1, 2) if code in codes), 0)
+
+
+def status_of(verdict: Verdict) -> dict[str, object]:
+    """The keys that JSON has beside those of a run without a broker."""
+    return {"status": verdict.status, "reason": verdict.reason}
+
+
+def text_lines(checked: Checked, *, everything: bool) -> Iterator[str]:
+    """The verdicts, the violations, the differences and the counts."""
+    yield from told.verdict_lines(checked.verdicts, checked.expected)
+    for failure in (it for verdict in checked.verdicts for it in verdict.failures):
+        yield from ("", *told.failure_lines(failure), f"  to repeat it: {checked.replays[failure.violation.property]}")
+    if checked.comparison is not None and checked.comparison.differences:
+        yield from ("", *told.difference_lines(checked.comparison, everything=everything))
+    yield from ("", *told.summary_lines(checked.verdicts, checked.expected))
+
+
+def refuse_others(arguments: Namespace, names: Sequence[str]) -> None:
+    """Raise UserError for options of other kinds of files."""
+    for name in names:
+        if getattr(arguments, name):
+            raise UserError(f"--{name} is not for a script of a broker")
+
+
+def replay_script(node: Node, arguments: Namespace) -> int:
+    """Returns 1 if the script violates a property, 0 if all its steps are right, and otherwise 2."""
+    saved = read_script(node)
+    refuse_others(arguments, ("spec", "html", "svg", "itf", "evidence", "save"))
+    with running(arguments, saved.nodes) as runner:
+        if found := obstacle(runner, saved.script):
+            raise UserError(f"{node.file}: can't be played: {found[1]}")
+        runs = runner.play([saved.script] * REPEATS)
+    played = min(runs, key=lambda it: (it.violation is None, not (it.stuck or it.skipped)))
+    failed, problem = sum(it.violation is not None for it in runs), played.stuck or played.skipped
+    verdict = "violated" if played.violation else "unknown" if problem else "holds"
+    found_text = f"{played.violation}, in {failed} of {REPEATS} runs" if played.violation else problem
+    if arguments.json:
+        head = {"verdict": verdict, "property": played.violation and played.violation.property, "found": found_text}
+        print(json.dumps(head | {"steps": list(map(str, saved.script)), "story": played.story}))
+    else:
+        last = f"{verdict}: {found_text or f'every response is right, in {REPEATS} runs'}"
+        show((*told.story_lines(saved.script, played.story), *last.splitlines()))
+    return {"holds": 0, "violated": 1}.get(verdict, 2)

@@ -1,0 +1,251 @@
+"""A client that finds the broker for a request, agrees on a version, and retries as Kafka's clients do.
+
+It never sends a request again while the broker may still act on the first copy, unless a fault asks for that. So the
+effect of a step can't arrive after the next one.
+
+Source: Apache Kafka's protocol guide; the subclasses of RetriableException.
+"""
+
+from __future__ import annotations
+
+import math
+import select
+import socket
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from threading import Event
+from typing import Any, Final
+
+from logproof.checkers.clock import now
+from logproof.systems.kafka_client.features import CLIENT
+from logproof.systems.kafka_client.requests import errors_in, receive, send
+from logproof.systems.wire.codec import API_KEYS, ErrorCode, Fields, Malformed
+
+Address = tuple[str, int]
+Route = tuple[str, str, int]
+"""Whom a request is for: ("leader", topic, partition), ("coordinator", key, type of key), or one of the next two."""
+ANY: Final[Route] = "any", "", 0
+CONTROLLER: Final[Route] = "controller", "", 0
+Strike = Callable[[Callable[[], object]], None]
+"""A fault of a broker. It is given the function that sends the request at which it strikes."""
+
+HIGHEST: Final = {
+    "Produce": 11, "Fetch": 12, "ListOffsets": 7, "Metadata": 12, "OffsetCommit": 9, "OffsetFetch": 9,
+    "FindCoordinator": 3, "JoinGroup": 5, "SyncGroup": 3, "Heartbeat": 3, "LeaveGroup": 3, "CreateTopics": 7,
+    "DeleteTopics": 5, "DeleteRecords": 2, "DeleteGroups": 2, "InitProducerId": 4, "AddPartitionsToTxn": 3,
+    "AddOffsetsToTxn": 3, "TxnOffsetCommit": 3, "EndTxn": 3, "ConsumerGroupHeartbeat": 1, "ListGroups": 4,
+}  # fmt: skip
+"""The last versions that are used. Later ones name topics by their ids, or mean version 2 of transactions."""
+RETRIABLE: Final = frozenset((3, 5, 6, 7, 8, 9, 13, 14, 15, 16, 19, 20, 41, 51, 56, 72, 74, 75, 78, 89, 100))
+BACKOFF_SECONDS, BACKOFF_SECONDS_MAX = 0.02, 1.0
+
+
+class Stuck(Exception):
+    """A script can't go on. `code` is the broker's last error, if it has answered."""
+
+    def __init__(self, reason: str, code: int = 0) -> None:
+        super().__init__(reason)
+        self.code = code
+
+
+@dataclass(slots=True)
+class Cluster:
+    """What all clients know of the system under test."""
+
+    bootstrap: list[Address]
+    connect: Callable[[Address, float], socket.socket]
+    patience: float
+    """How many seconds a broker has for a request with all its retries."""
+    deadline: float = math.inf
+    versions: dict[str, range] = field(default_factory=dict)
+    features: dict[str, int] = field(default_factory=dict)
+    brokers: dict[int, Address] = field(default_factory=dict)
+    avoided: Address | None = None
+    """The broker that the last fault has hit. Its metadata may be old."""
+
+    def offers(self, api: str, version: int) -> bool:
+        """Whether the brokers have this version of an API, or a later one that clients here can use."""
+        offered = self.versions.get(api, range(0))
+        return bool(offered) and offered[-1] >= version and offered[0] <= max(version, HIGHEST.get(api, 0))
+
+    def attempts(self, seconds: float | None = None) -> Iterator[None]:
+        """Yield with growing pauses until the patience is over. Raises Stuck at the deadline of the whole run."""
+        end, pause = now() + (self.patience if seconds is None else seconds), BACKOFF_SECONDS
+        while now() < self.deadline:
+            is_last = now() > end
+            yield
+            if is_last:
+                return
+            Event().wait(max(min(pause, end - now()), 0))
+            pause = min(1.5 * pause, BACKOFF_SECONDS_MAX)
+        raise Stuck("the time is up")
+
+
+def error_of(response: Any) -> int:
+    """The first error in a response, or 0."""
+    return next(errors_in(response), 0)
+
+
+def error_name(code: int) -> str:
+    """As Apache Kafka has it."""
+    return next((it.name.upper() for it in ErrorCode if it == code), f"error {code}")
+
+
+def first(response: Fields, *path: str) -> Fields:
+    """The first element of nested arrays. Raises Stuck if one is empty."""
+    for name in path:
+        if not response.get(name):
+            raise Stuck(f"a response has no {name}")
+        response = response[name][0]
+    return response
+
+
+class Client:
+    """Connections and routes, for one thread. Its methods raise Stuck."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.routes: dict[Route, Address] = {}
+        self.copies = 0
+        """How often the last request was sent."""
+        self._connections: dict[Address, socket.socket] = {}
+        self._failures = 0
+
+    def close(self) -> None:
+        """Close the connections. The next request opens a new one."""
+        while self._connections:
+            self._connections.popitem()[1].close()
+
+    def learn(self) -> None:
+        """Ask for the versions, the features and the brokers."""
+        offers = self.ask(ANY, "ApiVersions", {}, version=0)["api_keys"]
+        by_key = {it["api_key"]: range(it["min_version"], it["max_version"] + 1) for it in offers}
+        self.cluster.versions = {name: by_key[key] for name, key in API_KEYS.items() if by_key.get(key)}
+        if self.cluster.offers("ApiVersions", 3):
+            response = self.ask(ANY, "ApiVersions", CLIENT, version=min(self.cluster.versions["ApiVersions"][-1], 4))
+            self.cluster.features = {f["name"]: f["max_version_level"] for f in response.get("finalized_features", ())}
+        self.cluster.brokers = dict(sorted(addresses_in(self.ask(ANY, "Metadata", {"topics": []})).items()))
+
+    def version(self, api: str) -> int:
+        """The highest that both sides have."""
+        if not self.cluster.offers(api, 0):
+            raise Stuck(f"the broker does not offer {api}")
+        return min(self.cluster.versions[api][-1], HIGHEST[api])
+
+    def require(self, route: Route, api: str, fields: Fields) -> Fields:
+        """The response to a request that must succeed."""
+        if error := error_of(response := self.ask(route, api, fields)):
+            raise Stuck(f"{api} is refused with {error_name(error)}", error)
+        return response
+
+    def ask(  # noqa: PLR0913
+        self,
+        route: Route,
+        api: str,
+        fields: Fields,
+        *,
+        version: int | None = None,
+        final: Collection[int] = (),
+        fault: str | Strike = "",
+    ) -> Fields:
+        """The first response that has no error, or one that is `final` or not retriable."""
+        version, copies = self.version(api) if version is None else version, 0
+        if fault:
+            response, copies = self._ask_with_fault(route, (api, version, fields), fault), 1
+            if response is not None and (error_of(response) not in RETRIABLE or error_of(response) in final):
+                self.copies = 1 + (fault == "delay-response")
+                return response
+            copies += fault == "delay-response"
+        for _ in self.cluster.attempts():
+            try:
+                address = self.locate(route)
+                header, copies = send(self.connection(address), api, version, fields), copies + 1
+                response = receive(self._await(route, address, api), header)
+                if (error := error_of(response)) not in RETRIABLE or error in final:
+                    self.copies = copies
+                    return response
+                problem = Stuck(f"{api} is answered with {error_name(error)}", error)
+            except (OSError, Malformed) as failure:
+                problem = Stuck(f"{api} fails: {failure}")
+                self._failures += 1
+                self.close()
+            self.routes.pop(route, None)
+        raise Stuck(f"{problem}, for {self.cluster.patience:.0f} s", problem.code)
+
+    def _ask_with_fault(self, route: Route, request: tuple[str, int, Fields], fault: str | Strike) -> Fields | None:
+        """Send a request on a connection of its own. Returns the response that the client gets, if there is one."""
+        address, headers = self.locate(route), []
+        with suppress(OSError, Malformed), self.cluster.connect(address, self.cluster.patience) as connection:
+            if callable(fault):
+                fault(lambda: headers.append(send(connection, *request)))
+                return receive(connection, headers[0]) if headers else None
+            header, response = send(connection, *request), None
+            if fault == "delay-response":
+                response = receive(self.connection(address), send(self.connection(address), *request))
+            receive(connection, header)
+            return response
+        self.close()
+        if not callable(fault):
+            raise Stuck(f"{request[0]} gets no response that could be lost or delayed")
+        return None
+
+    def connection(self, address: Address) -> socket.socket:
+        """That to a broker. Raises OSError."""
+        if address not in self._connections:
+            self._connections[address] = self.cluster.connect(address, self.cluster.patience)
+        return self._connections[address]
+
+    def _await(self, route: Route, address: Address, api: str) -> socket.socket:
+        """Wait for a response. A broker that is cut off is given up when another one has taken its place."""
+        connection, end, poll = self._connections[address], now() + self.cluster.patience, select.poll()
+        poll.register(connection, select.POLLIN)
+        while not poll.poll(1000 * min(BACKOFF_SECONDS_MAX, self.cluster.patience)):
+            if now() > min(end, self.cluster.deadline):
+                self.close()
+                raise Stuck(f"{api} gets no response in {self.cluster.patience:.0f} s")
+            if address == self.cluster.avoided and route[0] in ("leader", "coordinator"):
+                del self.routes[route]
+                if self.locate(route) != address:
+                    raise ConnectionError("its broker is cut off")
+        return connection
+
+    def describe(self, topic: str, *, create: bool = False) -> tuple[Fields, Mapping[int, Address]]:
+        """The metadata of a topic, with its partitions in order, and the brokers."""
+        fields = {"topics": [{"name": topic}], "allow_auto_topic_creation": create}
+        response = self.ask(ANY, "Metadata", fields, final=RETRIABLE)
+        described = first(response, "topics")
+        described["partitions"] = sorted(described["partitions"] or (), key=lambda it: it["partition_index"])
+        return described, addresses_in(response)
+
+    def locate(self, route: Route) -> Address:
+        """The broker of a route, as far as it is known."""
+        kind, key, number = route
+        if kind == "any":
+            known = [it for it in self.cluster.brokers.values() if it != self.cluster.avoided] or self.cluster.bootstrap
+            return known[self._failures % len(known)]
+        if route in self.routes:
+            pass
+        elif kind == "coordinator":
+            response = self.require(ANY, "FindCoordinator", {"key": key, "key_type": number})
+            self.routes[route] = response["host"], response["port"]
+        elif kind == "controller":
+            response = self.ask(ANY, "Metadata", {"topics": []})
+            self.routes[route] = addresses_in(response).get(response.get("controller_id", -1), self.locate(ANY))
+        else:
+            self.routes[route] = self._find_leader(key, number)
+        return self.routes[route]
+
+    def _find_leader(self, topic: str, index: int) -> Address:
+        for _ in self.cluster.attempts():
+            described, brokers = self.describe(topic)
+            for partition in described["partitions"]:
+                if partition["partition_index"] == index and partition["leader_id"] in brokers:
+                    return brokers[partition["leader_id"]]
+        error = error_of(described) or ErrorCode.leader_not_available
+        raise Stuck(f"Metadata is answered with {error_name(error)}, for {self.cluster.patience:.0f} s", error)
+
+
+def addresses_in(metadata: Fields) -> dict[int, Address]:
+    """The brokers by their ids."""
+    return {it["node_id"]: (it["host"], it["port"]) for it in metadata["brokers"] or ()}

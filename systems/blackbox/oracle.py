@@ -1,0 +1,312 @@
+"""What the clients of one script were told, and what they may therefore be told next.
+
+The steps of a script follow each other, so the oracle needs no search: a list of writes for the log, and the values
+that each committed offset may have.
+
+Source: KIP-98 and KIP-447; Apache Kafka's documentation, Design.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
+from typing import Final, Literal, NamedTuple
+
+from logproof.checkers.violation import NOWHERE, Place, Property
+from logproof.model.log.records.record import Record
+from logproof.systems.blackbox.steps import RESTARTS
+
+# fmt: off
+PROPERTIES: Final = {it.name: it for it in (Property(*row, "clients") for row in (
+    ("LOG-1", "lost_write", "a record that was acknowledged or read stays at its offset"),
+    ("LOG-1", "phantom_read", "the log has only what was sent, as often as it was sent"),
+    ("LOG-2", "nonmonotonic_send", "a record gets a higher offset than those that were acknowledged before"),
+    ("LOG-2", "nonmonotonic_poll", "a fetch returns records in the order of their offsets"),
+    ("LOG-4", "lost_in_restart", "a record that was acknowledged or read is there after a restart"),
+    ("LOG-5", "wrong_lookup", "ListOffsets finds the first record at or after a time, and the end of the log"),
+    ("LOG-6", "lost_in_compaction", "compaction keeps the last committed value of each key at its offset"),
+    ("LOG-7", "lost_in_retention", "only records that have expired or were deleted are removed"),
+    ("LOG-7", "log_start_regression", "the log start offset does not go back"),
+    ("LOG-8", "corrupt_accepted", "a batch with a wrong checksum is refused"),
+    ("LOG-8", "record_changed", "a record is read as it was sent, in a batch with a right checksum"),
+    ("REP-1", "lost_in_failover", "a new leader has every acknowledged record"),
+    ("REP-2", "read_then_lost", "a new leader has every record that was read"),
+    ("REP-2", "read_beyond_high_watermark", "a fetch returns no record at or above the high watermark"),
+    ("REP-5", "stale_epoch_served", "a fetch with an old leader epoch is refused"),
+    ("REP-8", "isr_stays_small", "when the faults have ended, all replicas get in sync"),
+    ("GRP-1", "two_owners", "a partition is given to one member at a time"),
+    ("GRP-1", "generation_reused", "a generation has one set of members, and later ones have higher numbers"),
+    ("GRP-1", "fenced_member_accepted", "the heartbeat of a member that has left or was replaced is refused"),
+    ("GRP-2", "assigned_before_revoked", "a generation begins when all members have joined or timed out"),
+    ("GRP-2", "needless_revocation", "with KIP-848, a member gives up only the partitions that move"),
+    ("GRP-3", "static_member_rebalanced", "a static member gets its partitions back without a rebalance"),
+    ("GRP-4", "member_forgotten", "the coordinator knows the members of a stable group after a fault"),
+    ("GRP-5", "never_stable", "the group becomes stable, and every partition has an owner"),
+    ("OFF-1", "wrong_offset", "the offset that was committed last is told"),
+    ("OFF-1", "offset_lost", "the offset that was committed last is told after a fault"),
+    ("OFF-1", "stale_commit_accepted", "a member can't commit for a partition as its former owner"),
+    ("OFF-5", "offset_outlives_topic", "a new topic of an old name has no committed offsets"),
+    ("TXN-1", "duplicate", "a batch that is sent again is in the log once"),
+    ("TXN-1", "retry_not_recognized", "each of the last five batches is acknowledged again, with its offset"),
+    ("TXN-1", "sequence_gap_accepted", "a batch is refused if the one before it is missing"),
+    ("TXN-2", "zombie_accepted", "a producer is refused when another one has its transactional id"),
+    ("TXN-2", "successor_fenced", "a producer that is refused does no harm to the one that has replaced it"),
+    ("TXN-3", "aborted_read", "read_committed returns no record of an aborted transaction"),
+    ("TXN-3", "precommitted_read", "read_committed returns no record of an open transaction"),
+    ("TXN-3", "committed_unseen", "read_committed returns every committed record below the last stable offset"),
+    ("TXN-4", "uncommitted_offset_told", "the offsets of an open or aborted transaction are not told"),
+    ("TXN-4", "committed_offset_untold", "the offsets of a committed transaction are told"),
+    ("TXN-4", "unstable_offset_told", "a stable offset is not told while a transaction is about to change it"),
+    ("TXN-4", "stale_member_accepted", "a transaction can't commit for a partition as its former owner"),
+    ("TXN-5", "late_write_accepted", "a batch is refused if its transaction has ended"),
+    ("TXN-5", "hanging_transaction", "a transaction that has ended holds up no reader"),
+    ("TXN-6", "never_timed_out", "a transaction is aborted when its time is up"),
+))}
+# fmt: on
+NO_OFFSET: Final = -1
+
+
+class Violated(Exception):
+    """A response that is not allowed. If it `may_pass`, it is allowed for a while: the broker may not be done yet."""
+
+    def __init__(self, name: str, found: str, place: Place = NOWHERE, *, may_pass: bool = False) -> None:
+        super().__init__(found)
+        self.violation, self.may_pass = PROPERTIES[name].violated(found, place), may_pass
+
+
+@dataclass(eq=False, slots=True)
+class Transaction:
+    """Its state is unknown if a commit may have taken effect. The first read decides it."""
+
+    faults: int
+    """How many there were before it."""
+    state: Literal["open", "committed", "aborted", "unknown"] = "open"
+    partitions: set[int] = field(default_factory=set)
+    offsets: dict[int, tuple[int, int]] = field(default_factory=dict)
+    """For each partition, the offset, and how many commits had taken effect before it was sent."""
+    passed_over: str = ""
+    """A record that a reader went past while it was open. That is right if the broker has aborted it."""
+
+
+@dataclass(eq=False, slots=True)
+class Write:
+    """A record that was sent."""
+
+    name: str
+    partition: int
+    record: Record
+    transaction: Transaction | None
+    is_idempotent: bool
+    faults: int
+    """How many there were before it."""
+    copies: int = 1
+    """How often it was sent."""
+    offset: int | None = None
+    is_acknowledged: bool = False
+    is_read: bool = False
+    may_be_removed: bool = False
+    forbidden: str = ""
+    """The property that is violated if it is in the log."""
+
+    @property
+    def state(self) -> str:
+        """That of its transaction. Without one, it is committed."""
+        return "committed" if self.transaction is None else self.transaction.state
+
+
+class Fetched(NamedTuple):
+    """The records that a consumer is given from `start` on. `end` is the high watermark or the last stable offset."""
+
+    start: int
+    end: int
+    records: list[Record]
+
+
+@dataclass(slots=True)
+class Register:
+    """The committed offset of a partition."""
+
+    allowed: set[int] = field(default_factory=lambda: {NO_OFFSET})
+    commits: int = 0
+    faults: int = 0
+    rule: str = "wrong_offset"
+    """The property that another value violates."""
+
+
+def name_of(record: Record) -> str:
+    """Its value, which is different for each write."""
+    return (record.value or b"").decode(errors="replace")[:20]
+
+
+class Oracle:
+    """That of one topic and one group. Its checks raise Violated."""
+
+    def __init__(self, *, is_cluster: bool, cleanup: str) -> None:
+        self.is_cluster, self.cleanup = is_cluster, cleanup
+        self.faults: list[str] = []
+        self.writes: dict[str, Write] = {}
+        self.transactions: list[Transaction] = []
+        self.registers = [Register(), Register()]
+        self.log_starts = [0, 0]
+
+    def note_fault(self, fault: str) -> None:
+        """Apache Kafka writes the start of a log to disk only now and then, so a crash may take it back."""
+        self.faults.append(fault)
+        if fault == "kill":
+            self.log_starts = [0, 0]
+
+    def is_disturbed(self, since: int) -> bool:
+        """Whether a broker may have lost its memory or its role after so many faults."""
+        return any(self.is_cluster or fault in RESTARTS for fault in self.faults[since:])
+
+    # -- the log
+
+    def writes_to(self, partition: int) -> list[Write]:
+        """In the order in which they were sent."""
+        return [it for it in self.writes.values() if it.partition == partition]
+
+    def acknowledge(self, writes: Sequence[Write], offset: int) -> None:
+        """A batch is acknowledged. A broker need not know the offset of a duplicate."""
+        earlier = [it for it in self.writes_to(writes[0].partition) if it.offset is not None]
+        for index, write in enumerate(writes):
+            write.is_acknowledged, write.offset = True, offset + index if offset >= 0 else None
+        for it in earlier:
+            is_retry = writes[0].is_idempotent and writes[0].copies > 1
+            if it.offset is not None and 0 <= offset <= it.offset and it.state == "committed":
+                found = f"{writes[0].name} gets offset {offset}, and {it.name} had {it.offset} before"
+                rule = self.loss_of(it) if self.is_disturbed(it.faults) else "nonmonotonic_send"
+                raise Violated("retry_not_recognized" if is_retry else rule, found, Place("t", it.partition))
+
+    def loss_of(self, write: Write) -> str:
+        """The property that is violated if a record is gone."""
+        if self.is_disturbed(write.faults) and self.is_cluster:
+            return "lost_in_failover" if write.is_acknowledged else "read_then_lost"
+        if self.is_disturbed(write.faults):
+            return "lost_in_restart"
+        return {"compact": "lost_in_compaction", "": "lost_write"}.get(self.cleanup, "lost_in_retention")
+
+    def must_stay(self, write: Write) -> bool:
+        """Whether every reader must get a record."""
+        if write.may_be_removed or write.state != "committed" or not (write.is_acknowledged or write.is_read):
+            return False
+        writes = self.writes_to(write.partition)
+        later = (it for it in writes[writes.index(write) + 1 :] if it.state in ("committed", "unknown"))
+        return self.cleanup != "compact" or all(it.record.key != write.record.key for it in later)
+
+    def check_records(self, partition: int, records: Sequence[Record]) -> None:
+        """Each record was sent to this partition, in this form, and is there no more often than it may be."""
+        place, counts = Place("t", partition), Counter(map(name_of, records))
+        for before, after in pairwise(records):
+            if before.offset >= after.offset:
+                raise Violated("nonmonotonic_poll", f"offset {after.offset} comes after {before.offset}", place)
+        for record in records:
+            write, at = self.writes.get(name_of(record)), f"{name_of(record)} is at offset {record.offset}"
+            if write is None or write.partition != partition:
+                raise Violated("phantom_read", f"{at}, and nobody has sent it there", place)
+            if write.forbidden:
+                raise Violated(write.forbidden, f"{at}, although it was refused", place)
+            if counts[write.name] > (1 if write.is_idempotent else write.copies):
+                offsets = " and ".join(str(it.offset) for it in records if name_of(it) == write.name)
+                rule = "duplicate" if write.is_idempotent else "phantom_read"
+                raise Violated(rule, f"{write.name} is at the offsets {offsets}", place)
+            if (record.key, tuple(record.headers)) != (write.record.key, write.record.headers):
+                raise Violated("record_changed", f"{at} with another key or other headers", place)
+
+    def check_log(self, partition: int, fetched: Fetched, *, is_whole: bool) -> None:
+        """Judge what read_uncommitted returns, from the start of the log if it `is_whole`."""
+        self.check_records(partition, fetched.records)
+        place, there = Place("t", partition), {it.offset: name_of(it) for it in fetched.records}
+        if there and max(there) >= fetched.end:
+            found = f"offset {max(there)} is returned, and the high watermark is {fetched.end}"
+            raise Violated("read_beyond_high_watermark", found, place)
+        for write in filter(self.must_stay, self.writes_to(partition)):
+            offsets = [offset for offset, name in there.items() if name == write.name]
+            is_passed = not is_whole and (write.offset is None or write.offset < fetched.start)
+            if not (is_passed or write.offset in offsets or (write.offset is None and offsets)):
+                told = f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
+                if offsets and write.is_idempotent and write.copies > 1:
+                    raise Violated("retry_not_recognized", f"{told}, and is at {offsets[0]}", place)
+                found = f"is at {offsets[0]}" if offsets else f"is not in the log, which ends at {fetched.end}"
+                may_pass = write.offset is None or write.offset >= fetched.end
+                raise Violated(self.loss_of(write), f"{told}, and {found}", place, may_pass=may_pass)
+        if is_whole and fetched.start < self.log_starts[partition]:
+            found = f"the log starts at {fetched.start}, and it started at {self.log_starts[partition]} before"
+            raise Violated("log_start_regression", found, place, may_pass=True)
+        for offset, name in there.items():
+            write = self.writes[name]
+            write.is_read, write.offset = True, offset if write.offset is None else write.offset
+
+    def check_committed(self, partition: int, fetched: Fetched) -> None:
+        """Judge what read_committed returns, after `check_log` has passed."""
+        self.check_records(partition, fetched.records)
+        place, given, is_blocked = Place("t", partition), set(map(name_of, fetched.records)), False
+        for write in self.writes_to(partition):
+            if write.offset is None or write.offset < fetched.start:
+                continue
+            is_passed, at = write.offset < fetched.end, f"{write.name} at offset {write.offset}"
+            if write.transaction is not None and write.state == "unknown" and (is_passed or write.name in given):
+                write.transaction.state = "committed" if write.name in given else "aborted"
+            if write.name in given and write.state != "committed":
+                rule = "aborted_read" if write.state == "aborted" else "precommitted_read"
+                raise Violated(rule, f"read_committed returns {at}, whose transaction is {write.state}", place)
+            if write.transaction is not None and write.state == "open" and is_passed:
+                write.transaction.passed_over = at
+            is_blocked = is_blocked or self.is_blocked(write)
+            if write.name not in given and self.must_stay(write) and is_passed:
+                raise Violated("committed_unseen", f"read_committed goes past {at}, which is committed", place)
+            if write.name not in given and self.must_stay(write) and not is_blocked:
+                found = f"read_committed stops at {fetched.end}, before {at}, and no transaction before that is open"
+                raise Violated("hanging_transaction", found, place, may_pass=True)
+
+    def is_blocked(self, write: Write) -> bool:
+        """Whether an open transaction begins before a record."""
+        writes = self.writes_to(write.partition)
+        return any(it.state == "open" for it in writes[: writes.index(write)])
+
+    # -- transactions and offsets
+
+    def begin(self) -> Transaction:
+        """A new transaction."""
+        self.transactions.append(Transaction(len(self.faults)))
+        return self.transactions[-1]
+
+    def end(self, transaction: Transaction, state: Literal["committed", "aborted", "unknown"]) -> None:
+        """Of two commits that overlap, Apache Kafka keeps the one that was sent last. Either is allowed here."""
+        transaction.state = state
+        if state == "committed" and transaction.passed_over:
+            found = f"the commit succeeds, and read_committed has gone past {transaction.passed_over} before"
+            raise Violated("committed_unseen", found)
+        for partition, (offset, commits) in transaction.offsets.items() if state != "aborted" else ():
+            is_certain = state == "committed" and commits == self.registers[partition].commits
+            self.commit(partition, offset, is_certain=is_certain, rule="committed_offset_untold")
+
+    def commit(self, partition: int, offset: int, *, is_certain: bool, rule: str = "wrong_offset") -> None:
+        """An offset is committed, or may be."""
+        old = self.registers[partition]
+        allowed = {offset} if is_certain else {offset, *old.allowed}
+        self.registers[partition] = Register(allowed, old.commits + 1, len(self.faults), rule)
+
+    def check_offset(self, partition: int, told: int | None, *, is_stable: bool) -> None:
+        """Judge a response to OffsetFetch, which may ask for stable offsets. None is UNSTABLE_OFFSET_COMMIT."""
+        register, place = self.registers[partition], Place("t", partition, "g")
+        staged = {it.offsets[partition][0]: it for it in self.transactions if partition in it.offsets}
+        pending = [it for it in staged.values() if it.state == "open"]
+        if told is None:
+            if not any(it.offsets and it.state == "open" for it in self.transactions):
+                raise Violated("hanging_transaction", "the offset stays unstable", place, may_pass=True)
+            return
+        said = "no offset is told" if told == NO_OFFSET else f"offset {told} is told"
+        if told in staged and staged[told].state in ("open", "aborted") and told not in register.allowed:
+            raise Violated("uncommitted_offset_told", f"{said}, whose transaction is {staged[told].state}", place)
+        if told not in register.allowed:
+            is_lost = register.rule == "wrong_offset" and self.is_disturbed(register.faults)
+            right = " or ".join(str(it) for it in sorted(register.allowed) if it != NO_OFFSET) or "none"
+            may_pass = register.rule == "offset_outlives_topic" or (bool(staged) and not is_stable)
+            found = f"{said}, and {right} is committed"
+            raise Violated("offset_lost" if is_lost else register.rule, found, place, may_pass=may_pass)
+        if is_stable and any(not self.is_disturbed(it.faults) for it in pending):
+            raise Violated("unstable_offset_told", f"{said}, while an open transaction has another one", place)
+        if is_stable or not staged:
+            register.allowed = {told}

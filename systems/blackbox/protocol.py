@@ -1,0 +1,200 @@
+"""Plays the stored sequences on any broker, and lists where its responses differ from those of Apache Kafka.
+
+A sequence ends when the two may be in different states: after a request that changes something and has another error
+code, or that the broker does not offer in this version. What depends on the size of the cluster is not compared.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from logproof.model.log.records.batch import CorruptBatch
+from logproof.systems.blackbox.client import ANY, CONTROLLER, Client, Route, Stuck, error_of
+from logproof.systems.blackbox.runner import Runner
+from logproof.systems.blackbox.sequences import (
+    OF_GROUPS,
+    OF_THE_CONTROLLER,
+    OF_TRANSACTIONS,
+    Player,
+    differences,
+    recorded_sequences,
+)
+from logproof.systems.blackbox.stage import GROUP, TRANSACTION, Stage
+from logproof.systems.kafka_client.requests import errors_in, exchange
+from logproof.systems.wire.codec import Fields, Malformed
+
+READS: Final = re.compile("Describe|^List|Fetch|Metadata|FindCoordinator|OffsetForLeaderEpoch")
+OF_PARTITIONS: Final = re.compile("Produce|Fetch|ListOffsets|OffsetForLeaderEpoch")
+ABOUT_THE_CLUSTER: Final = re.compile("Sasl|DescribeCluster|DescribeLogDirs|ListConfigResources|Reassignments")
+LISTS: Final = {"ListGroups": "groups", "ListTransactions": "transaction_states", "Metadata": "topics"}
+"""The responses that may have what others have created."""
+BY_SETTINGS: Final = re.compile(
+    r"[^:]*(error_message|\.brokers|_nodes|replication_factor|heartbeat_interval|throttle_time|synonyms|config_source"
+    r"|\[(min.insync.replicas|segment.bytes)\].*)(\.\w+)*: .*",
+    re.DOTALL,
+)
+EMPTY_NAME: Final = re.compile(r'"(name|group_id|transactional_id)": ""|"groups_names": \[[^]]*""')
+TRANSIENT: Final = frozenset((5, 6, 14, 15, 16, 41, 51))
+LATE_PATIENCE: Final = 0.03
+"""A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
+SEQUENCES_AT_ONCE: Final = 24
+
+
+class Difference(NamedTuple):
+    """A field that differs, the first example, and how many responses have it."""
+
+    api: str
+    field: str
+    example: str
+    responses: int
+
+
+class Comparison(NamedTuple):
+    """How many responses are stored, how many were compared, and why some sequences could not begin."""
+
+    stored: int
+    compared: int
+    differences: list[Difference]
+    problem: str
+
+
+class Replay:
+    """One sequence."""
+
+    def __init__(self, runner: Runner) -> None:
+        self.runner, self.prefix = runner, f"{runner.prefix}{next(runner.numbers)}-"
+        self.client, self.members = Client(runner.cluster), {"first", "other"}
+        self.problem = ""
+
+    def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> list[tuple[str, list[str]]]:
+        """For each response that is compared, its API and its differences."""
+        found: list[tuple[str, list[str]]] = []
+        try:
+            player = Player(self.prefix, self._create())
+            for (api, version, template), there in zip(sequence, responses, strict=False):
+                is_foreign = not self.runner.is_started and EMPTY_NAME.search(json.dumps(template))
+                is_offered = version in self.runner.cluster.versions.get(api, ())
+                if ABOUT_THE_CLUSTER.search(api) or (is_foreign and error_of(there)):
+                    continue
+                if is_offered and not is_foreign and there.get("connection") != "silent":
+                    found.append((api, lines := self._compare(player, (api, version, template), there)))
+                    if not any(re.match(r"[^:]*error_code: |: ", line) for line in lines):
+                        continue
+                if not READS.search(api):
+                    break
+        except (Stuck, CorruptBatch) as error:
+            self.problem = str(error)
+        finally:
+            self._clean_up({api for api, _ in found})
+        return found
+
+    def _create(self) -> Any:
+        self.runner.topics |= {self.prefix + it for it in ("t", "u", "n", "a b")}
+        self.runner.groups |= {self.prefix + it for it in "gn"}
+        stage = Stage(self.runner.cluster, (), f"{self.prefix}t", None, 0)
+        stage.client = self.client
+        if len(stage.cluster.brokers) > 1 and stage.cluster.offers("CreateTopics", 2):
+            placed = [{"partition_index": index, "broker_ids": [min(stage.cluster.brokers)]} for index in (0, 1)]
+            topic = {"name": stage.topic, "num_partitions": -1, "replication_factor": -1, "assignments": placed}
+            is_created = not error_of(self.client.ask(CONTROLLER, "CreateTopics", {"topics": [topic]}))
+        else:
+            is_created = False
+        stage.create_topic(is_created=is_created)
+        for partition in (0, 1):
+            asked = [{"name": stage.topic, "partitions": [{"partition_index": partition, "timestamp": -1}]}]
+            self.client.ask(stage.leader(partition), "ListOffsets", {"replica_id": -1, "topics": asked})
+        return stage.described.get("topic_id")
+
+    def _compare(self, player: Player, step: tuple[str, int, Fields], there: Fields) -> list[str]:
+        api, version, template = step
+        for _ in self.runner.cluster.attempts(LATE_PATIENCE * self.runner.cluster.patience):
+            here = player.take_step(api, template, partial(self._ask, api, version, set(errors_in(there))))
+            lines = [line for line in differences(there, here) if not BY_SETTINGS.fullmatch(line)]
+            if not (lines and READS.search(api)):
+                break
+        return lines
+
+    def _own(self, value: Any, name: str = "") -> Any:
+        """A request with the ids of these brokers, and our prefix on the name that is invalid. A response loses it."""
+        if name == "broker_ids" and value:
+            ids = list(self.runner.cluster.brokers)
+            return [ids[it % len(ids)] if it < 3 else max(ids) + it for it in value]
+        if isinstance(value, dict):
+            return {key: self._own(it, key) for key, it in value.items()}
+        if isinstance(value, list):
+            return [self._own(it) for it in value]
+        return {"a b": f"{self.prefix}a b", f"{self.prefix}a b": "a b"}.get(value, value)
+
+    def _route(self, api: str, fields: Fields) -> Route:
+        if OF_GROUPS.search(api):
+            named = (fields.get(it) for it in ("groups", "groups_names", "group_ids"))
+            group = next(filter(None, named), [fields])[0]
+            name = group if isinstance(group, str) else group.get("group_id")
+            return "coordinator", name or f"{self.prefix}g", GROUP
+        if OF_TRANSACTIONS.search(api):
+            names = [fields.get(f"{it}transactional_id") for it in ("", "v3_and_below_")]
+            name = next(filter(None, names + fields.get("transactional_ids", [])), f"{self.prefix}x")
+            return "coordinator", name, TRANSACTION
+        if OF_PARTITIONS.search(api):
+            return "leader", f"{self.prefix}t", 0
+        return CONTROLLER if OF_THE_CONTROLLER.search(api) else ANY
+
+    def _ask(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
+        cluster, fields = self.runner.cluster, {"timeout": 20_000} | self._own(fields)
+        if api == "OffsetFetch" and version < 8:
+            del fields["groups"]
+        route = self._route(api, fields)
+        for _ in cluster.attempts(cluster.patience / 3):
+            address = self.client.locate(route)
+            try:
+                response = exchange(self.client.connection(address), api, version, fields)
+            except (OSError, Malformed) as error:
+                self.client.close()
+                state = {TimeoutError: "silent", Malformed: "malformed response"}.get(type(error), "closed")
+                return {"connection": state}
+            if TRANSIENT.isdisjoint(set(errors_in(response)) - expected):
+                break
+            self.client.routes.clear()
+        if api in LISTS and (api != "Metadata" or not fields["topics"]):
+            response[LISTS[api]] = [it for it in response[LISTS[api]] or () if self.prefix in repr(it)]
+        self.members |= {response["member_id"]} if response.get("member_id") else set()
+        return dict(self._own(response))
+
+    def _clean_up(self, apis: set[str]) -> None:
+        """Leave no member and no open transaction in a cluster that stays."""
+        group, requests = f"{self.prefix}g", list[tuple[str, Fields]]()
+        for member in sorted(self.members):
+            own: Fields = {"group_id": group, "member_id": member, "member_epoch": -1, "group_instance_id": None}
+            requests += [("LeaveGroup", own | {"members": [own]})] * ("JoinGroup" in apis)
+            unset = dict.fromkeys(("instance_id", "rack_id", "subscribed_topic_regex", "server_assignor"))
+            requests += [("ConsumerGroupHeartbeat", own | unset)] * ("ConsumerGroupHeartbeat" in apis)
+        init = {"transactional_id": f"{self.prefix}x", "transaction_timeout": 10_000, "producer_epoch": -1}
+        requests += [("InitProducerId", init)] * any(map(OF_TRANSACTIONS.search, apis))
+        with suppress(Stuck):
+            for api, fields in () if self.runner.is_started else requests:
+                self.client.ask(self._route(api, fields), api, fields)
+        self.client.close()
+
+
+def compare_protocol(runner: Runner) -> Comparison:
+    """Play all sequences."""
+    sequences, found = recorded_sequences(), dict[tuple[str, str], Difference]()
+    stored = sum(len(responses) for _, responses in sequences)
+    if problem := runner.make_ready():
+        return Comparison(stored, 0, [], problem)
+    replays = [Replay(runner) for _ in sequences]
+    with ThreadPoolExecutor(SEQUENCES_AT_ONCE) as pool:
+        runs = [pool.submit(replay.play, *sequence) for replay, sequence in zip(replays, sequences, strict=True)]
+    compared = [step for run in runs for step in run.result()]
+    for api, lines in compared:
+        named = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
+        for name, line in named.items():
+            old = found.get((api, name), Difference(api, name, line.partition(": ")[2], 0))
+            found[api, name] = old._replace(responses=old.responses + 1)
+    problem = runner.target.failure() or next((it.problem for it in replays if it.problem), "")
+    return Comparison(stored, len(compared), sorted(found.values()), problem)

@@ -1,0 +1,413 @@
+"""Plays scripts on a target, and shrinks those that violate a property.
+
+A restart is what takes time. So scripts with the same faults run side by side, each in a thread and with names of its
+own, and wait for each other at a fault, which then strikes once for all. Shrinking tries all its candidates that way.
+"""
+
+from __future__ import annotations
+
+import atexit
+import math
+import os
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import count
+from threading import Barrier, Event
+from typing import Any, Final, NamedTuple, Self
+
+from logproof.checkers.clock import now
+from logproof.checkers.verdict import UserError
+from logproof.checkers.violation import Violation
+from logproof.systems.blackbox.client import ANY, CONTROLLER, Address, Client, Cluster, Stuck, error_name, error_of
+from logproof.systems.blackbox.members import Group
+from logproof.systems.blackbox.oracle import Violated
+from logproof.systems.blackbox.producers import Producer, TransactionalProducer
+from logproof.systems.blackbox.readers import Admin, Reader
+from logproof.systems.blackbox.stage import GROUP, Skipped, Stage
+from logproof.systems.blackbox.steps import BROKER_FAULTS, Script, Step, faults_of
+from logproof.systems.blackbox.targets import Target
+
+PATIENCE_SECONDS: Final = 15.0
+"""The default, to which twice the time of the broker's first start is added."""
+START_PATIENCES: Final = 8
+PAUSE_SECONDS: Final = 1.0
+SCRIPTS_AT_ONCE: Final = 100
+TOLD: Final = {
+    "kill": "SIGKILL, and a restart",
+    "stop": "SIGTERM, and a restart",
+    "pause": "SIGSTOP, and SIGCONT",
+    "isolate": "cut off from the other nodes",
+    "heal": "the cut ends",
+}
+
+
+@dataclass(slots=True)
+class Played:
+    """What came of a script."""
+
+    script: Script
+    story: list[str] = field(default_factory=list)
+    """What has happened in each step that was reached."""
+    violation: Violation | None = None
+    stuck: str = ""
+    """Why it has not come to its end."""
+    skipped: str = ""
+    """Why the first step that has not done what it is for has not."""
+
+    @property
+    def cut_short(self) -> Script:
+        """The steps up to the violation."""
+        return self.script[: len(self.story)]
+
+
+class Arrival(NamedTuple):
+    """A script at a fault: its topic, the leader of its first partition, and what sends its request."""
+
+    topic: str
+    leader: Address | None
+    send: Callable[[], object]
+
+
+class Faults:
+    """The faults that some scripts share. In a cluster, each hits the leader that most of them have."""
+
+    def __init__(self, runner: Runner, faults: Sequence[str], scripts: int) -> None:
+        self.runner, self.left, self.problem = runner, list(faults), ""
+        self.victim: Arrival | None = None
+        self.has_failed_over = False
+        self._arrivals: list[Arrival] = []
+        self._barrier = Barrier(scripts, self._strike)
+
+    def wait(self, arrival: Arrival | None) -> None:
+        """Wait until the next fault has struck. A script that has ended comes without an arrival."""
+        self._arrivals += [arrival] if arrival else []
+        self._barrier.wait()
+
+    def _strike(self) -> None:
+        fault, arrivals, self._arrivals = self.left.pop(0), self._arrivals, []
+        try:
+            if arrivals and not self.problem:
+                self._apply(fault, arrivals)
+        except (UserError, Stuck) as error:
+            self.problem = f"at the fault `{fault}`: {error}"
+
+    def _apply(self, fault: str, arrivals: list[Arrival]) -> None:
+        runner, cluster = self.runner, self.runner.cluster
+        if failure := runner.target.failure():
+            raise Stuck(failure)
+        if fault != "heal":
+            if cluster.avoided is not None:
+                runner.recover(arrivals[0].topic)
+            leader = Counter(it.leader for it in arrivals).most_common(1)[0][0]
+            self.victim = next(it for it in arrivals if it.leader == leader)
+            address = leader or cluster.bootstrap[0]
+            cluster.avoided = leader
+            actions: list[Callable[[], object]] = [it.send for it in arrivals]
+            actions.insert(0 if fault == "pause" else len(actions), partial(runner.target.inject, fault, address))
+            for action in actions:
+                with suppress(OSError):
+                    action()
+        if fault != "isolate" and self.victim is not None:
+            self.has_failed_over = runner.target.nodes > 2 and self._await_failover(self.victim)
+            Event().wait(PAUSE_SECONDS * (fault == "pause"))
+            runner.recover(self.victim.topic)
+
+    def _await_failover(self, victim: Arrival) -> bool:
+        client = Client(self.runner.cluster)
+        try:
+            for _ in client.cluster.attempts(2 * client.cluster.patience):
+                client.routes.clear()
+                with suppress(Stuck):
+                    if client.locate(("leader", victim.topic, 0)) != victim.leader:
+                        return True
+        finally:
+            client.close()
+        return False
+
+
+class Performance:
+    """One script while it is played."""
+
+    def __init__(self, stage: Stage, script: Script, faults: Faults) -> None:
+        self.stage, self.faults, self.played, self.group = stage, faults, Played(script), Group(stage)
+        self._clients: dict[str, Any] = {}
+
+    def run(self) -> Played:
+        """Play the steps, up to one that violates a property or is stuck."""
+        played, step = self.played, None
+        try:
+            self.stage.create_topic()
+            for step in played.script:
+                played.story.append(self._take(step))
+        except Violated as violated:
+            played.story.append(violated.violation.found)
+            played.violation = replace(violated.violation, event=len(played.story), step=str(step))
+        except Stuck as stuck:
+            played.stuck = f"`{step}`: {stuck}" if step else str(stuck)
+        finally:
+            try:
+                self._close()
+            finally:
+                while self.faults.left:
+                    self.faults.wait(None)
+        return played
+
+    def _close(self) -> None:
+        producers = (it for it in self._clients.values() if isinstance(it, TransactionalProducer))
+        for close in (self.group.close, *(it.close for it in producers)):
+            with suppress(Stuck):
+                close()
+        self.stage.client.close()
+
+    def _take(self, step: Step) -> str:
+        stage, told = self.stage, TOLD.get(step.fault, "")
+        stage.fault = partial(self._suffer, step.fault) if step.fault in BROKER_FAULTS else step.fault
+        try:
+            told = self._action(step)(*([] if step.number is None else [step.number])) if step.client else told
+        except Skipped as skipped:
+            self.played.skipped, told = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
+        if callable(fault := stage.take_fault()):
+            fault(lambda: None)
+        return told
+
+    def _action(self, step: Step) -> Callable[..., str]:
+        stage, name, kind = self.stage, step.action.replace("-", "_"), step.kind
+        if kind in ("classic", "static", "consumer"):
+            return partial(getattr(self.group, name), step.client)
+        if step.client in self._clients:
+            pass
+        elif kind in ("txn", "txn2"):
+            self._clients[step.client] = TransactionalProducer(stage, step.client, self.group.former_owner)
+        elif kind == "admin":
+            self._clients[step.client] = Admin(stage, Producer(stage, "plain").send)
+        else:
+            self._clients[step.client] = Reader(stage) if kind == "reader" else Producer(stage, kind)
+        action: Callable[..., str] = getattr(self._clients[step.client], name)
+        return action
+
+    def _suffer(self, fault: str, send: Callable[[], object]) -> None:
+        """Wait for a fault. In a cluster, the first must depose the script's leader and its group's coordinator."""
+        stage, faults, roles = self.stage, self.faults, []
+        if stage.home is not None:
+            stage.client.routes.pop(stage.leader(0), None)
+            routes = [stage.leader(0), *([stage.coordinator()] if ("group", GROUP) in stage.keys else [])]
+            roles = [stage.client.locate(route) for route in routes]
+        faults.wait(Arrival(stage.topic, roles[0] if roles else None, send))
+        stage.client.close()
+        if faults.problem:
+            raise Stuck(faults.problem)
+        if roles and not stage.oracle.faults and set(roles) != {faults.victim and faults.victim.leader}:
+            self.played.skipped = self.played.skipped or f"`{fault}` has not hit the leader and the coordinator"
+        if roles and fault != "isolate" and not faults.has_failed_over:
+            self.played.skipped = self.played.skipped or f"`{fault}`: no other broker has become the leader"
+        stage.oracle.note_fault(fault)
+
+
+class Runner:
+    """A target that runs within a `with` statement. All names that it creates begin with `prefix`."""
+
+    def __init__(self, target: Target, patience: float | None = None, seconds_max: float | None = None) -> None:
+        self.target, self.prefix, self._given = target, f"logproof-{os.urandom(4).hex()}-", patience
+        self.cluster = Cluster([], target.connect, patience or PATIENCE_SECONDS, now() + (seconds_max or math.inf))
+        self.topics, self.groups = set[str](), set[str]()
+        """Those that may exist."""
+        self.left: list[str] = []
+        """Those that could not be removed, each with the reason."""
+        self.numbers, self._problem = count(), ""
+        self._home: Address | None = None
+        """In a cluster, a broker that coordinates groups. The next scripts gather their roles there."""
+
+    def __enter__(self) -> Self:
+        """Raises UserError if the brokers don't answer."""
+        atexit.register(self.close)
+        try:
+            self.cluster.bootstrap, began = self.target.start(), now()
+            self._await_brokers()
+        except BaseException as error:
+            self.close()
+            if isinstance(error, Stuck):
+                raise UserError(str(error)) from None
+            raise
+        self.cluster.patience += 0 if self._given else 2 * (now() - began)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stop all clients, remove what they have created in a cluster that stays, and close the target."""
+        atexit.unregister(self.close)
+        self.cluster.deadline = 0
+        if not self.is_started:
+            self.remove()
+        self.target.close()
+
+    @property
+    def is_started(self) -> bool:
+        """Whether the brokers are ours."""
+        return "pause" not in self.target.excuses
+
+    def _await_brokers(self) -> None:
+        """Wait until each node answers, and knows all others."""
+        cluster, problem = self.cluster, ""
+        seconds = START_PATIENCES * cluster.patience if self.is_started else 0
+        for _ in cluster.attempts(seconds):
+            if failure := self.target.failure():
+                raise Stuck(f"the broker does not start: {failure}")
+            try:
+                views = [self._view([it]) for it in cluster.bootstrap] if self.is_started else [self._view(None)]
+            except Stuck as stuck:
+                problem = str(stuck).removesuffix(", for 0 s")
+                continue
+            if min(len(it.brokers) for it in views) >= self.target.nodes:
+                cluster.versions, cluster.features = views[0].versions, views[0].features
+                cluster.brokers = cluster.brokers or views[0].brokers
+                return
+            problem = f"its metadata have {min(len(it.brokers) for it in views)} of {self.target.nodes} brokers"
+        waited = f"has not started in {seconds:.0f} s" if self.is_started else "does not answer"
+        raise Stuck(f"the broker {waited}: {problem}")
+
+    def _view(self, addresses: list[Address] | None) -> Cluster:
+        view = replace(self.cluster, bootstrap=addresses or self.cluster.bootstrap, brokers={})
+        view.patience = min(view.patience, PAUSE_SECONDS * 3) if addresses else view.patience
+        client = Client(view)
+        try:
+            client.learn()
+        finally:
+            client.close()
+        return view
+
+    def recover(self, topic: str | None = None) -> None:
+        """End all faults. In a cluster, wait a while for the replicas of a topic. Raises UserError or Stuck."""
+        self.target.start()
+        self._await_brokers()
+        client = Client(self.cluster)
+        with suppress(Stuck):
+            for _ in self.cluster.attempts(2 * self.cluster.patience) if topic and self.target.nodes > 1 else ():
+                partitions = client.describe(str(topic))[0]["partitions"]
+                if all(len(it["isr_nodes"]) == len(it["replica_nodes"]) for it in partitions):
+                    break
+        client.close()
+        self.cluster.avoided = None
+
+    def play(self, scripts: Sequence[Script], settle: float | None = None) -> list[Played]:
+        """Play scripts, as many together as can be. Those whose faults begin another's go with that one."""
+        sequences = sorted({faults_of(script) for script in scripts}, key=lambda it: (-len(it), it))
+        batches: dict[tuple[str, ...], list[int]] = {}
+        for index, own in enumerate(map(faults_of, scripts)):
+            batches.setdefault(own and next(it for it in sequences if it[: len(own)] == own), []).append(index)
+        results: dict[int, Played] = {}
+        for faults, indexes in sorted(batches.items()):
+            for at in range(0, len(indexes), SCRIPTS_AT_ONCE):
+                some = indexes[at : at + SCRIPTS_AT_ONCE]
+                results |= zip(some, self._play_together([scripts[it] for it in some], faults, settle), strict=True)
+        return [results[index] for index in range(len(scripts))]
+
+    def _play_together(self, scripts: list[Script], sequence: Sequence[str], settle: float | None) -> list[Played]:
+        if problem := self.make_ready():
+            return [Played(script, stuck=problem) for script in scripts]
+        names, faults = [f"{self.prefix}{next(self.numbers)}" for _ in scripts], Faults(self, sequence, len(scripts))
+        seconds = settle or self.cluster.patience
+        stages = [Stage(self.cluster, it, name, self._home, seconds) for it, name in zip(scripts, names, strict=True)]
+        self.topics.update(names)
+        for stage in stages:
+            stage.groups = self.groups
+        with ThreadPoolExecutor(len(scripts)) as pool:
+            runs = [pool.submit(Performance(*pair, faults).run) for pair in zip(stages, scripts, strict=True)]
+        results = [run.result() for run in runs]
+        if failure := self.target.failure():
+            for played in results:
+                played.stuck = played.stuck and failure
+        elif not self.is_started or self.target.nodes > 1:
+            self.remove()
+        return results
+
+    def make_ready(self) -> str:
+        """End the faults that earlier scripts have left. Returns why no more can run, or nothing."""
+        client = Client(self.cluster)
+        try:
+            if not self._problem and (self.target.failure() or self.cluster.avoided):
+                self.recover()
+            if not self._problem and self.target.nodes > 1:
+                has_groups = self.cluster.offers("FindCoordinator", 0)
+                self._home = client.locate(("coordinator", self.prefix, GROUP) if has_groups else ANY)
+        except (UserError, Stuck) as error:
+            self._problem = str(error)
+        client.close()
+        return self._problem
+
+    def remove(self) -> None:
+        """Delete the topics and groups that were created so far."""
+        client = Client(replace(self.cluster, deadline=now() + 2 * self.cluster.patience))
+        topics, groups, self.topics, self.groups = sorted(self.topics), sorted(self.groups), set(), set()
+        requests = [(CONTROLLER, "DeleteTopics", {"topic_names": topics, "timeout": 5000})] * bool(topics)
+        requests += [(("coordinator", it, GROUP), "DeleteGroups", {"groups_names": [it]}) for it in groups]
+        for route, api, fields in requests:
+            try:
+                response = client.ask(route, api, fields, final=[3])
+                errors = {error_of(it) for it in response.get("responses") or response.get("results") or ()}
+                self.left += [f"{api} is refused with {error_name(it)}" for it in sorted(errors - {0, 3, 69})]
+            except Stuck as stuck:
+                self.left.append(str(stuck))
+        client.close()
+
+    def shrink(self, failures: Sequence[Played], settle: float, end: float) -> list[Played]:
+        """Shorter scripts that violate the same properties, as far as they are found until `end`.
+
+        One round leaves out each single step. The next one leaves out more and more of those that were not needed.
+        """
+        best, active = list(failures), set(range(len(failures)))
+        while active and now() < end:
+            singles = [(n, [at]) for n in sorted(active) for at in edits_of(best[n].cut_short)]
+            base = {n: best[n].cut_short for n in active}
+            needless = self._attempt(best, base, singles, settle)
+            active = {n for n, _ in needless}
+            edits = {n: [edit for m, (edit,) in needless if m == n] for n in active}
+            joined = [(n, edits[n][: size + 1]) for n in sorted(active) for size in range(1, len(edits[n]))]
+            if now() < end:
+                self._attempt(best, base, joined, settle)
+        return best
+
+    def _attempt(
+        self, best: list[Played], base: dict[int, Script], candidates: list[tuple[int, list[Edit]]], settle: float
+    ) -> list[tuple[int, list[Edit]]]:
+        """Keep the shortest candidates that fail in the same way. Returns all that do."""
+        found = []
+        results = self.play([edited(base[n], edits) for n, edits in candidates], settle)
+        for (n, edits), played in zip(candidates, results, strict=True):
+            if played.violation and played.violation.property == getattr(best[n].violation, "property", None):
+                found.append((n, edits))
+                best[n] = min(best[n], played, key=size_of)
+        return found
+
+
+class Edit(NamedTuple):
+    """Leaves out a step, or only the fault at its request."""
+
+    place: int
+    keeps_action: bool
+
+
+def edits_of(script: Script) -> Iterator[Edit]:
+    """All ways to make a script a little simpler."""
+    for place, step in enumerate(script):
+        if place < len(script) - 1:
+            yield Edit(place, keeps_action=False)
+        if step.client and step.fault:
+            yield Edit(place, keeps_action=True)
+
+
+def edited(script: Script, edits: Sequence[Edit]) -> Script:
+    """A script after some edits."""
+    kept = ((n, it) for n, it in enumerate(script) if Edit(n, keeps_action=False) not in edits)
+    return tuple(it._replace(fault="") if Edit(n, keeps_action=True) in edits else it for n, it in kept)
+
+
+def size_of(played: Played) -> tuple[int, ...]:
+    """What shrinking makes smaller."""
+    script = played.cut_short
+    return len(faults_of(script)), len(script), sum(bool(step.fault) for step in script)

@@ -1,0 +1,170 @@
+"""The scripts: written ones, each of which leads to a dangerous moment of some guarantees, and random ones.
+
+A guarantee holds only if all its written scripts that the broker can play have done all that they are for. Random
+scripts can only refute it.
+
+Source: swarm testing (Groce et al., 2012): each random script has only some kinds of clients and steps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
+from typing import Final
+
+from logproof.checkers.simulation.choices import Choices
+from logproof.systems.blackbox.client import Cluster
+from logproof.systems.blackbox.producers import VERSION_2
+from logproof.systems.blackbox.steps import ACTIONS, REQUEST_FAULTS, Script, Step, parse_script
+
+VARIANTS: Final = {"T": ("txn", "txn2"), "M": ("classic", "consumer"), "F": ("kill", "stop", "pause")}
+"""A written script stands for one with each of these in the place of the letter."""
+SEND_5: Final = "; ".join(["idempotent send 0"] * 5)
+# fmt: off
+WRITTEN: Final[Sequence[tuple[str, str]]] = (
+    ("LOG-1 LOG-2", "plain send 0; plain send 1; reader read; plain send 0; plain send 1; reader read; reader seek 3"),
+    ("LOG-1", "plain send 0 @lose-response; plain send 0 @delay-response; plain send 0; reader read"),
+    ("LOG-1 LOG-2", "plain send 0; plain send 0 @pause; plain send 0; pause; reader read"),
+    ("LOG-4 REP-1 REP-2", "plain send 1; reader read; kill; plain send 0; reader read; kill; reader read"),
+    ("LOG-4 REP-1", "plain send 0; stop; plain send 0; plain send 1; kill; plain send 1; reader read"),
+    ("LOG-4 REP-1", "plain send 0; plain send 0 @kill; kill; plain send 0; reader read"),
+    ("REP-1 REP-2", "plain send 0; isolate; reader read; plain send 0; reader read; heal; plain send 0; reader read"),
+    ("REP-5", "plain send 0; F; plain send 0; reader stale-fetch"),
+    ("REP-8", "plain send 0; F; plain send 0; reader replicas"),
+    ("REP-8", "plain send 0; isolate; plain send 0; heal; reader replicas"),
+    ("LOG-5", "plain send 0; plain send 0; plain send 0; reader lookup; reader seek 2"),
+    ("LOG-5", "plain send 0; plain send 0; kill; plain send 0; reader lookup; reader seek 2"),
+    ("LOG-6", "plain send 0; plain send 0; plain send 0; plain send 0; admin compact; reader read"),
+    ("", "plain send 0; plain send 0; plain send 0; T-a send 0; T-a send 0; T-a abort; admin compact; reader read"),
+    ("LOG-7", "plain send 0; plain send 0; plain send 0; admin expire; reader read"),
+    ("LOG-7", "plain send 0; plain send 0; admin trim; plain send 0; reader read"),
+    ("LOG-7", "plain send 0; plain send 0; admin trim; stop; plain send 0; reader read"),
+    ("LOG-8", "plain compress 1; plain compress 2; plain compress 3; reader read"),
+    ("LOG-8", "plain compress 4; reader read"),
+    ("LOG-8", "plain send 0; plain corrupt; plain send 0; reader read"),
+    ("GRP-1 GRP-2 GRP-5", "M-a join; M-b join; M-a leave; M-a join; M-b leave"),
+    ("GRP-3", "classic-a join; static-b join; static-b restart; static-b commit; reader offsets"),
+    ("GRP-4", "M-a join; M-b join; F; M-a heartbeat; M-a leave"),
+    ("GRP-4", "classic-a join; static-b join; static-b restart; kill; static-b heartbeat"),
+    ("OFF-1", "admin commit 0; admin commit 1; reader offsets; admin commit 0 @lose-response; reader offsets"),
+    ("OFF-1 GRP-1", "M-a join; M-a commit; M-b join; M-a stale-commit; M-b commit; reader offsets"),
+    ("OFF-1 GRP-1", "M-a join; M-a commit; M-a leave; M-a stale-commit; reader offsets"),
+    ("OFF-1", "admin commit 0; admin commit 1; F; reader offsets; admin commit 0 @kill; reader offsets"),
+    ("OFF-1", "admin commit 0; isolate; admin commit 0; reader offsets; heal; reader offsets"),
+    ("OFF-5", "admin commit 0; reader offsets; admin recreate; reader offsets"),
+    ("TXN-1", "idempotent send 0 @lose-response; idempotent send 1 @delay-response; idempotent skip 0; reader read"),
+    ("TXN-1", f"{SEND_5}; idempotent retry 5; idempotent retry 2; idempotent send 0; reader read"),
+    ("TXN-1", "idempotent send 0; F; idempotent retry 1; idempotent skip 0; idempotent send 0; reader read"),
+    ("TXN-1", "idempotent send 0; idempotent send 0; F; idempotent retry 2; reader read"),
+    ("TXN-1", "idempotent send 0; idempotent send 0 @kill; kill; idempotent retry 1; reader read"),
+    ("TXN-1", "idempotent send 0; isolate; idempotent send 0; heal; idempotent retry 1; reader read"),
+    ("TXN-2", "T-a send 0; T-a init; T-a zombie-send 0; T-a zombie-send 1; T-a zombie-commit; reader read"),
+    ("TXN-2", "T-a send 0; T-a init; T-a send 0; T-a zombie-commit; T-a zombie-init; T-a commit; reader read"),
+    ("TXN-2", "T-a send 0; T-a init; F; T-a zombie-send 0; T-a zombie-commit; reader read"),
+    ("TXN-3", "T-a send 0; T-a send 1; plain send 0; reader read; T-a commit; reader read"),
+    ("TXN-3", "T-a send 0; T-a send 0; T-a abort; T-a send 0; T-a commit @lose-response; reader read; reader seek 2"),
+    ("TXN-3", "T-a send 0; T-b send 0; T-b commit; reader read; T-a abort; reader read"),
+    ("TXN-3", "T-a send 0; T-a abort; T-a send 0; T-a commit; F; reader read"),
+    ("TXN-3", "T-a send 0; F; T-a send 1; T-a commit; reader read; kill; reader read"),
+    ("TXN-3", "T-a send 0; F; T-a init; T-a send 0; T-a commit; kill; reader read"),
+    ("TXN-3 TXN-5", "T-a send 0; F; T-a init; T-a send 0; T-a commit; reader read"),
+    ("TXN-3", "T-a send 0; T-a send 1; T-a commit @kill; reader read"),
+    ("TXN-3", "T-a send 0; isolate; T-a send 1; T-a commit; heal; reader read"),
+    ("TXN-4", "admin commit 0; T-a offsets 0; reader offsets; T-a abort; reader offsets"),
+    ("TXN-4", "T-a send 0; T-a offsets 0; T-a commit; reader offsets"),
+    ("TXN-4", "T-a send 0; T-b send 0; T-a offsets 0; T-a commit; reader offsets"),
+    ("TXN-4", "M-a join; M-b join; T-a stale-offsets; reader offsets"),
+    ("TXN-4", "T-a send 0; T-a offsets 0; F; T-a commit; reader offsets; kill; reader offsets"),
+    ("TXN-5", "T-a send 0; T-a abort; T-a late-send 0; plain send 0; reader read"),
+    ("TXN-6 TXN-2", "T-a abandon 0; T-a zombie-send 0; T-a zombie-commit; plain send 0; reader read"),
+)
+# fmt: on
+SEQUENCES: Final = ("kill", "kill"), ("stop", "kill"), ("pause", "pause"), ("isolate", "heal")
+"""The faults of a default run. Those of every written script begin one of these."""
+MORE_SEQUENCES: Final = ("stop", "stop"), ("kill", "stop", "kill"), ("pause", "kill"), ("isolate", "heal") * 2
+
+LOG_APIS: Final = {"Metadata": 1, "Produce": 3, "Fetch": 4, "ListOffsets": 1}
+OFFSET_APIS: Final = {"FindCoordinator": 0, "OffsetCommit": 2, "OffsetFetch": 1}
+CLASSIC_APIS: Final = {**OFFSET_APIS, "JoinGroup": 1, "SyncGroup": 0, "Heartbeat": 0, "LeaveGroup": 0}
+TRANSACTION_APIS: Final = {"FindCoordinator": 1, "InitProducerId": 0, "AddPartitionsToTxn": 0, "EndTxn": 0}
+APIS: Final[Mapping[str, Mapping[str, int]]] = {
+    "idempotent": {"InitProducerId": 0},
+    "txn": TRANSACTION_APIS,
+    "txn2": TRANSACTION_APIS | VERSION_2,
+    "classic": CLASSIC_APIS,
+    "static": CLASSIC_APIS | {"JoinGroup": 5, "SyncGroup": 3, "Heartbeat": 3},
+    "consumer": {**OFFSET_APIS, "ConsumerGroupHeartbeat": 0, "OffsetCommit": 9, "Metadata": 10},
+    "admin commit": OFFSET_APIS,
+    "reader offsets": OFFSET_APIS,
+    "txn offsets": {**OFFSET_APIS, "AddOffsetsToTxn": 0, "TxnOffsetCommit": 0},
+    "stale-offsets": {"AddOffsetsToTxn": 0, "TxnOffsetCommit": 3},
+    "zombie-init": {"InitProducerId": 3},
+    "stale-fetch": {"Fetch": 9, "Metadata": 7},
+    "plain compress 4": {"Produce": 7, "Fetch": 10},
+    "trim": {"DeleteRecords": 0},
+    "compact": {"CreateTopics": 2},
+    "expire": {"CreateTopics": 2},
+    "recreate": {"CreateTopics": 2, "DeleteTopics": 1},
+}
+"""The least versions that a kind of client, an action or a step needs."""
+WEIGHTS: Final = {"send": 6, "commit": 3, "join": 4, "abort": 2, "offsets": 2, "retry": 2}
+RARE: Final = {"abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup"}
+"""Only written scripts have these: they wait long, or depend on nothing before them."""
+CASTS: Final = (
+    ("plain", "idempotent-a", "idempotent-b", "admin"),
+    *((f"{kind}-a", f"{kind}-a", f"{kind}-b", "plain") for kind in VARIANTS["T"]),
+    *((f"{kind}-a",) for kind in VARIANTS["T"]),
+    ("txn-a", "txn2-b", "idempotent", "admin"),
+    ("classic-a", "classic-b"),
+    ("classic-a", "static-b", "txn-a"),
+    ("consumer-a", "consumer-b"),
+)
+"""The clients that a random script may have, beside the reader."""
+
+
+def written_scripts() -> Iterator[tuple[frozenset[str], Script]]:
+    """Each variant of each written script, with the guarantees that it is evidence for."""
+    for guarantees, text in WRITTEN:
+        letters = [letter for letter in VARIANTS if letter in text]
+        for values in product(*(VARIANTS[letter] for letter in letters)):
+            script = parse_script(text.translate(str.maketrans(dict(zip(letters, values, strict=True)))))
+            if "pause" not in values or all(step.fault != "kill" for step in script):
+                yield frozenset(guarantees.split()), script
+
+
+def lacking(cluster: Cluster, script: Script) -> str:
+    """The first thing that a script needs and the brokers don't offer, or nothing."""
+    keys = [key for it in script for key in (it.kind, it.action, f"{it.kind} {it.action}", str(it))]
+    if "txn2" in keys and cluster.features.get("transaction.version", 0) < 2:
+        return "transaction.version 2"
+    for needs in (LOG_APIS, *(APIS[key] for key in keys if key in APIS)):
+        for api, version in needs.items():
+            if not cluster.offers(api, version):
+                return f"{api} {version}" if api in cluster.versions else api
+    return ""
+
+
+def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> Script:
+    """A script with these faults, and only with steps that the brokers support."""
+    cast = (*choices.pick([it for it in CASTS if not lacking(cluster, (Step(it[0]),))] or CASTS, "clients"), "reader")
+    menu = [
+        Step(client, action, number)
+        for client in cast
+        for action, numbers in ACTIONS[Step(client).kind].items()
+        if action not in RARE and (action in WEIGHTS or choices.flag("has an action"))
+        for number in [choices.pick(numbers[:3], "number") if numbers else None for _ in range(WEIGHTS.get(action, 1))]
+    ]
+    menu = [step for step in menu if not lacking(cluster, (step,))] or [Step("plain", "send", 0)]
+    steps: list[Step] = []
+    for fault in (*faults, ""):
+        for _ in range(choices.between(0 if steps else 3, 14 // (1 + len(faults)) + 2, "steps")):
+            step = choices.pick(menu, "step")
+            is_hit = step.action in ("send", "commit", "offsets") and choices.happens("lost response", once_in=8)
+            steps.append(step._replace(fault=choices.pick(REQUEST_FAULTS[-2:], "fault")) if is_hit else step)
+        if fault in REQUEST_FAULTS and not steps[-1].fault and choices.happens("at a request", once_in=3):
+            steps[-1] = steps[-1]._replace(fault=fault)
+        elif fault:
+            steps.append(Step(fault=fault))
+    ending = [Step(client, "commit") for client in dict.fromkeys(cast) if client.startswith("txn")]
+    ending += Step("reader", "read"), Step("reader", "offsets")
+    return (*steps, *(step for step in ending if not lacking(cluster, (step,))))

@@ -1,0 +1,154 @@
+"""Stored sequences of requests with the responses of Apache Kafka 4.4.0, and how responses are compared.
+
+A step is [API, version, fields]. Texts that begin with `$` stand for what differs between clusters. The topic $t has
+two partitions on one broker, $u may be created, and $n never exists. `tests/systems/wire` records the sequences.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+from uuid import UUID
+
+import zstandard
+
+from logproof.model.log.records.batch import Batch, Compression, Producer, encode
+from logproof.model.log.records.record import Record
+from logproof.model.log.validation import split_batches
+from logproof.systems.kafka_client.requests import errors_in
+from logproof.systems.wire.codec import Fields
+
+RECORDED = Path(__file__).with_name("apache_kafka_sequences.jsonl.zst")
+OF_GROUPS = re.compile("Group|^Heartbeat|^Offset(Commit|Fetch|Delete)|TxnOffsetCommit")
+OF_TRANSACTIONS = re.compile("ToTxn|EndTxn|InitProducerId|Transactions")
+OF_THE_CONTROLLER = re.compile("Create|DeleteTopics|AlterConfigs")
+LOCAL = {"host", "port", "cluster_id", "controller_id", "node_id", "log_dir", "total_bytes", "usable_bytes"}
+"""The fields that have other values on each cluster."""
+FOREIGN = re.compile(r"'(s\d+-\w|barrier|x|__\w+)'")
+"""The names of other sequences, and of the cluster's own."""
+PLACED = {"replica_nodes", "isr_nodes"}
+IDENTIFYING = (
+    *("name", "topic", "group_id", "transactional_id", "resource_name", "resource_type", "key", "member_id"),
+    *("broker_id", "index", "partition", "partition_index"),
+)
+
+
+def recorded_sequences() -> list[tuple[list[tuple[str, int, Fields]], list[Fields]]]:
+    """Each sequence with Apache Kafka's responses."""
+    return list(map(json.loads, zstandard.decompress(RECORDED.read_bytes()).splitlines()))
+
+
+class Player:
+    """What a client of one sequence knows. All its names begin with `prefix`."""
+
+    def __init__(self, prefix: str, topic_id: UUID | None) -> None:
+        self.prefix, self.sent, self.index, self.count = prefix, Counter[int](), 0, 0
+        self.seen: dict[str, dict[object, int]] = {}
+        self.known: Fields = {f"${it}": prefix + it for it in "tungx"} | {"$other": "other", "$long": "m" * 5000}
+        self.known |= {"$id$t": topic_id, "$id$u": UUID(int=98), "$id$n": UUID(int=99)}
+        self.known |= {"$member": "", "$generation": 0, "$producer": 8_000_000, "$epoch": 0, "$bytes": b"\xff"}
+
+    def take_step(self, api: str, template: Fields, ask: Callable[[Fields], Fields]) -> Any:
+        """Have a request sent. Returns its response in the form that can be compared."""
+        if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
+            self.known["$member"] = "first"
+        self.count, fields = 0, self._filled(template)
+        self._learn(api, fields, response := ask(fields))
+        return self.normal(response)
+
+    def _learn(self, api: str, fields: Fields, response: Fields) -> None:
+        known, errors = self.known, set(errors_in(response))
+        if api == "JoinGroup" and errors <= {79}:
+            known["$member"], known["$generation"] = response["member_id"], response["generation_id"]
+        elif api == "JoinGroup" and errors == {25} and fields["member_id"] == known["$member"]:
+            known["$member"] = ""
+        elif errors or "connection" in response:
+            pass
+        elif api == "ConsumerGroupHeartbeat" and fields["member_id"] == known["$member"]:
+            known["$generation"] = max(response["member_epoch"], 0)
+        elif api in ("InitProducerId", "EndTxn") and response.get("producer_id", -1) >= 0:
+            known["$producer"], known["$epoch"] = response["producer_id"], response["producer_epoch"]
+            self.sent.clear()
+        elif api == "Produce":
+            self.sent[self.index] += self.count
+        elif api == "CreateTopics" and not fields["validate_only"]:
+            known["$id$u"] = next((it["topic_id"] for it in response["topics"] if it.get("topic_id")), known["$id$u"])
+
+    def _filled(self, value: Any) -> Any:
+        if isinstance(value, list):
+            return [self._filled(it) for it in value]
+        if isinstance(value, dict):
+            if "index" in value:
+                self.index, self.known["$sequence"] = value["index"], self.sent[value["index"]]
+            fields = {name: self._filled(it) for name, it in value.items()}
+            return self._batch(**fields["$batch"]) if "$batch" in fields else fields
+        if isinstance(value, str) and (found := re.fullmatch(r"(\$[a-z$]+)([-+]1)?", value)):
+            return self.known[found[1]] + int(found[2]) if found[2] else self.known[found[1]]
+        return value
+
+    def _batch(self, count: int, time: int, codec: int, damage: str, **stamp: int) -> bytes:
+        producer = Producer(stamp["producer_id"], max(stamp["producer_epoch"], 0), stamp["sequence"]) if stamp else None
+        records, self.count = [Record(n, time + n, b"k", b"v") for n in range(count)], count * bool(stamp)
+        is_transactional = bool(stamp.get("is_transactional"))
+        data = encode(Batch(0, records, -1, producer, Compression(codec), is_transactional=is_transactional))
+        return {"crc": data[:-1] + bytes([data[-1] ^ 1]), "cut": data[:-3], "twice": data * 2}.get(damage, data)
+
+    def _numbered(self, kind: str, value: object) -> str:
+        """The k-th id of a kind that the cluster has chosen."""
+        ids = self.seen.setdefault(kind, {})
+        return f"{kind} {ids.setdefault(value, len(ids))}"
+
+    def _order_of(self, item: object) -> str:
+        """What orders the elements of an array in the same way on each cluster."""
+        values = [item.get(key) for key in IDENTIFYING] if isinstance(item, dict) else item
+        return repr(values).replace(self.prefix, "$")
+
+    def normal(self, value: Any, name: str = "") -> Any:  # noqa: PLR0911
+        """A response without what differs between clusters."""
+        if isinstance(value, dict):
+            return {key: self.normal(it, key) for key, it in value.items() if key not in LOCAL}
+        if isinstance(value, list) and name not in PLACED:
+            own = [it for it in value if not FOREIGN.search(self._order_of(it))]
+            found = [self.normal(it) for it in (own if name == "synonyms" else sorted(own, key=self._order_of))]
+            return sorted(found, key=lambda it: it["producer_id"]) if name == "active_producers" else found
+        if name == "records":
+            headers = (header for header, _ in split_batches(value or b""))
+            return [[it.base_offset, it.record_count, it.attributes, it.leader_epoch] for it in headers]
+        if name in PLACED or name.endswith("error_message"):
+            return len(value) if name in PLACED else bool(value)
+        if name == "topic_id" and value not in self.known.values():
+            return value and "another"
+        if name == "leader_id":
+            return min(value, 0)
+        if (
+            isinstance(value, UUID)
+            or (name in ("member_id", "leader") and value)
+            or (name == "producer_id" and value >= 0)
+        ):
+            return self._numbered(name.replace("leader", "member_id"), value)
+        if isinstance(value, bytes | str):
+            return value.hex() if isinstance(value, bytes) else value.replace(self.prefix, "$")
+        return "now" if "time" in name and isinstance(value, int) and 10**12 < value < 10**13 else value
+
+
+def differences(there: Any, here: Any, path: str = "") -> Iterator[str]:
+    """The fields of a response that differ, each with both values."""
+    if isinstance(there, dict) and isinstance(here, dict) and ("connection" in there) == ("connection" in here):
+        if there.get("error_code") != here.get("error_code"):
+            yield f"{path}.error_code: {there.get('error_code')} there, {here.get('error_code')} here"
+        else:
+            for key in {**there, **here}:
+                yield from differences(there.get(key), here.get(key), f"{path}.{key}")
+    elif path.endswith("configs") and there and here:
+        theirs, ours = ({it["name"]: it for it in side} for side in (there, here))
+        for key in {**theirs, **ours}:
+            yield from differences(theirs.get(key), ours.get(key), f"{path}[{key}]")
+    elif isinstance(there, list) and isinstance(here, list) and len(there) == len(here):
+        for one, other in zip(there, here, strict=True):
+            yield from differences(one, other, path)
+    elif there != here:
+        yield f"{path}: {json.dumps(there)} there, {json.dumps(here)} here"

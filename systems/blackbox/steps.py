@@ -1,0 +1,122 @@
+"""The steps of a script, their text, and the file that holds a script.
+
+A step is `CLIENT ACTION [NUMBER] [@FAULT]`, or a fault alone. A client sets itself up with its first step, and a step
+that makes no sense where it stands is skipped. So every part of a script is a script, which shrinking relies on.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from logproof.checkers.files.json_input import Node
+
+KIND, FORMAT_VERSION = "broker", 1
+STEPS_MAX: Final = 200
+RESTARTS: Final = "kill", "stop"
+BROKER_FAULTS: Final = (*RESTARTS, "pause", "isolate", "heal")
+"""All but `isolate` are over when their step is."""
+REQUEST_FAULTS: Final = (*RESTARTS, "pause", "lose-response", "delay-response")
+"""They strike while the last request of a step is under way."""
+
+NONE, PARTITION = range(0), range(2)
+TRANSACTIONS: Final = {
+    **dict.fromkeys(("send", "offsets", "abandon", "late-send", "zombie-send"), PARTITION),
+    **dict.fromkeys(("init", "commit", "abort", "zombie-commit", "zombie-init", "stale-offsets"), NONE),
+    "retry": range(1, 6),
+}
+MEMBERS: Final = dict.fromkeys(("join", "leave", "heartbeat", "commit", "stale-commit"), NONE)
+ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
+    "plain": {"send": PARTITION, "compress": range(1, 5), "corrupt": NONE},
+    "idempotent": {"send": PARTITION, "skip": PARTITION, "retry": range(1, 6)},
+    "txn": TRANSACTIONS,
+    "txn2": TRANSACTIONS,
+    "classic": MEMBERS,
+    "static": MEMBERS | {"restart": NONE},
+    "consumer": MEMBERS,
+    "admin": {"commit": PARTITION, **dict.fromkeys(("trim", "compact", "expire", "recreate"), NONE)},
+    "reader": {"seek": range(1, 10), **dict.fromkeys(("read", "offsets", "lookup", "replicas", "stale-fetch"), NONE)},
+}
+"""What each kind of client can do, and the numbers that each action takes."""
+STEP: Final = re.compile(r"(([a-z2]+)(?:-[ab])?) ([a-z-]+)(?: ([0-9]))?(?: @([a-z-]+))?")
+
+
+class Step(NamedTuple):
+    """An action of a client, such as `txn-a`, or a fault, or both."""
+
+    client: str = ""
+    action: str = ""
+    number: int | None = None
+    fault: str = ""
+
+    @property
+    def kind(self) -> str:
+        """That of its client."""
+        return self.client.partition("-")[0]
+
+    def __str__(self) -> str:
+        parts = self.client, self.action, self.number, self.fault and "@" * bool(self.client) + self.fault
+        return " ".join(str(part) for part in parts if part not in ("", None))
+
+
+Script = tuple[Step, ...]
+
+
+def parse_step(text: str) -> Step:
+    """Raises ValueError, which says what would be right."""
+    text = " ".join(text.split())
+    if text in BROKER_FAULTS:
+        return Step(fault=text)
+    if (found := STEP.fullmatch(text)) is None or found[2] not in ACTIONS:
+        raise ValueError(f"must be one of {', '.join(BROKER_FAULTS)}, or an action of one of {', '.join(ACTIONS)}")
+    client, kind, action, number, fault = found.groups()
+    if (numbers := ACTIONS[kind].get(action)) is None:
+        raise ValueError(f"the actions of {client} are {', '.join(ACTIONS[kind])}")
+    if int(number) not in numbers if number else numbers:
+        raise ValueError(f"{action} takes " + (f"a number from {numbers[0]} to {numbers[-1]}" if numbers else "none"))
+    if fault and fault not in REQUEST_FAULTS:
+        raise ValueError(f"the faults at a request are {', '.join(REQUEST_FAULTS)}")
+    return Step(client, action, int(number) if number else None, fault or "")
+
+
+def parse_script(text: str) -> Script:
+    """Steps with semicolons between them."""
+    return tuple(map(parse_step, text.split(";")))
+
+
+def faults_of(script: Script) -> tuple[str, ...]:
+    """Those that hit a broker, and so all scripts that run at that time."""
+    return tuple(step.fault for step in script if step.fault in BROKER_FAULTS)
+
+
+class SavedScript(NamedTuple):
+    """A script, the property that it has violated, and the number of nodes that it ran on."""
+
+    script: Script
+    guarantee: str
+    property: str
+    nodes: int
+
+    def as_bytes(self) -> bytes:
+        """The file. It says nothing of how the broker is started or reached."""
+        head = {"kind": KIND, "version": FORMAT_VERSION, "guarantee": self.guarantee, "property": self.property}
+        return json.dumps(head | {"nodes": self.nodes, "steps": list(map(str, self.script))}, indent=1).encode() + b"\n"
+
+
+def read_script(node: Node) -> SavedScript:
+    """The script in a file. Raises UserError."""
+    if "kind" not in (found := node.mapping()) or found["kind"].value != KIND:
+        node.refuse("is no script that `verify --start` has saved, so it can't be played on a broker")
+    fields, steps = node.fields(("kind", "version", "steps"), ("guarantee", "property", "nodes")), []
+    fields["version"].require(FORMAT_VERSION)
+    if not 0 < len(items := fields["steps"].items()) <= STEPS_MAX:
+        fields["steps"].refuse(f"must have 1 to {STEPS_MAX} steps")
+    for item in items:
+        try:
+            steps.append(parse_step(item.text()))
+        except ValueError as error:
+            item.refuse(str(error))
+    guarantee, name = (fields[key].text() if key in fields else "" for key in ("guarantee", "property"))
+    return SavedScript(tuple(steps), guarantee, name, fields["nodes"].integer() if "nodes" in fields else 1)

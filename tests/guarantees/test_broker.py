@@ -1,0 +1,40 @@
+"""The guarantees of any broker: `pytest tests/guarantees --start COMMAND`, or `--bootstrap HOST:PORT`.
+
+The scripts of all selected tests run together, before the first one. Without these options, the tests are deselected.
+"""
+
+from argparse import ArgumentParser
+
+import pytest
+
+from logproof.checkers.verdict import UserError
+from logproof.cli import verify
+from logproof.cli.verify_broker import check_broker
+from logproof.systems.blackbox.expected import PROTOCOL, RANDOM
+from logproof.systems.blackbox.suite import VISIBLE
+from tests.guarantees.plugin import BROKEN, BROKER_OPTIONS, SUPPORTS, is_long
+
+
+@pytest.fixture(scope="module")
+def results(request):
+    verify.add(parser := ArgumentParser())
+    arguments, config = parser.parse_args(["--deep"] * is_long(request.config)), request.config
+    vars(arguments).update({name: config.getoption(name) for name in BROKER_OPTIONS})
+    arguments.strict, arguments.seed = config.option.strict_protocol, int(config.option.hypothesis_seed or 0)
+    names = {item.callspec.params["name"] for item in request.session.items}
+    try:
+        checked = check_broker(arguments, VISIBLE if names & {RANDOM, PROTOCOL} else names)
+    except UserError as error:
+        pytest.exit(str(error), pytest.ExitCode.INTERRUPTED)
+    return {verdict.guarantee: result for verdict, result in zip(checked.verdicts, checked.results, strict=True)}
+
+
+@pytest.mark.parametrize("name", [*VISIBLE, RANDOM, PROTOCOL])
+def test_broker(name, results, request):
+    result = results[name]
+    if result.outcome.complaint:
+        request.node.user_properties.append((BROKEN, result.outcome.breaks))
+        pytest.fail(f"{result.outcome.complaint}\nto reproduce: {result.check.command}", pytrace=False)
+    if result.outcome.verdict != "holds":
+        (pytest.xfail if "(expected)" in result.outcome.summary else pytest.skip)(result.outcome.summary)
+    request.node.user_properties.append((SUPPORTS, True))
