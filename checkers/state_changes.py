@@ -121,6 +121,8 @@ class CellRenderer:
             yield from self._element_changes(shape, before, after, name)
         elif shape.is_bag:
             yield from self._message_changes(shape, before, after, name)
+        elif shape.is_optional and len(before) == len(after):
+            yield from self._changes_of(shape.slots.element, before[0], after[0], name)
         elif shape.is_counted and len(before) == len(after) and isinstance(shape.slots.element, Struct):
             yield from self._element_changes(shape.slots, before.items, after.items, name)
         elif shape.is_counted:
@@ -176,8 +178,7 @@ class CellRenderer:
         if isinstance(shape, Vector):
             return "[" + " ".join(self.show(shape.element, v) for v in value.values) + "]"
         if shape.is_counted:
-            shown = ", ".join(self.show(shape.slots.element, element) for element in value.elements)
-            return f"{{{shown}}}" if shape.is_bag else f"[{shown}]"
+            return shape.enclose(self.show(shape.slots.element, element) for element in value.elements)
         tokens = self._render_fields(shape, value)
         return tokens[0] if len(tokens) == 1 and self._drawings(shape) else f"({' '.join(tokens)})"
 

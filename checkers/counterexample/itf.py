@@ -51,7 +51,8 @@ def value_of(shape: Shape, value: Any) -> Any:
     if isinstance(shape, Vector):
         return [value_of(shape.element, element) for element in value.values]
     if shape.is_counted:
-        return [value_of(shape.slots.element, element) for element in value.elements]
+        elements = [value_of(shape.slots.element, element) for element in value.elements]
+        return next(iter(elements), "none") if shape.is_optional else {"#set": elements} if shape.is_set else elements
     return {name: value_of(inner, value.values[name]) for name, inner in shape.fields}
 
 

@@ -77,8 +77,8 @@ class TraceBuilder:
         if path not in self.leaves:
             self._refuse(where, value, f"{self.instance.spec.name} has no such field at these bounds")
         scalar = self.leaves[path][1]
-        if not scalar.low <= value <= scalar.high:
-            self._refuse(where, value, f"must be from {scalar.low} to {scalar.high}")
+        if not scalar.allows(value):
+            self._refuse(where, value, f"must be {scalar.range_text}")
         self.current[path] = value
 
     def _state(self) -> Record:
@@ -118,7 +118,6 @@ class TraceBuilder:
             right = f"{taken.action} takes {', '.join(ranges) or 'none'}"
             self._refuse(f"{place}.parameters", list(taken.parameters), right)
         for name, value in taken.parameters.items():
-            if not ranges[name].low <= value <= ranges[name].high:
-                right = f"must be from {ranges[name].low} to {ranges[name].high}"
-                self._refuse(f"{place}.parameters.{name}", value, right)
+            if not ranges[name].allows(value):
+                self._refuse(f"{place}.parameters.{name}", value, f"must be {ranges[name].range_text}")
         return Instance.step(actions[taken.action], tuple(taken.parameters[name] for name in ranges))

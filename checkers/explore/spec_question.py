@@ -61,6 +61,7 @@ def describe_shape(shape: Shape) -> Iterator[str]:
     """The fields of a state, in their order, with their types."""
     if isinstance(shape, Scalar):
         yield f"{shape.kind} {shape.low}..{shape.high} optional={shape.optional} id={shape.is_id}"
+        yield from [shape.range_text] if shape.has_gaps and shape.element is None else ()
         yield from describe_shape(shape.element) if shape.element is not None else ()
     elif isinstance(shape, Vector):
         yield f"array {shape.length} by {shape.index}"

@@ -129,7 +129,7 @@ class Expressions:
         holder = self.value(node.value)
         if isinstance(holder.kind, ArrayOf) and node.attr == "shape":
             return tuple_of(tuple(Value(SIGNED, (length,)) for length in memory.dimensions(holder)))
-        return memory.load(self.code.builder, *memory.field(self.code.builder, holder, node.attr))
+        return memory.load(self.code.builder, *self.code.field(holder, node.attr))
 
     def subscript(self, node: ast.Subscript) -> Value:
         """An element of an array, a sequence or a tuple, or a slice of an array."""

@@ -158,12 +158,12 @@ class FunctionCompiler:
             for one, part in zip(target.elts, values, strict=True):
                 self.store(one, part)
         else:
-            memory.store(self.code.builder, *self.place(target), value)
+            self.code.store(*self.place(target), value)
 
     def place(self, target: ast.expr) -> tuple[Any, Any]:
         """The address and the type of a field or an element."""
         if isinstance(target, ast.Attribute):
-            return memory.field(self.code.builder, self.expressions.value(target.value), target.attr)
+            return self.code.field(self.expressions.value(target.value), target.attr)
         if not isinstance(target, ast.Subscript):
             raise CompileError("nothing can be assigned to this")
         return self.expressions.element(self.expressions.value(target.value), self.expressions.indexes(target.slice))

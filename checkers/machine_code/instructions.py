@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Sequence
 from functools import cache, partial
-from typing import Any
+from typing import Any, cast
 
 from llvmlite import ir
 
@@ -18,6 +18,7 @@ from logproof.checkers.machine_code.kinds import (
     SIGNED,
     ArrayOf,
     CompileError,
+    DType,
     Number,
     RecordOf,
     TupleOf,
@@ -27,6 +28,7 @@ from logproof.checkers.machine_code.kinds import (
     literal,
     merge_kinds,
     part_types,
+    reference,
     tuple_of,
 )
 from logproof.checkers.machine_code.source import Source, source_of_function
@@ -77,6 +79,39 @@ class Instructions:
     def local(self, kind: Any) -> Any:
         """Allocate memory that exists until the function returns."""
         return self.entry.alloca(kind)
+
+    def field(self, holder: Value, name: str) -> tuple[Any, DType]:
+        """The address and type of a field, which may be one of an optional record."""
+        is_inside = memory.is_optional(holder.kind) and name not in memory.COUNTED
+        return memory.field(self.builder, self.content(holder) if is_inside else holder, name)
+
+    def slot(self, holder: Value, index: int) -> Value:
+        """A record in a sequence, whatever its count is."""
+        items = memory.load(self.builder, *self.field(holder, "items"))
+        return memory.load(self.builder, *memory.element(self.builder, items, [literal(index)]))
+
+    def is_absent(self, optional: Value) -> Any:
+        """Whether an optional record is not there."""
+        return self.compare("<", memory.load(self.builder, *self.field(optional, "count")), literal(1))
+
+    def content(self, optional: Value) -> Value:
+        """An optional record itself. It is a fault if it is not there."""
+        self.fail_if(self.is_absent(optional), IndexError)
+        return self.slot(optional, 0)
+
+    def store(self, pointer: Any, dtype: DType, value: Value) -> None:
+        """Like `memory.store`. An optional record also takes a record or -1, and can be stored as a record."""
+        place = reference(pointer, dtype)
+        if memory.is_optional(place.kind) and value.kind != place.kind:
+            is_number = isinstance(value.kind, Number)
+            if is_number:
+                self.fail_if(self.compare("!=", value, literal(-1)), OverflowError)
+            first = self.slot(place, 0)
+            self.store(first.only, cast("RecordOf", first.kind).dtype, self.slot(place, 1) if is_number else value)
+            memory.store(self.builder, *self.field(place, "count"), literal(int(not is_number)))
+        else:
+            is_inside = memory.is_optional(value.kind) and value.kind != place.kind
+            memory.store(self.builder, pointer, dtype, self.content(value) if is_inside else value)
 
     def operation(self, operator: ast.operator, left: Value, right: Value) -> Value:
         """Arithmetic that wraps at 64 bits. `//` and `%` round as in Python."""
@@ -180,6 +215,8 @@ class Instructions:
 
     def is_equal(self, left: Value, right: Value) -> Any:
         """Whether two arrays, sequences, records or tuples are equal; slots past the end of a sequence don't count."""
+        if left.kind != right.kind and any(memory.is_optional(one.kind) for one in (left, right)):
+            return self.stands_for(*((left, right) if memory.is_optional(left.kind) else (right, left)))
         if left.kind != right.kind and not (isinstance(left.kind, TupleOf) and isinstance(right.kind, TupleOf)):
             raise CompileError("values of different types are compared")
         if isinstance(left.kind, ArrayOf):
@@ -198,6 +235,13 @@ class Instructions:
 
         names = [n for n in left.kind.dtype.names or () if n != "removed" or not memory.is_sequence(left.kind)]
         return self.decide([partial(has_same, name) for name in names], is_all=True)
+
+    def stands_for(self, optional: Value, other: Value) -> Any:
+        """Whether an optional record equals a record, or a number."""
+        if isinstance(other.kind, Number):
+            return self.builder.and_(self.is_absent(optional), self.compare("==", other, literal(-1)))
+        is_equal = self.is_equal(self.slot(optional, 0), other)
+        return self.builder.and_(self.builder.not_(self.is_absent(optional)), is_equal)
 
     def have_equal_elements(self, left: Value, right: Value, count: Value) -> Any:
         """Whether the first elements of two arrays are equal."""

@@ -28,6 +28,8 @@ from logproof.checkers.machine_code.kinds import (
 
 COUNTED = ("count", "items", "removed")
 """The fields of a sequence or a bag: the number of elements, and the slots that contain them."""
+OPTIONAL = "is present"
+"""The title of the count of a sequence that stands for its only record, or for -1 if it is empty."""
 
 
 def offset(builder: Any, pointer: Any, distance: Any) -> Any:
@@ -91,6 +93,11 @@ def field(builder: Any, holder: Value, name: str) -> tuple[Any, DType]:
 def is_sequence(kind: Kind) -> bool:
     """Whether a record is a sequence or a bag."""
     return isinstance(kind, RecordOf) and kind.dtype.names == COUNTED
+
+
+def is_optional(kind: Kind) -> bool:
+    """Whether a record is a sequence that stands for its only record, or for -1."""
+    return isinstance(kind, RecordOf) and OPTIONAL in (kind.dtype.fields or ())
 
 
 def dimensions(holder: Value) -> list[Any]:

@@ -197,7 +197,8 @@ def as_python(shape: Shape, value: Any) -> object:
     if shape.is_bag:
         raise UserError(f"{shape.name}: a bag has no order in which it could be compared; leave it out of state()")
     if shape.is_counted:
-        return [as_python(shape.slots.element, element) for element in value.elements]
+        elements = [as_python(shape.slots.element, element) for element in value.elements]
+        return next(iter(elements), None) if shape.is_optional else elements
     return {name: as_python(inner, value.values[name]) for name, inner in shape.fields}
 
 

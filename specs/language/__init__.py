@@ -42,8 +42,8 @@ The same functions are compiled and explored, called on symbolic values in proof
 a counterexample. So they use a small part of Python: ints, bools, `if`, loops over `range`, `all`, `any`, `sum`, `min`
 and `max` over ranges, `assert`, and calls of other such functions.
 
-- The state is a `Record`, which declares each field once (`Int`, `Bool`, `Id`, `Maybe`, `SetOf`, `Array`, `Seq`,
-  `Nested`, `Bag`).
+- The state is a `Record`, which declares each field once (`Int`, `OneOf`, `Bool`, `Id`, `Maybe`, `SetOf`, `Array`,
+  `Seq`, `Nested`, `Bag`).
 - An action returns False if its guard fails, and then leaves the state as it is. Otherwise it changes the state in
   place and returns True. An `assert` states what must never happen.
 - Bounds (`bound`) and ablations (`ablation`) are constants of the module, like the CONSTANTS of TLA+. They get their
@@ -57,7 +57,7 @@ and `max` over ranges, `assert`, and calls of other such functions.
 - A `Seq` keeps its elements in order: `append(s.log, entry)`, `message = take(s.queue, 0)`, `truncate(s.log, n)`,
   `s.log[i]`, `len(s.log)`, `x in s.queue`, `s.log == s.other`. `add(s.log)` appends a new record and returns it.
 - A property that is declared with `for_each(p=PROCESS)` takes `p` after the state and must hold for each process.
-- An `Int` can give names to its values, which are then printed in place of the numbers.
+- `OneOf` holds a member of an `IntEnum`, which is printed by its name. An `Int` can give names to its values, too.
 
 Source: TLA+ (Lamport, Specifying Systems) for the semantics of actions, fairness and stuttering; stateright for
 `reachable` (its `sometimes`).
@@ -94,6 +94,7 @@ from logproof.specs.language.fields import (
     Items,
     Maybe,
     Nested,
+    OneOf,
     OutOfRange,
     Record,
     Seq,
@@ -145,6 +146,7 @@ __all__ = [
     "Items",
     "Maybe",
     "Nested",
+    "OneOf",
     "Operand",
     "OutOfRange",
     "Predicate",

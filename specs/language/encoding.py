@@ -19,8 +19,8 @@ from logproof.specs.language.schema import (
     Shape,
     Struct,
     Vector,
-    holds_sequence,
     make_blank,
+    needs_tidying,
     show_path,
     value_at,
 )
@@ -62,13 +62,13 @@ class Packing:
     words: int
 
     @cached_property
-    def sequences(self) -> bool:
-        """Whether the state contains a sequence. Unused slots of sequences are packed as blanks."""
-        return holds_sequence(self.struct)
+    def needs_tidying(self) -> bool:
+        """See `schema.needs_tidying`. Unused slots of sequences are packed as blanks."""
+        return needs_tidying(self.struct)
 
     def encode(self, record: Record) -> Words:
         """Pack a state. Raises OutOfRange, with the name of the field, for a value outside its range."""
-        if self.sequences:
+        if self.needs_tidying:
             make_blank(self.struct, record)
         words = [0] * self.words
         for slot in self.slots:
@@ -106,6 +106,8 @@ def encode_leaf(slot: Slot, record: Record, prefix: Path = ()) -> int:
         where = show_path((*prefix, *slot.path))
         message = f"{where} = {value} leaves its range {slot.scalar.low}..{slot.scalar.high}"
         raise OutOfRange(message)
+    if slot.scalar.has_gaps and not slot.scalar.allows(value):
+        raise OutOfRange(f"{show_path((*prefix, *slot.path))} = {value} is not {slot.scalar.range_text}")
     return int(value) - slot.scalar.low
 
 

@@ -6,12 +6,19 @@ Spec authors import all of this from `specs.language`.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from enum import IntEnum
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, Self, TypeVar, cast, overload
 
 from logproof.specs.language.constants import Operand, SpecError
 
 if TYPE_CHECKING:
+    import typing_extensions
+
     from logproof.specs.language.schema import Struct
+
+    V = typing_extensions.TypeVar("V", default=int)
+else:
+    V = TypeVar("V")
 
 NONE: Final = -1
 """The value of a `Maybe` field without a value. It is printed as "none"."""
@@ -59,6 +66,18 @@ class Int(FieldType[int]):
         self.low, self.high, self.names = low, high, names
 
 
+class OneOf(Int):
+    """A member of an `IntEnum`, which is printed by its name. A number between two members is out of range."""
+
+    def __init__(self, members: type[IntEnum]) -> None:
+        """The default is the member with the lowest value."""
+        if IntEnum not in getattr(members, "__mro__", ()) or not len(members):
+            name = getattr(members, "__name__", repr(members))
+            raise SpecError(f"OneOf({name}): takes a class that is derived from enum.IntEnum and has members")
+        super().__init__(int(min(members)), int(max(members)))
+        self.members = members
+
+
 class Bool(FieldType[bool]):
     """True or False."""
 
@@ -71,20 +90,32 @@ class Id(FieldType[int]):
         self.kind, self.count = kind, count
 
 
-class Maybe(FieldType[int]):
-    """A value of type `inner`, or `NONE`. The inner type must not contain -1."""
+class Maybe(FieldType[V]):
+    """A value of type `inner`, or `NONE`. An inner scalar must not contain -1. For a record, see `MaybeOf`."""
 
-    def __init__(self, inner: Int | Id | SetOf) -> None:
-        """`inner` is a scalar type."""
+    @overload
+    def __init__(self: Maybe[int], inner: Int | Id | SetOf) -> None: ...
+    @overload
+    def __init__(self: Maybe[Any], inner: type[Record]) -> None: ...
+    def __init__(self, inner: Any) -> None:
+        """`inner` is a scalar type, or a Record class without bags."""
         self.inner = inner
 
 
-class SetOf(FieldType[int]):
-    """A set of values of `element`, stored as a bit mask. See contains, insert, remove, is_subset and count."""
+class SetOf(FieldType[V]):
+    """A set of values of `element`.
 
-    def __init__(self, element: Int | Id | SetOf) -> None:
-        """`element` has at most 62 possible values, starting at 0."""
-        self.element = element
+    A set of scalars is a bit mask: see contains, insert, remove, is_subset and count. A set of records is used like a
+    `Bag`, and equal records become one when the step ends. Until then, each needs a place.
+    """
+
+    @overload
+    def __init__(self: SetOf[int], element: Int | Id | SetOf) -> None: ...
+    @overload
+    def __init__(self: SetOf[BagOf[R]], element: type[R], size: Operand) -> None: ...
+    def __init__(self, element: Any, size: Any = None) -> None:
+        """A scalar `element` has at most 62 possible values, starting at 0. `size` limits the number of records."""
+        self.element, self.size = element, size
 
 
 class Array(FieldType["Items[T]"]):
@@ -136,7 +167,7 @@ class Seq(FieldType["SeqOf[T]"]):
 
 RESERVED: Final = ("fields", "store", "struct", "values")
 """The attributes that every record has in addition to its fields."""
-FIELD_TYPES: Final = ("Int", "Bool", "Id", "Maybe", "SetOf", "Array", "Nested", "Bag", "Seq")
+FIELD_TYPES: Final = ("Int", "OneOf", "Bool", "Id", "Maybe", "SetOf", "Array", "Nested", "Bag", "Seq")
 
 
 def wrong_declarations(declared: Mapping[str, Any]) -> Iterator[str]:
@@ -199,6 +230,8 @@ class Record:
             self.values[name] = stored
 
     def __eq__(self, other: object) -> bool:
+        if type(other) is MaybeOf:
+            return other == self
         return isinstance(other, Record) and type(self) is type(other) and self.values == other.values
 
     __hash__ = None  # type: ignore[assignment]
@@ -304,3 +337,44 @@ class SeqOf(Record, Generic[T]):
 
 class BagOf(SeqOf[T]):
     """The value of a `Bag`: a sequence whose order does not matter."""
+
+
+class RecordSet(BagOf[T]):
+    """The value of a `SetOf` records: a bag in which no two are equal when a step has ended."""
+
+
+OF_MAYBE: Final = frozenset({"count", "elements", "items", "removed", *RESERVED})
+"""The attributes that a `MaybeOf` has itself."""
+
+
+class MaybeOf(SeqOf[T]):
+    """The value of a `Maybe` of a record: a sequence of at most one, which stands for that record or for NONE.
+
+    It can be compared with both, and both can be assigned to it. To read or write a field of NONE is a finding.
+    """
+
+    @property
+    def _content(self) -> T:
+        if self.count < 1:
+            raise OutOfRange(f"a {self.struct.name} is NONE where its record is needed")
+        return self.items.values[0]
+
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            if name.startswith("__") or name in OF_MAYBE:
+                raise AttributeError(name)
+            return getattr(self._content, name)
+
+        def __setattr__(self, name: str, value: Any) -> None:
+            if name in OF_MAYBE:
+                object.__setattr__(self, name, value)
+            else:
+                setattr(self._content, name, value)
+
+    def __eq__(self, other: object) -> bool:
+        if isinstance(other, SeqOf):
+            return super().__eq__(other)
+        return self.elements == [other] if self.count else isinstance(other, int) and other == NONE
+
+    __hash__ = None

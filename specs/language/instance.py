@@ -230,7 +230,7 @@ class Instance:
     def enabled(self, action: Callable[..., bool], state: Record, *parameters: int) -> bool:
         """See `specs.language.enabled`."""
         scalars = [scalar for _, scalar in action_parameters(action, self.bounds, self.spec.name)]
-        free = (range(scalar.low, scalar.high + 1) for scalar in scalars[len(parameters) :])
+        free = (scalar.values for scalar in scalars[len(parameters) :])
         return any(
             action(state.struct.stored_copy(state, "state"), *parameters, *others)
             for others in itertools.product(*free)
@@ -257,7 +257,7 @@ class Instance:
         """
         wanted = self.encode(state)
         held = {value_at(state, path) for path, _ in self.struct.leaves()}
-        likely = [sorted(v for v in held if s.low <= v <= s.high) for _, s in self.initial.parameters]
+        likely = [sorted(v for v in held if s.allows(v)) for _, s in self.initial.parameters]
         guesses = itertools.islice(itertools.product(*likely), GUESSES_MAX)
         if any(made is not None and self.encode(made) == wanted for made in map(self.initial_state, guesses)):
             return True
@@ -324,8 +324,8 @@ class Instance:
         if action is None or [name for name, _ in action.parameters] != [name for name, _ in step.parameters]:
             raise SpecError(f"{self.spec.name} ({self.variant.name}) has no action {step}")
         for (name, value), (_, scalar) in zip(step.parameters, action.parameters, strict=True):
-            if not scalar.low <= value <= scalar.high:
-                raise SpecError(f"{step}: {name} must be from {scalar.low} to {scalar.high}")
+            if not scalar.allows(value):
+                raise SpecError(f"{step}: {name} must be {scalar.range_text}")
         return self.fire(state, action, tuple(value for _, value in step.parameters))
 
     def encode(self, state: Record) -> Words:

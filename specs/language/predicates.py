@@ -75,7 +75,7 @@ class BoundPredicate:
 
 def bindings(parameters: Parameters) -> Iterator[tuple[int, ...]]:
     """All combinations of the parameters' values. The last parameter changes fastest."""
-    return itertools.product(*(range(scalar.low, scalar.high + 1) for _, scalar in parameters))
+    return itertools.product(*(scalar.values for _, scalar in parameters))
 
 
 def binding_text(parameters: Parameters, binding: tuple[int, ...]) -> str:

@@ -9,8 +9,9 @@ Left out: the numpy dtype, symmetry and Z3 variables, which the engines derive f
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import IntEnum
 from functools import cached_property
 from typing import Any, cast
 
@@ -26,6 +27,7 @@ from logproof.specs.language import (
     Items,
     Maybe,
     Nested,
+    OneOf,
     OutOfRange,
     Record,
     Seq,
@@ -34,6 +36,7 @@ from logproof.specs.language import (
     SpecError,
     evaluate,
 )
+from logproof.specs.language.fields import OF_MAYBE, MaybeOf, RecordSet
 
 MAX_SET = 62
 MAX_INT = 1 << 61
@@ -57,6 +60,43 @@ class Scalar:
     """The largest magnitude that the compiled code can store. The instance sets it for the whole state."""
     names: tuple[tuple[int, str], ...] = ()
     """The values that are printed by a name."""
+    is_enum: bool = False
+    """Whether these are the only values, apart from NONE."""
+
+    @cached_property
+    def has_gaps(self) -> bool:
+        """Whether some numbers between `low` and `high` are no values."""
+        if self.element is not None:
+            return self.element.has_gaps or self.element.low > 0
+        return self.is_enum and len(self.names) + self.optional <= self.high - self.low
+
+    @cached_property
+    def values(self) -> Sequence[int]:
+        """All values, the lowest first."""
+        if not self.has_gaps:
+            return range(self.low, self.high + 1)
+        found = [value for value, _ in self.names] or [0]
+        for member in () if self.element is None else self.element.values:
+            found += [members | 1 << member for members in found]
+        return (NONE,) * self.optional + tuple(found)
+
+    @cached_property
+    def all_members(self) -> int:
+        """The set of all possible members, if this is a set."""
+        return sum(1 << member for member in (() if self.element is None else self.element.values))
+
+    def allows(self, value: int) -> bool:
+        """Whether a number is one of the values."""
+        if not self.has_gaps or not self.low <= value <= self.high:
+            return self.low <= value <= self.high
+        return value in self.values if self.element is None else value == NONE or not value & ~self.all_members
+
+    @property
+    def range_text(self) -> str:
+        """The values, for a message that says what would be right."""
+        if self.has_gaps and self.element is not None:
+            return f"a subset of {self.show(self.all_members)}"
+        return f"one of {', '.join(map(str, self.values))}" if self.has_gaps else f"from {self.low} to {self.high}"
 
     @property
     def bits(self) -> int:
@@ -141,6 +181,16 @@ class Struct:
         return issubclass(self.record, BagOf)
 
     @property
+    def is_set(self) -> bool:
+        """Whether this is a bag in which no two records are equal."""
+        return self.record is RecordSet
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether this is a sequence of at most one record, which stands for that record or for NONE."""
+        return self.record is MaybeOf
+
+    @property
     def slots(self) -> Vector:
         """The slots of a sequence or a bag. The last one is always blank."""
         slots = self.by_name["items"]
@@ -163,11 +213,26 @@ class Struct:
     def stored_copy(self, value: object, where: str) -> Record:
         """A copy of a record."""
         if not isinstance(value, Record) or (value.struct.record, value.struct.name) != (self.record, self.name):
+            if self.is_optional:
+                return self.optional_copy(value, where)
+            if isinstance(value, MaybeOf):
+                return self.stored_copy(value._content, where)
             message = f"{where} = {value!r}: takes a {self.name}"
             raise SpecError(message)
         copy = self.default()
         for name, shape in self.fields:
             copy.values[name] = shape.stored_copy(value.values[name], f"{where}.{name}")
+        return copy
+
+    def optional_copy(self, value: object, where: str) -> Record:
+        """What is written to a `Maybe` for NONE or a record. It leaves the record alone that `take` has returned."""
+        if isinstance(value, int) and value != NONE:
+            raise OutOfRange(f"{where} = {value}: takes a record or NONE")
+        copy = self.default()
+        del copy.values["removed"]
+        if not isinstance(value, int):
+            copy.values["count"] = 1
+            copy.values["items"].values[0] = self.slots.element.stored_copy(value, where)
         return copy
 
     def leaves(self, path: Path = ()) -> Iterator[tuple[Path, Scalar]]:
@@ -186,9 +251,13 @@ class Struct:
     def show(self, value: Record) -> str:
         """Format a record."""
         if self.is_counted:
-            shown = ", ".join(self.slots.element.show(element) for element in cast("SeqOf[Any]", value).elements)
-            return f"{{{shown}}}" if self.is_bag else f"[{shown}]"
+            return self.enclose(self.slots.element.show(element) for element in cast("SeqOf[Any]", value).elements)
         return "(" + " ".join(f"{name}={shape.show(value.values[name])}" for name, shape in self.fields) + ")"
+
+    def enclose(self, elements: Iterable[str]) -> str:
+        """Format a sequence, a bag or a `Maybe`, given the texts of its elements."""
+        shown = ", ".join(elements)
+        return (shown or "none") if self.is_optional else f"{{{shown}}}" if self.is_bag else f"[{shown}]"
 
 
 Shape = Scalar | Vector | Struct
@@ -236,6 +305,8 @@ def resolve_int(field: Int, bounds: Mapping[str, int], where: str) -> Scalar:
         raise SpecError(f"{shown}, which holds no value")
     if low < -MAX_INT or high > MAX_INT:
         raise SpecError(f"{shown}; the limit is 2**61")
+    if isinstance(field, OneOf):
+        return Scalar(low, high, "int", names=tuple((int(m), m.name) for m in sorted(field.members)), is_enum=True)
     if field.names and len(field.names) != high - low + 1:
         raise SpecError(f"{shown}, which are {high - low + 1} values, but names has {len(field.names)}")
     return Scalar(low, high, "int", names=tuple(enumerate(field.names, low)))
@@ -259,7 +330,9 @@ def resolve_scalar(field: FieldType[Any], bounds: Mapping[str, int], where: str)
         return Scalar(0, members - 1, field.kind, is_id=True)
     if isinstance(field, SetOf):
         element = resolve_scalar(field.element, bounds, where)
-        if element.low != 0 or element.high >= MAX_SET:
+        if field.size is not None:
+            raise SpecError(f"{where}: only a set of records has a size: write SetOf(...) with the type alone")
+        if element.low < 0 or (element.low > 0 and not element.is_enum) or element.high >= MAX_SET:
             message = (
                 f"{where}: a set of {element.low}..{element.high}; members must be from 0 to {MAX_SET - 1} at most"
             )
@@ -274,17 +347,26 @@ def not_scalar(field: object) -> str:
     """The error message for a field that needs a scalar type and has another."""
     if isinstance(field, type) and issubclass(field, FieldType):
         return f"{field.__name__} stands here without its parentheses: write {field.__name__}(...)"
+    if isinstance(field, type) and issubclass(field, IntEnum):
+        return f"{field.__name__} is no type of a field: write OneOf({field.__name__})"
+    if is_record(field):
+        return f"{cast('type', field).__name__} is a record, and only numbers, ids and sets of these can stand here"
     return f"{f'{type(field).__name__}(...)' if isinstance(field, FieldType) else repr(field)} is not a scalar type"
+
+
+def is_record(declared: object) -> bool:
+    """Whether a declared type is a Record class."""
+    return isinstance(declared, type) and issubclass(declared, Record)
 
 
 def resolve(field: Any, bounds: Mapping[str, int], where: str) -> Shape:
     """The shape of a declared field or a record class with given bounds."""
-    if isinstance(field, type) and issubclass(field, Record):
+    if is_record(field):
         return resolve_record(field, bounds, where)
     if isinstance(field, Nested):
         return resolve_record(field.record, bounds, where)
-    if isinstance(field, Bag | Seq):
-        return resolve_counted(field, bounds, where)
+    if (counted := counted_parts(field, where)) is not None:
+        return resolve_counted(counted, bounds, where)
     if isinstance(field, Array):
         if isinstance(field.length, FieldType) and not isinstance(field.length, Id):
             raise SpecError(f"{where}: the type of the elements comes first: write Array(..., length)")
@@ -303,12 +385,39 @@ def resolve_record(record: type[Record], bounds: Mapping[str, int], where: str) 
     return Struct(record.__name__, record, inner)
 
 
-def resolve_counted(field: Bag[Any] | Seq[Any], bounds: Mapping[str, int], where: str) -> Struct:
-    """The shape of a sequence or a bag with given bounds."""
-    is_bag = isinstance(field, Bag)
-    kind, holds = ("bag", "message") if is_bag else ("sequence", "element")
-    declared = field.message if isinstance(field, Bag) else field.element
-    element, size = resolve(declared, bounds, where), number(field.size, bounds, where)
+@dataclass(frozen=True, slots=True)
+class Counted:
+    """The declaration of a field that has a count and slots."""
+
+    name: str
+    record: type[Record]
+    element: Any
+    size: Any
+    words: tuple[str, str]
+    """What messages call the field and its elements."""
+
+
+def counted_parts(field: object, where: str) -> Counted | None:
+    """What a sequence, a bag, a set of records or a `Maybe` of a record is made of. None for any other type."""
+    if isinstance(field, Seq):
+        return Counted(type(field).__name__, SeqOf, field.element, field.size, ("sequence", "element"))
+    if isinstance(field, Bag):
+        return Counted(type(field).__name__, BagOf, field.message, field.size, ("bag", "message"))
+    if isinstance(field, SetOf) and is_record(field.element):
+        if field.size is None:
+            raise SpecError(f"{where}: a set of records needs a size: write SetOf({field.element.__name__}, size)")
+        return Counted("SetOf", RecordSet, field.element, field.size, ("set", "member"))
+    if isinstance(field, Maybe) and is_record(field.inner):
+        for name in sorted(OF_MAYBE & field.inner.fields.keys()):
+            raise SpecError(f"{where}: a record in a Maybe can't have a field called {name}: rename it")
+        return Counted("Maybe", MaybeOf, field.inner, 1, ("Maybe", "Maybe"))
+    return None
+
+
+def resolve_counted(field: Counted, bounds: Mapping[str, int], where: str) -> Struct:
+    """The shape of such a field with given bounds."""
+    kind, holds = field.words
+    element, size = resolve(field.element, bounds, where), number(field.size, bounds, where)
     if size < 1:
         raise SpecError(f"{where}: a {kind} of {size} at these bounds; it must hold one {holds} at least")
     if isinstance(element, Vector):
@@ -318,7 +427,7 @@ def resolve_counted(field: Bag[Any] | Seq[Any], bounds: Mapping[str, int], where
         raise SpecError(f"{where}: a {holds} of type {name} holds a bag, which {holds}s can't")
     slots = vector(element, size + 1, None, where)
     fields = (("count", Scalar(0, size, "int")), ("items", slots), ("removed", element))
-    return Struct(f"{type(field).__name__}[{name}]", BagOf if is_bag else SeqOf, fields)
+    return Struct(f"{field.name}[{name}]", field.record, fields)
 
 
 def holds_bag(shape: Shape) -> bool:
@@ -328,17 +437,18 @@ def holds_bag(shape: Shape) -> bool:
     return isinstance(shape, Struct) and (shape.is_bag or any(holds_bag(inner) for _, inner in shape.fields))
 
 
-def holds_sequence(shape: Shape) -> bool:
-    """Whether a shape contains a sequence, also in the messages of its bags."""
+def needs_tidying(shape: Shape) -> bool:
+    """Whether a shape contains what needs work before it is packed: a sequence, a set of records, or gaps."""
     if isinstance(shape, Vector):
-        return holds_sequence(shape.element)
-    if not isinstance(shape, Struct):
-        return False
-    return (shape.is_counted and not shape.is_bag) or any(holds_sequence(inner) for _, inner in shape.fields)
+        return needs_tidying(shape.element)
+    if isinstance(shape, Scalar):
+        return shape.has_gaps
+    is_plain = not shape.is_counted or (shape.is_bag and not shape.is_set)
+    return not is_plain or any(needs_tidying(inner) for _, inner in shape.fields)
 
 
 def make_blank(shape: Shape, value: Any) -> None:
-    """Blank the unused slots of every sequence and bag.
+    """Blank the unused slots of every sequence and bag, and keep one of equal records in every set.
 
     Spec code may still hold a removed record, and may have written to it.
     """
@@ -347,6 +457,9 @@ def make_blank(shape: Shape, value: Any) -> None:
             make_blank(shape.element, element)
     elif isinstance(shape, Struct) and shape.is_counted:
         slots = value.values["items"].values
+        if shape.is_set and 0 < value.count < len(slots):
+            kept = [one for index, one in enumerate(value.elements) if one not in slots[:index]]
+            slots[: len(kept)], value.values["count"] = kept, len(kept)
         value.values["removed"] = shape.slots.element.default()
         for index in range(len(value.elements), len(slots)):
             slots[index] = shape.slots.element.default()

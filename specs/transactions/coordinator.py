@@ -20,6 +20,7 @@ from logproof.specs.language import (
     Int,
     Maybe,
     Nested,
+    OneOf,
     Record,
     SetOf,
     Spec,
@@ -114,7 +115,7 @@ class State(Record):
     deleted = SetOf(PARTITION)
     is_stuck = Bool()
     """Whether the pending change is not being written."""
-    completion = Maybe(Int(rules.COMPLETE_COMMIT, rules.COMPLETE_ABORT))
+    completion = Maybe(OneOf(rules.TransactionState))
     """What a second thread is about to write."""
     stranger_was_heard = Bool()
     calls = Int(0, MAX_CALLS)

@@ -15,6 +15,8 @@ Left out: two-phase commit with another system (KIP-939).
 
 from __future__ import annotations
 
+from enum import IntEnum
+
 from logproof.specs.language import (
     NONE,
     Bool,
@@ -22,6 +24,7 @@ from logproof.specs.language import (
     Int,
     Maybe,
     Nested,
+    OneOf,
     Record,
     SetOf,
     ablation,
@@ -38,15 +41,20 @@ PARTITION = Int(0, PARTITIONS - 1)
 EPOCH = Int(0, MAX_EPOCH)
 PRODUCER_ID = Int(0, MAX_PRODUCER_ID)
 
-DEAD = 0
-"""The transactional id is unknown, or has expired."""
-EMPTY = 1
-ONGOING = 2
-PREPARE_COMMIT = 3
-PREPARE_ABORT = 4
-COMPLETE_COMMIT = 5
-COMPLETE_ABORT = 6
-STATES = ("DEAD", "EMPTY", "ONGOING", "PREPARE_COMMIT", "PREPARE_ABORT", "COMPLETE_COMMIT", "COMPLETE_ABORT")
+
+class TransactionState(IntEnum):
+    """The state of a transactional id. It is dead if it is unknown, or has expired."""
+
+    DEAD = 0
+    EMPTY = 1
+    ONGOING = 2
+    PREPARE_COMMIT = 3
+    PREPARE_ABORT = 4
+    COMPLETE_COMMIT = 5
+    COMPLETE_ABORT = 6
+
+
+DEAD, EMPTY, ONGOING, PREPARE_COMMIT, PREPARE_ABORT, COMPLETE_COMMIT, COMPLETE_ABORT = TransactionState
 
 OK = 0
 WRITTEN = 1
@@ -105,7 +113,7 @@ class Metadata(Record):
     over when the transaction is complete.
     """
 
-    state = Int(DEAD, COMPLETE_ABORT, names=STATES)
+    state = OneOf(TransactionState)
     producer_id = Maybe(PRODUCER_ID)
     epoch = EPOCH
     last_epoch = Maybe(EPOCH)

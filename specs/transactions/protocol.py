@@ -28,7 +28,7 @@ from logproof.specs.language import (
     Bool,
     Eventually,
     Fairness,
-    Int,
+    OneOf,
     Spec,
     action,
     add,
@@ -209,7 +209,7 @@ def send(s: State, producer: int, partition: int) -> bool:
     return True
 
 
-@action(producer=PRODUCER, outcome=Int(COMMIT, ABORT))
+@action(producer=PRODUCER, outcome=OneOf(state.Outcome))
 def end_transaction(s: State, producer: int, outcome: int) -> bool:
     """A producer asks to commit, once all its records are acknowledged, or to abort."""
     p = s.producers[producer]

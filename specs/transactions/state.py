@@ -8,6 +8,8 @@ Source: as `specs.transactions.protocol`.
 
 from __future__ import annotations
 
+from enum import IntEnum
+
 from logproof.specs.language import Array, Id, Int, Maybe, Nested, Record, Seq, SetOf, bound
 from logproof.specs.transactions import ablations
 
@@ -44,6 +46,13 @@ DATA = 0
 COMMIT = 1
 ABORT = 2
 KIND = Int(DATA, ABORT, names=("DATA", "COMMIT", "ABORT"))
+
+
+class Outcome(IntEnum):
+    """How a producer asks to end its transaction."""
+
+    COMMIT = COMMIT
+    ABORT = ABORT
 
 
 class Coordinator(Record):

@@ -112,7 +112,7 @@ class CanonicalSource(PackSource):
     def canonical(self) -> str:
         """The least packed form over the renamings that sort the colours of what they move. Overwrites `spare`."""
         lines = [f"def {self.prefix}canonical(s, spare, scratch):"]
-        lines += [f"    {self.prefix}make_blank(s)"] if self.packing.sequences else []
+        lines += [f"    {self.prefix}make_blank(s)"] if self.packing.needs_tidying else []
         base = 0
         conditions: list[str] = []
         for kind, members in self.symmetry.kinds:

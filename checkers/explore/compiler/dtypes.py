@@ -8,6 +8,7 @@ import numpy as np
 
 from logproof.checkers.explore.compiler.bit_fields import CHUNK_BYTES
 from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES
+from logproof.checkers.machine_code.memory import OPTIONAL
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
 
 
@@ -17,7 +18,8 @@ def dtype_of(shape: Shape, bits: int) -> np.dtype[Any]:
         return np.dtype(f"i{bits // 8}")
     if isinstance(shape, Vector):
         return np.dtype((dtype_of(shape.element, bits), (shape.length,)))
-    return np.dtype([(name, dtype_of(inner, bits)) for name, inner in shape.fields])
+    titles = {"count": (OPTIONAL, "count")} if shape.is_optional else {}
+    return np.dtype([(titles.get(name, name), dtype_of(inner, bits)) for name, inner in shape.fields])
 
 
 def pad_dtype(dtype: np.dtype[Any]) -> np.dtype[Any]:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from logproof.checkers.explore.compiler.bit_fields import layout_of
 from logproof.specs.language.encoding import BagSlots
 from logproof.specs.language.instance import Instance
-from logproof.specs.language.schema import Scalar, Shape, Struct, Vector, holds_sequence, inner_shape, show_path
+from logproof.specs.language.schema import Scalar, Shape, Struct, Vector, inner_shape, needs_tidying, show_path
 
 COLOUR_BITS = 64
 
@@ -39,7 +39,7 @@ class PackSource:
     @property
     def pack_blank(self) -> str:
         """The function that packs a state whose sequences are blank past their ends."""
-        return f"{self.prefix}pack_blank" if self.packing.sequences else f"{self.prefix}pack"
+        return f"{self.prefix}pack_blank" if self.packing.needs_tidying else f"{self.prefix}pack"
 
     def tables(self) -> Iterator[str]:
         """Layouts in memory."""
@@ -65,7 +65,7 @@ class PackSource:
         """All of them."""
         yield self.unpack()
         yield self.pack()
-        if self.packing.sequences:
+        if self.packing.needs_tidying:
             yield self.make_blank()
         if self.packing.bags:
             yield self.sort_bags()
@@ -147,21 +147,43 @@ class PackSource:
 
 
 def blank_lines(shape: Shape, place: str, indent: str) -> Iterator[str]:
-    """Make the slots past the end of every sequence in a place blank."""
-    if isinstance(shape, Scalar) or not holds_sequence(shape):
+    """Make the slots past the end of every sequence in a place blank, merge equal records of sets, and check gaps."""
+    if not needs_tidying(shape):
         return
     index = f"i{len(indent)}"
-    if isinstance(shape, Vector):
+    if isinstance(shape, Scalar):
+        differs = " and ".join(f"{place} != {value}" for value in (shape.values if shape.element is None else ()))
+        yield f"{indent}if {differs or f'{place} > 0 and {place} & {~shape.all_members} != 0'}:"
+        yield f"{indent}    raise OverflowError"
+    elif isinstance(shape, Vector):
         yield f"{indent}for {index} in range({shape.length}):"
         yield from blank_lines(shape.element, f"{place}[{index}]", f"{indent}    ")
     elif shape.is_counted:
         size = shape.slots.length - 1
-        if not shape.is_bag:
+        yield from merge_lines(place, size, indent) if shape.is_set else ()
+        if shape.is_set or not shape.is_bag:
             yield f"{indent}for {index} in range(max({place}.count, 0), {size}):"
             yield f"{indent}    {place}.items[{index}] = {place}.items[{size}]"
-        if holds_sequence(shape.slots.element):
+        if needs_tidying(shape.slots.element):
             yield f"{indent}for {index} in range(min({place}.count, {size})):"
             yield from blank_lines(shape.slots.element, f"{place}.items[{index}]", f"{indent}    ")
     else:
         for name, inner in shape.fields:
             yield from blank_lines(inner, f"{place}.{name}", indent)
+
+
+def merge_lines(place: str, size: int, indent: str) -> Iterator[str]:
+    """Keep the first of equal records in a set. A count out of range stays, so that packing finds it."""
+    lines = (
+        f"if 0 < {place}.count <= {size}:",
+        "    kept = 1",
+        f"    for new in range(1, {place}.count):",
+        "        old = 0",
+        f"        while old < kept and {place}.items[old] != {place}.items[new]:",
+        "            old += 1",
+        "        if old == kept:",
+        f"            {place}.items[kept] = {place}.items[new]",
+        "            kept += 1",
+        f"    {place}.count = kept",
+    )
+    return (f"{indent}{line}" for line in lines)

@@ -113,7 +113,7 @@ class Generator:
         """The same for `t`, and whether it differs from the state `i` before the step."""
         if self.repacks:
             before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
-            yield from ["make_blank(t)"] if self.pack.packing.sequences else []
+            yield from ["make_blank(t)"] if self.pack.packing.needs_tidying else []
             yield f"added, is_changed = repack({before}, {after}, fields, rows[i], scratch)"
             yield "hashed = mix(shares + added, uint64(0))"
             return

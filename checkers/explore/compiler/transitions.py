@@ -115,7 +115,10 @@ class _Source:
             first += binding_count(action)
 
     def hold(self, predicates: tuple[Member, ...]) -> str:
-        """Set `held[k, i]` where predicate k holds in state i; `at[0]` is the state at work if one raises."""
+        """Set `held[k, i]` where predicate k holds in state i, and in one more row where i is outside the constraints.
+
+        `at[0]` is the state at work if a predicate raises.
+        """
         return "\n".join([
             "def hold(rows, lo, hi, held, at, states, control):",
             f"    cur = states[{CURRENT} : {CURRENT + 1}]",
@@ -129,6 +132,7 @@ class _Source:
                 f"        held[{k}, i] = bool({self.generator.translator.member_call(member, 's')})"
                 for k, member in enumerate(predicates)
             ),
+            *self.generator.outside("        ", f"held[{len(predicates)}, i] = True"),
         ])  # fmt: skip
 
     # -- random walks

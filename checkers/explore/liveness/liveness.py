@@ -9,6 +9,11 @@ stay ("eventually always") fails if a fair component has any state where it does
 As in TLA+, a behaviour may always stutter. It may stutter forever where no fair action is enabled, so without fairness
 it may do so everywhere. An action is enabled if it can change the state, and it is taken by every step that it allows.
 
+A state outside the constraints is in the graph, so the steps to it count as enabled, but what follows it is not known.
+So no lasso goes through it, and a property is unknown if such a state can be reached while the goal is still due. For a
+goal that must hold again and again or stay, that is always. Triggers beyond these states are not examined, as
+invariants are not.
+
 Source: Lamport, Specifying Systems, chapter 8; Vardi and Wolper, An automata-theoretic approach to automatic program
 verification (1986), for violations as cycles. See `checkers.explore.liveness.fair_components`.
 Left out: symmetry (a fair cycle of renamed states need not be a cycle of the original states); checking during the
@@ -42,14 +47,21 @@ from logproof.checkers.explore.search.breadth_first import Search as StateSearch
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.trace import fault_violation
 from logproof.checkers.quantity import quantity
-from logproof.checkers.verdict import Holds, Trace, Unknown, UserError, Verdict, Violated
+from logproof.checkers.verdict import Holds, Trace, Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.specs.language import Eventually
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.predicates import Member
 
-HoldingStates = Mapping[tuple[Callable[..., Any], tuple[int, ...]], Array]
-"""For each goal and trigger, the states in which it holds, by the key of the predicate."""
 SYMMETRY_IS_OFF = "symmetry is off: liveness needs the steps between the states as they are"
+WITHIN_CONSTRAINTS = "{}: the goal follows every trigger within the constraint; triggers beyond it are not examined"
+
+
+@dataclass(frozen=True, slots=True)
+class HoldingStates:
+    """The states in which each goal and trigger holds, by the key of the predicate, and those that are cut off."""
+
+    by_key: Mapping[tuple[Callable[..., Any], tuple[int, ...]], Array]
+    outside: Array
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +89,6 @@ def check_liveness(
     """
     options = options or SearchOptions()
     properties = choose_liveness(instance, names)
-    if instance.spec.constraints:
-        raise UserError(f"{instance.spec.name}: liveness can't be decided within constraints; bound the spec by guards")
     search, exploration = search_for_graph(instance, options)
     if options.symmetric is not False and symmetry_of(instance.struct).kinds:
         exploration = replace(exploration, notes=(*exploration.notes, SYMMETRY_IS_OFF))
@@ -90,6 +100,9 @@ def check_liveness(
     promises = (promise for p in properties for promise in promises_of(instance, p))
     graph = state_graph(search, predicates_of(promises))
     verdicts = verdicts_on(graph, properties)
+    if search.counters.outside:
+        partly = (p.name for p in properties if p.trigger is not None and isinstance(verdicts[p.name], Holds))
+        exploration = replace(exploration, notes=(*exploration.notes, *map(WITHIN_CONSTRAINTS.format, partly)))
     return LivenessResult(
         verdicts, exploration, graph.graph.nodes, graph.graph.edges, now() - started, peak_rss_bytes()
     )
@@ -131,11 +144,11 @@ def predicates_of(promises: Iterable[Promise]) -> tuple[Member, ...]:
 def verdicts_on(graph: StateGraph, properties: tuple[Eventually, ...]) -> dict[str, Verdict]:
     """The verdict on each property. A fault in a predicate is a violation of all of them."""
     try:
-        rows = graph.holds()
+        *rows, outside = graph.holds()
     except PredicateFault as fault:
         violated = predicate_fault_violation(graph, fault.node)
         return {p.name: violated for p in properties}
-    held = {member.key: row for member, row in zip(graph.predicates, rows, strict=True)}
+    held = HoldingStates({member.key: row for member, row in zip(graph.predicates, rows, strict=True)}, outside)
     return {p.name: verdict_for_all_values(graph, promises_of(graph.instance, p), held) for p in properties}
 
 
@@ -152,45 +165,54 @@ def verdict_for_all_values(graph: StateGraph, promises: Iterable[Promise], held:
 
     It is vacuous only if the trigger is never met for any of the values.
     """
-    verdicts = []
+    verdicts, vacuous = [], []
     for promise in promises:
-        verdicts.append(verdict_on(graph, promise, held))
+        if promise.trigger is not None and not held.by_key[promise.trigger.key].any():
+            vacuous.append(Unknown(f"vacuous at these bounds: the trigger {promise.trigger.name} is never met"))
+            continue
+        verdicts.append((verdict_on_staying if promise.property.stays else verdict_on)(graph, promise, held))
         if isinstance(verdicts[-1], Violated):
             return verdicts[-1]
-    return next((verdict for verdict in verdicts if isinstance(verdict, Holds)), verdicts[0])
+    return worst_verdict(verdicts) if verdicts else vacuous[0]
 
 
 def verdict_on(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verdict:
     """The verdict on a property for some values of its parameters."""
-    pending, trigger = ~held[promise.goal.key], None
-    if promise.property.stays:
-        return verdict_on_staying(graph, promise, pending)
-    if promise.trigger is not None:
-        if not held[promise.trigger.key].any():
-            return Unknown(f"vacuous at these bounds: the trigger {promise.trigger.name} is never met")
-        trigger = held[promise.trigger.key] & pending
-    pending, reached = states_that_may_violate(graph.graph, pending, trigger, once=promise.property.once)
+    pending, once = ~held.by_key[promise.goal.key], promise.property.once
+    trigger = None if promise.trigger is None else held.by_key[promise.trigger.key] & pending
+    pending, reached = states_that_may_violate(graph.graph, pending, trigger, once=once)
     fairness = Fairness(graph.graph, groups_of(graph, promise.property))
-    components, count = fair_components(graph.graph, fairness, pending)
+    components, count = fair_components(graph.graph, fairness, pending & ~held.outside)
     if not count:
-        return Holds()
+        return verdict_without_lasso(graph, promise, held.outside & (pending if once or trigger is not None else True))
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, trigger, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
 
 
-def verdict_on_staying(graph: StateGraph, promise: Promise, fails: Array) -> Verdict:
+def verdict_on_staying(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verdict:
     """The verdict on a goal that must hold from some time on: no fair component may have a state in which it fails.
 
     The cycle of the lasso must pass such a state. So they are a trigger that no path to the cycle has met.
     """
-    fairness = Fairness(graph.graph, groups_of(graph, promise.property))
-    components, _ = fair_components(graph.graph, fairness, np.ones(graph.graph.nodes, np.bool_))
+    fails, fairness = ~held.by_key[promise.goal.key], Fairness(graph.graph, groups_of(graph, promise.property))
+    components, _ = fair_components(graph.graph, fairness, ~held.outside)
     components[~np.isin(components, components[fails])] = -1
     if components.max() < 0:
-        return Holds()
+        return verdict_without_lasso(graph, promise, held.outside)
     reached = np.where(fails, graph.graph.depths[0], NO_LIMIT), np.full(graph.graph.nodes, -1)
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, fails, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
+
+
+def verdict_without_lasso(graph: StateGraph, promise: Promise, undecided: Array) -> Verdict:
+    """A property holds, unless behaviours leave the constraints at states where its goal is still due."""
+    if not undecided.any():
+        return Holds()
+    return Unknown(
+        f"{promise.property.name} has no counterexample within the constraint, but {promise.goal.name} is still due "
+        f"after {quantity(int(undecided.sum()), 'state')} outside, the first at depth "
+        f"{graph.graph.depths[0][undecided].min()}; to decide it, bound the spec by guards"
+    )
 
 
 def states_that_may_violate(

@@ -67,8 +67,11 @@ class StateGraph:
         return Trace(self.state(start), tuple(self.entry(e) for e in edges))
 
     def holds(self) -> Array:
-        """For each predicate of the graph, the states in which it holds. Raises PredicateFault."""
-        held = np.zeros((len(self.predicates), len(self.states)), np.bool_)
+        """For each predicate of the graph, the states in which it holds; then those outside the constraints.
+
+        These have no edges. Raises PredicateFault.
+        """
+        held = np.zeros((len(self.predicates) + 1, len(self.states)), np.bool_)
         at = np.zeros(1, np.int64)
         try:
             states, _ = self.compiled.workspace()

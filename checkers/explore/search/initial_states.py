@@ -20,7 +20,7 @@ from logproof.checkers.explore.compiler.dtypes import dtype_of
 from logproof.checkers.explore.compiler.successors import BLANK, CURRENT, FLAGS, Generator, Options
 from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULTS
 from logproof.checkers.explore.search.properties import Properties
-from logproof.checkers.explore.translation.bindings import binding_count
+from logproof.checkers.explore.translation.bindings import binding_count, value_count, value_text
 from logproof.checkers.explore.translation.overflow import Replica, overflow_of
 from logproof.checkers.explore.translation.syntax import unparse
 from logproof.specs.language import SpecError
@@ -102,8 +102,8 @@ def binding_of(action: BoundAction, number: int) -> tuple[int, ...]:
     """The binding with a given number, in the order of `BoundAction.bindings`."""
     values = []
     for _, scalar in reversed(action.parameters):
-        number, rest = divmod(number, scalar.high - scalar.low + 1)
-        values.append(scalar.low + rest)
+        number, rest = divmod(number, value_count(scalar))
+        values.append(scalar.values[rest])
     return tuple(reversed(values))
 
 
@@ -141,8 +141,8 @@ def initial_source(generator: Generator) -> str:
     numbers = []
     places = {name: f"p_{name}" if isinstance(shape, Scalar) else f"given[0].{name}" for name, shape in action.shapes}
     for parameter, scalar in reversed(action.parameters):
-        size, (name, bracket, indexes) = scalar.high - scalar.low + 1, parameter.partition("[")
-        value = f"{scalar.low} + rest % {size}"
+        size, (name, bracket, indexes) = value_count(scalar), parameter.partition("[")
+        value = value_text(scalar, f"rest % {size}")
         value = f"_fit{generator.storage_bits}({value})" if bracket else value
         numbers += [f"        {places[name]}{bracket}{indexes} = {value}", f"        rest //= {size}"]
     arguments = "".join(f"{place}, " for place in places.values())

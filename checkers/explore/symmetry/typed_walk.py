@@ -21,6 +21,7 @@ from difflib import get_close_matches
 from functools import lru_cache, partial, reduce
 from math import inf
 from types import FunctionType
+from typing import cast
 
 from logproof.checkers.explore.symmetry.abstract_state import (
     ANY,
@@ -60,7 +61,7 @@ from logproof.checkers.explore.symmetry.roles import (
 )
 from logproof.checkers.explore.translation.source import Source, source_of
 from logproof.specs import language
-from logproof.specs.language import Ablation, Expression, SpecError, evaluate
+from logproof.specs.language import NONE, Ablation, Expression, SpecError, evaluate
 from logproof.specs.language.instance import action_parameters
 from logproof.specs.language.rebinding import is_from_python
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector, show_path
@@ -84,6 +85,8 @@ OPERATIONS: dict[type[ast.AST], str] = {
 }  # fmt: skip
 FUNCTIONS: dict[object, str] = {min: "min", max: "max", language.insert: "|", language.remove: "&"}
 """Functions that commute with themselves: x = min(x, y) and x = min(x, z) can be exchanged."""
+PRESENT = "is not NONE"
+"""With a version of the state, it stands among the known messages for the record of a `Maybe`."""
 TURNS_MAX = 4
 """How often a loop is followed at most, until nothing new is known at its start. Then the ranges are given up."""
 
@@ -148,6 +151,8 @@ class TypedWalk:
         """Checks that are done at the end, when all roles are known."""
         self.compared: dict[int, list[tuple[type[ast.cmpop], Value, Value]]] = {}
         """The operands of each comparison, by the id of its node."""
+        self.compared_at: dict[int, int | None] = {}
+        """The version of the state that each comparison has seen, unless the comparison has changed it."""
         self.filled: dict[int, frozenset[str]] = {}
         """The fields that are set right after a message is added, by the id of the node of the call."""
         self.taken: list[tuple[Path, Hashable]] = []
@@ -315,6 +320,9 @@ class TypedWalk:
             hint = f"; index it first, as in {code(node.value)}[0].{node.attr}" if isinstance(base, Place) else ""
             return self.error(node, f"{code(node.value)} is {describe(base)}, which has no field {node.attr!r}{hint}")
         if node.attr not in base.shape.by_name:
+            base = self.content(base, node)
+        assert isinstance(base.shape, Struct)
+        if node.attr not in base.shape.by_name:
             return self.error(node, describe_missing_field(base.shape, node.attr))
         step = node.attr
         if base.shape.is_counted:
@@ -322,6 +330,15 @@ class TypedWalk:
                 self.remark_unknown_code(node)  # a blank slot has the first id
             step = COUNT if step == "count" else MESSAGES if base.shape.is_bag else step
         return base.shape.by_name[node.attr], (*base.path, step)
+
+    def content(self, place: Place, node: ast.expr) -> Place:
+        """The record of a `Maybe`, which is a finding unless it is known to be there. Any other place as it is."""
+        if not is_optional(place):
+            return place
+        self.note(node, "read", (*place.path, COUNT))
+        if ((PRESENT, self.flow.version), place.path) not in self.flow.messages:
+            self.note(node, "finding")
+        return record_in(place)
 
     def value_subscript(self, node: ast.Subscript) -> Value:
         """The value of an element of an array, a sequence, a bag or a constant tuple."""
@@ -446,12 +463,14 @@ class TypedWalk:
 
     def value_compare(self, node: ast.Compare) -> Value:
         """A comparison, which may be chained."""
+        version = self.flow.version
         left = self.value(node.left)
         self.compared[id(node)] = pairs = []
         for operation, right_node in zip(node.ops, node.comparators, strict=True):
             right = self.value(right_node)
             self.compare(type(operation), left, right, node)
             pairs.append((type(operation), left, right))
+            self.compared_at[id(node)] = self.flow.version if self.flow.version == version else None
             left = right
         return boolean()
 
@@ -462,6 +481,10 @@ class TypedWalk:
         if operation in (ast.In, ast.NotIn):
             for item in self.items_of(right, node):
                 self.compare(ast.Eq, left, item, node)
+        elif operation in (ast.Eq, ast.NotEq) and (pair := optional_and_other(left, right)):
+            self.note(node, "read", pair[0].path)
+            if not is_none(pair[1]):
+                self.compare(operation, record_in(pair[0]), pair[1], node)
         elif isinstance(left, Number) and isinstance(right, Number) and operation in MIRRORED:
             self.compare_numbers(operation, left, right, node)
         elif isinstance(left, Table) and isinstance(right, Table) and len(left.items) == len(right.items):
@@ -545,6 +568,9 @@ class TypedWalk:
                 if isinstance(left, Number) and isinstance(right, Number) and kind in MIRRORED:
                     self.restrict(kind, left, right)
                     self.restrict(MIRRORED[kind], right, left)
+                pair = optional_and_other(left, right) if kind is ast.NotEq else None
+                if pair and is_none(pair[1]) and None not in pair[0].path:
+                    self.flow.messages |= {((PRESENT, self.compared_at[id(node)]), pair[0].path)}
 
     def restrict(self, operation: type[ast.cmpop], number: Number, other: Number) -> None:
         """Restrict the range of a number by a comparison with another one."""
@@ -711,7 +737,9 @@ class TypedWalk:
             return Nothing()
         element = found[0].slots.element
         path = self.place_for_one(*found, node)
-        if isinstance(element, Scalar) and isinstance(value, Number):
+        if is_optional(value) or (isinstance(element, Struct) and element.is_optional):
+            self.store_into(element, path, value, node)
+        elif isinstance(element, Scalar) and isinstance(value, Number):
             self.use_alike(value, Number(role_of(element, self.kinds), 0, 0, None), node)
             if not (element.low <= value.low and value.high <= element.high):
                 self.flow.wide |= {field_name(path)}
@@ -860,7 +888,8 @@ class TypedWalk:
 
         A range of numbers may stand for all ids of a kind, or for all messages of a bag.
         """
-        role = Role() if scalar.kind == "int" and not scalar.is_id else role_of(scalar, self.kinds)
+        is_range = scalar.kind == "int" and not scalar.is_id and not scalar.is_enum
+        role = Role() if is_range else role_of(scalar, self.kinds)
 
         def ask() -> None:
             kinds = kinds_in(role.meaning)
@@ -1121,7 +1150,11 @@ class TypedWalk:
         elif not isinstance(shape, Scalar) and isinstance(value, Place) and same_shape(shape, value.shape):
             self.match(shape, value.shape, node)
             self.note(node, "read", value.path)
-        else:
+        elif isinstance(shape, Struct) and shape.is_optional and isinstance(value, Place):
+            self.store_into(shape.slots.element, path, value, node)
+        elif isinstance(shape, Struct) and isinstance(value, Place) and is_optional(value):
+            self.store_into(shape, path, self.content(value, node), node)
+        elif not (isinstance(shape, Struct) and shape.is_optional and is_none(value)):
             takes = "a number" if isinstance(shape, Scalar) else describe(Place(shape, path))
             self.error(node, f"{code(node)} holds {takes}, but gets {describe(value)}")
 
@@ -1307,11 +1340,34 @@ def describe_place(shape: Struct | Vector) -> str:
 def same_shape(one: Shape, two: Shape) -> bool:
     """Whether two records or arrays have the same type, so that they can be assigned and compared."""
     if isinstance(one, Struct) and isinstance(two, Struct):
-        slots = not one.is_counted or same_shape(one.slots, two.slots)
-        return one.record is two.record and one.name == two.name and slots
+        is_alike = one.record is two.record and one.name == two.name
+        return is_alike and (not one.is_counted or same_shape(one.slots, two.slots))
     if isinstance(one, Vector) and isinstance(two, Vector):
         return one.length == two.length and same_shape(one.element, two.element)
     return isinstance(one, Scalar) and isinstance(two, Scalar)
+
+
+def is_optional(value: Value) -> bool:
+    """Whether a value is a `Maybe` of a record."""
+    return isinstance(value, Place) and isinstance(value.shape, Struct) and value.shape.is_optional
+
+
+def is_none(value: Value) -> bool:
+    """Whether a value is the constant NONE."""
+    return isinstance(value, Number) and value.constant == NONE
+
+
+def record_in(optional: Place) -> Place:
+    """The record of a `Maybe`."""
+    assert isinstance(optional.shape, Struct)
+    return Place(cast("Struct", optional.shape.slots.element), (*optional.path, "items", 0))
+
+
+def optional_and_other(left: Value, right: Value) -> tuple[Place, Value] | None:
+    """Two values of which exactly one is a `Maybe` of a record, with that one first."""
+    if is_optional(left) == is_optional(right):
+        return None
+    return (cast("Place", left), right) if is_optional(left) else (cast("Place", right), left)
 
 
 def describe_missing_field(struct: Struct, name: str) -> str:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from math import prod
 
 from logproof.checkers.explore.translation.syntax import FLAGS
 from logproof.specs.language import Spec, SpecError
 from logproof.specs.language.instance import BoundAction
 from logproof.specs.language.predicates import Parameters
+from logproof.specs.language.schema import Scalar
 
 STEPS_MAX = 1 << 20
 """The steps that a state may have: each has room in the buffers of a search."""
@@ -28,9 +30,31 @@ def binding_loops(parameters: Parameters, indent: str) -> BindingLoops:
     """A loop for each parameter, the last innermost, as `specs.language.predicates.bindings` counts."""
     lines = []
     for parameter, scalar in parameters:
-        lines.append(f"{indent}for p_{parameter} in range({scalar.low}, {scalar.high + 1}):")
+        if scalar.has_gaps:
+            lines.append(f"{indent}for n_{parameter} in range({value_count(scalar)}):")
+            lines.append(f"{indent}    p_{parameter} = {value_text(scalar, f'n_{parameter}')}")
+        else:
+            lines.append(f"{indent}for p_{parameter} in range({scalar.low}, {scalar.high + 1}):")
         indent += "    "
     return BindingLoops(tuple(lines), indent, "".join(f"p_{parameter}, " for parameter, _ in parameters))
+
+
+def value_text(scalar: Scalar, position: str) -> str:
+    """An expression for the value that has a position among those of a scalar."""
+    if scalar.has_gaps and scalar.element is not None:
+        place = f"({position} - {int(scalar.optional)})"
+        members = " | ".join(f"({place} >> {k} & 1) << {member}" for k, member in enumerate(scalar.element.values))
+        return f"(-1 if {place} < 0 else {members})"
+    neighbours = enumerate(pairwise(scalar.values if scalar.has_gaps else ()))
+    gaps = (f" + {b - a - 1} * ({position} > {k})" for k, (a, b) in neighbours if b - a > 1)
+    return f"{scalar.low} + {position}{''.join(gaps)}"
+
+
+def value_count(scalar: Scalar) -> int:
+    """How many values a scalar has."""
+    if scalar.element is not None:
+        return (1 << scalar.all_members.bit_count()) + scalar.optional
+    return len(scalar.values)
 
 
 def for_each_text(predicate: str, states: int, parameters: Parameters) -> str:
@@ -50,7 +74,7 @@ def for_each_text(predicate: str, states: int, parameters: Parameters) -> str:
 
 def binding_count(action: BoundAction) -> int:
     """How many bindings an action has."""
-    return prod(s.high - s.low + 1 for _, s in action.parameters)
+    return prod(value_count(s) for _, s in action.parameters)
 
 
 def refuse_too_many_steps(spec: Spec, actions: Sequence[BoundAction]) -> None:

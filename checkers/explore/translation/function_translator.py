@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import FunctionType, ModuleType
 from typing import Any, Protocol, cast
 
+from logproof.checkers.explore.translation.bindings import binding_loops
 from logproof.checkers.explore.translation.covered_lines import CoveredLines
 from logproof.checkers.explore.translation.flow import check_flow
 from logproof.checkers.explore.translation.purity import unused_results
@@ -422,12 +423,11 @@ class FunctionTranslator(ast.NodeTransformer):
             raise self.refusal(node, "enabled takes an action, a state, and maybe parameters: enabled(action, state)")
         name, given = self.translator.unique_name(f"{self.name}_enabled"), [f"p{k}" for k in range(len(node.args) - 1)]
         state, *free = given
-        call = f"{self.translator.translate(source_of(found))}(_copy({state}), {''.join(f'{p}, ' for p in free)}"
-        lines, indent = [f"def {name}({', '.join(given)}, {FLAGS}):"], "    "
-        for parameter, scalar in action_parameters(found, self.translator.bounds, self.name)[len(free) :]:
-            lines.append(f"{indent}for a_{parameter} in range({scalar.low}, {scalar.high + 1}):")
-            call, indent = f"{call}a_{parameter}, ", f"{indent}    "
-        lines += [f"{indent}if {call}{FLAGS}):", f"{indent}    return True", "    return False"]
+        each = binding_loops(action_parameters(found, self.translator.bounds, self.name)[len(free) :], "    ")
+        arguments = f"_copy({state}), {''.join(f'{p}, ' for p in free)}{each.arguments}{FLAGS}"
+        lines = [f"def {name}({', '.join(given)}, {FLAGS}):", *each.lines]
+        lines += [f"{each.inside}if {self.translator.translate(source_of(found))}({arguments}):"]
+        lines += [f"{each.inside}    return True", "    return False"]
         self.inner.append("\n".join(lines))
         self.translator.trees += [("", function) for function in ast.parse(self.inner[-1]).body]
         return ast.Call(name_expression(name), [*(self.visit(a) for a in node.args[1:]), name_expression(FLAGS)], [])

@@ -41,9 +41,10 @@ def slots_beyond_count(node: Any) -> Iterator[tuple[z3.BoolRef, Cell]]:
 
 
 def canonical_conditions(record: SymbolicRecord, bags: Sequence[BagSlots]) -> Iterator[z3.BoolRef]:
-    """The conditions that unused slots are blank, and that messages are sorted."""
+    """The conditions that unused slots are blank, that messages are sorted, and that those of sets differ."""
     for bag in bags:
         yield from (z3.Not(is_out_of_order(*pair)) for pair in neighbours(record, bag))
+        yield from (z3.Not(are_equal(*pair)) for pair in neighbours(record, bag) if is_set(record, bag))
     for past, cell in slots_beyond_count(record):
         yield from (z3.Implies(past, a == b) for a, b in matching_terms(cell.value, cell.scalar.default()))
 
@@ -109,6 +110,29 @@ def sort_messages(record: SymbolicRecord, bag: BagSlots) -> None:
                 a.value, b.value = if_then_else(swap, b.value, a.value), if_then_else(swap, a.value, b.value)
 
 
+def is_set(record: SymbolicRecord, bag: BagSlots) -> bool:
+    """Whether a bag is a set of records."""
+    return bool(node_at(record, bag.path)._struct.is_set)
+
+
+def are_equal(are_used: z3.BoolRef, first: list[Cell], second: list[Cell]) -> z3.BoolRef:
+    """The condition that two slots have the same message."""
+    differences = (z3.Or(*either) for pair in zip(first, second, strict=True) for either in comparisons(*pair))
+    return z3.simplify(z3.And(are_used, z3.Not(z3.Or(*differences))))
+
+
+def merge_equal_messages(record: SymbolicRecord, bag: BagSlots) -> None:
+    """Take each message out of a sorted bag that equals the one before it. A count out of range stays."""
+    holder = node_at(record, bag.path)
+    count, slots = holder.values["count"], holder.values["items"].elements
+    for k in range(len(slots) - 2, 0, -1):
+        is_copy = z3.And(bool_term(count.value < len(slots)), are_equal(*neighbours(record, bag)[k - 1]))
+        count.value = if_then_else(is_copy, count.value - 1, count.value)
+        for slot, following in pairwise(slots[k:]):
+            for a, b in zip(cells_of(slot), cells_of(following), strict=True):
+                a.value = if_then_else(is_copy, b.value, a.value)
+
+
 def canonical_values(state: SymbolicState, values: Sequence[Any], bags: Sequence[BagSlots]) -> tuple[Any, ...]:
     """The values of a state's cells after the unused slots are blanked and the messages are sorted."""
     before = [c.value for c in state.cells]
@@ -117,6 +141,8 @@ def canonical_values(state: SymbolicState, values: Sequence[Any], bags: Sequence
     make_blank(state.record)
     for bag in bags:
         sort_messages(state.record, bag)
+        if is_set(state.record, bag):
+            merge_equal_messages(state.record, bag)
     after = tuple(c.value for c in state.cells)
     for cell, value in zip(state.cells, before, strict=True):
         cell.value = value

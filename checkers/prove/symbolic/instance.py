@@ -271,7 +271,7 @@ class SymbolicInstance:
         """Whether an action is enabled for some values of its other parameters. The state does not change."""
         assert self._paths is not None
         taken = action_parameters(action, self.instance.bounds, self.instance.spec.name)[len(parameters) :]
-        free = itertools.product(*(range(scalar.low, scalar.high + 1) for _, scalar in taken))
+        free = itertools.product(*(scalar.values for _, scalar in taken))
         return self._any(self._attempt(action, state, *parameters, *others) for others in tuple(free))
 
     def _attempt(self, action: Callable[..., Any], *arguments: Any) -> Any:

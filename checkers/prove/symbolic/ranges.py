@@ -44,9 +44,13 @@ def limits(declared: Any, scalar: Scalar, value: Any, bounds: Bounds) -> Iterato
     elif isinstance(value, SymbolicSet):
         none = value.is_none()
         yield z3.Implies(none, z3.Not(z3.Or(*value.terms))) if scalar.optional else z3.Not(none)
+        yield from (z3.Not(t) for m, t in enumerate(value.terms) if scalar.has_gaps and not scalar.allows(1 << m))
     elif isinstance(value, SymbolicInt | int) and not isinstance(value, bool):
         yield bool_term(value >= lowest(declared, scalar, bounds))
         yield bool_term(value <= highest(declared, scalar, bounds))
+        if scalar.has_gaps:
+            allowed = [scalar.allows(value)] if isinstance(value, int) else [value == one for one in scalar.values]
+            yield z3.Or(*map(bool_term, allowed))
 
 
 def lowest(declared: Any, scalar: Scalar, bounds: Bounds) -> Any:
@@ -93,9 +97,9 @@ def refuse_open_domains(predicate: Any, bounds: Bounds) -> None:
 
 def is_open(declared: Any, bounds: Bounds) -> bool:
     """Whether the values or the size of a type depend on an unknown bound."""
-    if isinstance(declared, SetOf):
+    if isinstance(declared, SetOf) and declared.size is None:
         return is_open(declared.element, bounds)
-    if isinstance(declared, Bag | Seq):
+    if isinstance(declared, Bag | Seq | SetOf):
         return isinstance(evaluate(declared.size, bounds), SymbolicInt)
     ends = (declared.low, declared.high) if isinstance(declared, Int) else (declared.count,)
     return any(isinstance(evaluate(end, bounds), SymbolicInt) for end in ends)
@@ -103,6 +107,6 @@ def is_open(declared: Any, bounds: Bounds) -> bool:
 
 def record_in(declared: Any) -> type[Record] | None:
     """The record class of which a type consists, or None."""
-    named = {Nested: "record", Bag: "message", Array: "element", Seq: "element"}
-    found = getattr(declared, named.get(type(declared), ""), None)
+    named = {Nested: "record", Bag: "message", Array: "element", Seq: "element", SetOf: "element"}
+    found = getattr(declared, named.get(type(declared), ""), declared)
     return found if isinstance(found, type) and issubclass(found, Record) else None

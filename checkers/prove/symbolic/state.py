@@ -21,7 +21,8 @@ from logproof.checkers.prove.symbolic.cells import (
 )
 from logproof.checkers.prove.symbolic.merging import if_then_else, integer
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, bool_term
-from logproof.specs.language import OutOfRange, SpecError
+from logproof.specs.language import NONE, OutOfRange, SpecError
+from logproof.specs.language.fields import OF_MAYBE
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
 
 
@@ -133,6 +134,26 @@ class SymbolicSequence(SymbolicRecord):
         return ((bool_term(self.count > k), read(slot)) for k, slot in enumerate(slots))
 
 
+class SymbolicMaybe(SymbolicSequence):
+    """A sequence of at most one record, which stands for that record or for NONE."""
+
+    __slots__ = ()
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self[0], name) if is_of_content(self, name) else super().__getattr__(name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if is_of_content(self, name):
+            setattr(self[0], name, value)
+        else:
+            super().__setattr__(name, value)
+
+
+def is_of_content(holder: Any, name: str) -> bool:
+    """Whether an attribute is a field of the record in a `Maybe`."""
+    return isinstance(holder, SymbolicMaybe) and name not in OF_MAYBE and not name.startswith("__")
+
+
 class View(Aggregate):
     """One of several records or arrays, each with its condition. Exactly one condition holds."""
 
@@ -146,9 +167,14 @@ class View(Aggregate):
         )
 
     def __getattr__(self, name: str) -> Any:
+        if is_of_content(self._alternatives[0][1], name):
+            return getattr(self[0], name)
         return merge_alternatives([(c, getattr(r, name)) for c, r in self._alternatives])
 
     def __setattr__(self, name: str, value: Any) -> None:
+        if is_of_content(self._alternatives[0][1], name):
+            setattr(self[0], name, value)
+            return
         copies = copy_value(value)
         for condition, record in self._alternatives:
             write(
@@ -188,6 +214,8 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
         return z3.Or(*(z3.And(condition, equal(a, b)) for condition, a, b in pairs))
     if not isinstance(left, Aggregate) and not isinstance(right, Aggregate):
         return bool_term(left == right)
+    if isinstance(left, SymbolicMaybe) != isinstance(right, SymbolicMaybe):
+        return stands_for(*((left, right) if isinstance(left, SymbolicMaybe) else (right, left)))
     if type(left) is not type(right):
         raise SpecError(f"{left!r} can't be compared with {right!r}, which has a different type")
     if isinstance(left, SymbolicArray):
@@ -197,6 +225,14 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
         each = (z3.Implies(there, equal(a, b)) for (there, a), (_, b) in elements)
         return z3.And(bool_term(left.count == right.count), *each)
     return z3.And(*(equal(read(left.values[name]), read(right.values[name])) for name in left.values))
+
+
+def stands_for(optional: SymbolicMaybe, other: Any) -> z3.BoolRef:
+    """The condition that a `Maybe` equals a record, or a number."""
+    ((there, record),) = optional.present()
+    if isinstance(other, Aggregate):
+        return z3.And(there, equal(record, other))
+    return z3.And(z3.Not(there), bool_term(other == NONE))
 
 
 def flatten_alternatives(condition: z3.BoolRef, alternative: Any) -> Iterator[tuple[z3.BoolRef, Any]]:
@@ -212,7 +248,8 @@ def build(shape: Shape, declared: Any, factory: ValueFactory, path: str) -> Any:
     if isinstance(shape, Scalar):
         return Cell(path, shape, declared, factory.value(path, shape))
     if isinstance(shape, Struct):
-        return (SymbolicSequence if shape.is_counted else SymbolicRecord)(shape, factory, path, declared)
+        kind = SymbolicMaybe if shape.is_optional else SymbolicSequence if shape.is_counted else SymbolicRecord
+        return kind(shape, factory, path, declared)
     length = factory.length(declared)
     if isinstance(length, SymbolicInt):
         return Table(shape, length, factory, path)
@@ -244,7 +281,19 @@ def write(node: Any, value: Any, condition: z3.BoolRef | None = None) -> None:
         value = as_declared(node.scalar, value)
         node.value = value if condition is None else if_then_else(condition, value, node.value)
         return
-    for cell, one in zip(cells_of(node), copy_value(value), strict=True):
+    cells, copies = list(cells_of(node)), copy_value(value)
+    is_record = isinstance(copies, list)
+    if isinstance(node, SymbolicMaybe) and not (is_record and len(copies) == len(cells)):
+        if not is_record and copies != NONE:
+            raise OutOfRange(f"{copies} is stored where a record or NONE belongs")
+        slot, blank = node.values["items"].elements
+        write(slot, copies if is_record else blank, condition)
+        write(node.values["count"], int(is_record), condition)
+        return
+    if len(copies) > len(cells):  # the count and the slots of a Maybe, whose record is meant
+        check_index(0, copies[0])
+        copies = copies[1 : 1 + len(cells)]
+    for cell, one in zip(cells, copies, strict=True):
         write(cell, one, condition)
 
 

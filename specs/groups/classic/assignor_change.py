@@ -20,14 +20,14 @@ Left out: expelled members, lost and late messages (see `specs.groups.classic.pr
 
 from __future__ import annotations
 
-from typing import Final
+from enum import IntEnum
 
 from logproof.specs.language import (
     Array,
     Bool,
     Expect,
     Id,
-    Int,
+    OneOf,
     Record,
     SetOf,
     Spec,
@@ -47,9 +47,16 @@ MEMBER = Id("member", MEMBERS)
 PARTITION = Id("partition", PARTITIONS)
 OWNED = SetOf(PARTITION)
 
-EAGER: Final = 0
-BOTH: Final = 1
-COOPERATIVE: Final = 2
+
+class Support(IntEnum):
+    """The assignors that a consumer supports."""
+
+    EAGER = 0
+    BOTH = 1
+    COOPERATIVE = 2
+
+
+EAGER, BOTH, COOPERATIVE = Support
 
 GROUP_IS_FOLLOWED = ablation(
     "group_is_followed",
@@ -67,7 +74,7 @@ class Consumer(Record):
     """A consumer: which assignors it supports, and what it consumes."""
 
     is_running = Bool()
-    supports = Int(EAGER, COOPERATIVE, names=("EAGER", "BOTH", "COOPERATIVE"))
+    supports = OneOf(Support)
     owned = OWNED
 
 
@@ -97,7 +104,7 @@ def initial(s: State) -> None:
 # ---------------------------------------------------------------------------------------------------- the consumers
 
 
-@action(member=MEMBER, supports=Int(EAGER, COOPERATIVE))
+@action(member=MEMBER, supports=OneOf(Support))
 def start(s: State, member: int, supports: int) -> bool:
     """A consumer starts with some assignors."""
     if s.consumers[member].is_running:

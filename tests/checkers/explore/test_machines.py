@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import combinations
 
 import numpy as np
 import pytest
@@ -14,7 +15,8 @@ from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search import breadth_first as search_module
 from logproof.checkers.explore.search.state_store import OutOfMemory, Store
 from logproof.checkers.verdict import Verdict, Violated
-from tests.checkers.explore.machines import ROWS, SPEC, Table, drawn, triggered
+from logproof.specs.language import Eventually, contains
+from tests.checkers.explore.machines import FAIRNESS, ROWS, SPEC, Table, at_goal, drawn, triggered
 
 MEMORY = 1 << 24
 PROPERTIES = ("not_bad", "allowed")
@@ -137,6 +139,59 @@ def test_a_state_outside_a_constraint_is_checked_but_not_counted_or_expanded(see
             assert (result.distinct_states, result.max_depth) == (len(inside), max(inside.values(), default=0))
             assert result.transitions == sum(len(whole.leads(node)) for node in inside)
             assert result.verdict.verdict != "violated"
+
+
+def is_inside(s):
+    return not contains(s.bad, s.at)
+
+
+CUT_OFF = replace(
+    SPEC,
+    invariants=(),
+    constraints=(is_inside,),
+    liveness=(*SPEC.liveness, Eventually("once", at_goal, FAIRNESS, once=True)),
+)
+
+
+def liveness_when_cut_off(whole):
+    """The verdicts that are due if no step is taken from a bad node. Fairness is that of the whole machine."""
+    cut = whole.within(frozenset(whole.depth) - whole.bad)
+    seen, waiting = set(cut.depth), set(cut.depth) - whole.goal
+    due = {
+        "always_again": (waiting, seen),
+        "stays": (seen, seen),
+        "answered": (cut.closure(waiting & whole.trigger, waiting),) * 2,
+        "once": (cut.closure(waiting & whole.starts, waiting),) * 2,
+    }
+    for name, (loop, undecided) in due.items():
+        parts = (frozenset(c) for size in range(len(loop)) for c in combinations(loop - whole.bad, size + 1))
+        if any(not some <= whole.goal and whole.is_connected(some) and whole.is_fair(some) for some in parts):
+            yield name, "violated"
+        else:
+            is_vacuous = name == "answered" and not seen & whole.trigger
+            yield name, "unknown" if is_vacuous or undecided & whole.bad else "holds"
+
+
+@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 2_000), marks=pytest.mark.deep)], ids=len)
+def test_a_state_outside_a_constraint_gives_neither_a_false_lasso_nor_a_pass(seeds):
+    met = set()
+    for seed in seeds:
+        whole = replace(drawn(seed), bad=drawn(seed + 1).goal)
+        if whole.violations(refine=False, deadlock=False) & {(f, d) for f in ("range", "assertion") for d in range(99)}:
+            continue
+        instance = whole.instance_of(CUT_OFF)
+        result = check_liveness(instance, None, SearchOptions(properties=(), memory_bytes=MEMORY, workers=1))
+        found, seen = result.verdicts, whole.within(frozenset(whole.depth) - whole.bad).depth.keys()
+        assert {name: verdict.verdict for name, verdict in found.items()} == dict(liveness_when_cut_off(whole)), seed
+        for verdict in found.values():
+            assert not isinstance(verdict, Violated) or isinstance(replay_violation(instance, verdict), Replayed)
+        if found["answered"].verdict == "holds":
+            assert replace(whole, trigger=whole.trigger & seen).lives(with_trigger=True)
+            assert any("beyond it are not" in note for note in result.exploration.notes) == bool(seen & whole.bad)
+        if found["once"].verdict == "holds":
+            assert replace(whole, trigger=whole.starts).lives(with_trigger=True)
+        met |= {verdict.verdict for verdict in found.values() if seen & whole.bad}
+    assert met == {"holds", "unknown", "violated"}
 
 
 def test_a_deadlock_is_found_before_a_step_that_fails_from_the_same_level(monkeypatch: pytest.MonkeyPatch) -> None:

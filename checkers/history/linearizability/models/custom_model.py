@@ -144,11 +144,11 @@ class _Encoder:
         if found is None:
             found = self._parameter_value(event, parameter)
         if found is None and not completed:
-            return range(scalar.low, scalar.high + 1)
+            return scalar.values
         value = NONE if found is None else found
-        if not scalar.low <= value <= scalar.high or (found is None and not scalar.optional):
+        if not scalar.allows(value) or (found is None and not scalar.optional):
             shown = "null" if found is None else value
-            right = f"from {scalar.low} to {scalar.high}" + (", or null" if scalar.optional else "")
+            right = scalar.range_text + (", or null" if scalar.optional else "")
             raise self._error(event, f"{parameter} = {shown}: must be an integer {right}")
         return (value,)
 

@@ -92,7 +92,7 @@ def overwrites(action: BoundAction, struct: Struct) -> bool:
         match statement:
             case ast.Assign([ast.Attribute(ast.Name(), field)], ast.Name(parameter)) if parameter in parameters:
                 held, given = struct.by_name[field], parameters[parameter]
-                if not isinstance(held, Scalar) or (held.low, held.high) != (given.low, given.high):
+                if not isinstance(held, Scalar) or held.values != given.values:
                     return False
                 stored.add(field)
             case _:
