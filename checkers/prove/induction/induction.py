@@ -32,7 +32,7 @@ from logproof.checkers.prove.symbolic.arithmetic import Numbers
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.merging import matching_terms
 from logproof.checkers.prove.symbolic.paths import TooManyPaths
-from logproof.checkers.prove.symbolic.solver import check_entailment
+from logproof.checkers.prove.symbolic.solver import Hypotheses, check_entailment
 from logproof.checkers.prove.symbolic.steps import SymbolicState
 from logproof.specs.language import Predicate, SpecError
 from logproof.specs.language.instance import Instance
@@ -110,6 +110,8 @@ class Induction:
         self.state = self.symbolic.state()
 
         self.conjuncts: dict[Predicate, z3.BoolRef] = {}
+        self._shared: tuple[object, Hypotheses] | None = None
+        """What the last obligation knew, and the hypotheses of first attempts that know the same."""
         self.too_many_paths: TooManyPaths | None = None
         """The error if the conjuncts have too many paths."""
         try:
@@ -231,12 +233,13 @@ class Induction:
         numbers = self.invariant.numbers
         if question.section == INITIAL:
             return check_entailment(question.known, question.goal, self.rlimit, numbers)
-        few = [c for p, c in self.conjuncts.items() if p is question.predicate or p in self.short_conjuncts]
-        answer, reason = check_entailment(
-            (*question.known, *few), question.goal, min(RLIMIT_FEW_HYPOTHESES, self.rlimit), numbers
-        )
-        if answer == z3.unsat:
-            return answer, reason
+        if self._shared is None or self._shared[0] is not question.known:
+            short = (term for predicate, term in self.conjuncts.items() if predicate in self.short_conjuncts)
+            rlimit = min(RLIMIT_FEW_HYPOTHESES, self.rlimit)
+            self._shared = question.known, Hypotheses((*question.known, *short), rlimit, numbers)
+        own = (c for p, c in self.conjuncts.items() if p is question.predicate and p not in self.short_conjuncts)
+        if self._shared[1].entail(question.goal, *own):
+            return z3.unsat, ""
         return check_entailment((*question.known, *self.conjuncts.values()), question.goal, self.rlimit, numbers)
 
 

@@ -16,7 +16,7 @@ from logproof.checkers.prove.proof import NegativeControl, ProofResult
 from logproof.checkers.verdict import VerdictName, worst
 from logproof.checkers.worker_processes import process_pool, processors
 
-WORKERS_MAX, SHARES = 2, 4
+WORKERS_MAX, SHARES = 2, 2
 Build = Callable[[], Invariant]
 """Builds an invariant. It must be a function of a module, or a partial of one, so that other processes can import
 it."""

@@ -84,3 +84,25 @@ def check_entailment(
     asked.add(*known, *instances(known, constants), z3.Not(plain))
     answer = asked.check()
     return answer, asked.reason_unknown() if answer == z3.unknown else ""
+
+
+class Hypotheses:
+    """What several goals may assume. Z3 takes it in once, which is most of the work for an easy goal."""
+
+    def __init__(self, formulas: Sequence[z3.BoolRef], rlimit: int, numbers: Numbers = "integers") -> None:
+        """The resource limit is that of each goal."""
+        self._solver = solver(rlimit, numbers)
+        self._solver.push()  # from now on, Z3 keeps its work between checks
+        self._solver.add(*formulas)
+        self._universal = [part for formula in formulas for part in conjuncts(formula) if is_universal(part)]
+
+    def entail(self, goal: z3.BoolRef, *further: z3.BoolRef) -> bool:
+        """Whether Z3 finds that a goal follows from these hypotheses and some further ones."""
+        constants = list[z3.ArithRef]()
+        plain = skolemize(goal, constants)
+        self._solver.push()
+        try:
+            self._solver.add(*further, *instances((*self._universal, *further), constants), z3.Not(plain))
+            return bool(self._solver.check() == z3.unsat)
+        finally:
+            self._solver.pop()
