@@ -26,45 +26,34 @@ from logproof.checkers.evidence import (
     watched_runs,
 )
 from logproof.checkers.evidence.check import Check
-from logproof.model.group.assignors.catalogue import CATALOGUE
 
-COSTLY: Final = {
-    *(f"proof-assignor_{name.replace('-', '_')}" for name in CATALOGUE),
-    "proof-committed_offsets",
-    "proof-controller_quorum",
-    "proof-cooperative_rebalance",
-    "proof-idempotent_producer",
-    "proof-partition_owners",
-    "proof-range_any_subscriptions",
-    "proof-replication",
-    "proof-replication_elections",
-    "processors-each_input_is_processed_once-version_1",
-    "processors-each_input_is_processed_once-version_2",
-    "quorum_snapshots",
-    "quorum_snapshots-snapshot_id_off_by_one-snapshots_replace_their_prefix",
-    "quorum_voter_changes",
-    "quorum_voter_changes-overlapping_voter_changes-majorities_share_a_voter",
-    "quorum_voter_changes-voters_changed_before_commit-leader_completeness",
-    "reference_log-cleaned_logs_keep_to_the_spec",
-    "reference_log-cleaned_transactions_keep_to_the_spec",
-    "reference_log-crashes_leave_a_prefix",
-    "cap-no_small_protocol_beats_a_partition",
-    "cap-no_small_protocol_beats_a_partition-a_message_gets_through",
-    "cap-settings_give_something_up",
-    "cap-settings_give_something_up-nothing_is_cut",
-    "durability-chain_agrees_with_the_cluster",
-    "durability-chain_agrees_with_the_cluster-last_replica_standing",
-    "durability-chain_agrees_with_weaker_settings",
-}
-"""What a quick run leaves out since it takes long, beside what the engines leave out.
+QUICK: Final = (
+    "replication", "retention", "transaction_coordinator", "processed_once", "offsets", "cooperative_rebalance",
+    "classic_group", "assignor_change", "deleted_topic_offsets", "share_group",
+    "history-apache_kafka_zombie_producers", "history-minimal", "history-rules",
+    "proof-sticky_moves", "proof-index_search", "proof-logical_clocks", "proof-cap",
+    "assignor-server-range", "partitioning", "controllers",
+    "reference_log-misdirected_writes_are_noticed", "reference_log-no_codec_beats_entropy",
+    "clients-batches_are_sent_when_they_are_due", "clients-retries_keep_to_their_times",
+    "clients-a_full_buffer_blocks_but_not_for_long", "queues-little_law_holds_on_every_path",
+    "durability-chain_agrees_with_the_cluster", "performance-latencies_are_as_the_formula_says",
+)  # fmt: skip
+"""How the names of a quick run's checks begin. They are the cheapest that give every guarantee some evidence.
 
-`logproof verify --fresh --junit FILE` measures each check.
+Their planted bugs are checked too, unless an engine asks for more effort. `logproof verify --fresh --junit FILE`
+measures each check.
 """
 
 
 def all_checks() -> tuple[Check, ...]:
     """The checks of all engines."""
-    return tuple(replace(check, effort="default") if check.name in COSTLY else check for check in engine_checks())
+    return tuple(replace(check, effort="default") if is_left_out(check) else check for check in engine_checks())
+
+
+def is_left_out(check: Check) -> bool:
+    """Whether a quick run leaves out a check that its engine would allow."""
+    separator = "_" if check.name.startswith("history-") else "-"
+    return check.effort == "quick" and not any(f"{check.name}{separator}".startswith(it + separator) for it in QUICK)
 
 
 def engine_checks() -> Iterator[Check]:

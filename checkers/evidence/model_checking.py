@@ -50,7 +50,7 @@ class ExpectedViolation:
 def checks() -> Iterator[Check]:
     """The checks of all specs: the fixed version first, then what each variant must break, then liveness.
 
-    A quick run has the fixed versions, and the variants for which nothing else must be compiled.
+    A quick run may have the fixed versions, and the variants for which nothing else must be compiled.
     """
     for spec in all_specs():
         evidence = evidence_of(spec)
@@ -58,7 +58,8 @@ def checks() -> Iterator[Check]:
         yield fixed
         for expected in expected_violations(spec):
             check = violation_check(expected, evidence)
-            yield check if check.group == fixed.group else replace(check, effort="default")
+            is_compiled = check.group == fixed.group and expected.expect.breaks not in (e.name for e in spec.liveness)
+            yield check if is_compiled else replace(check, effort="default")
         if spec.liveness:
             yield liveness_check(spec, evidence)
 

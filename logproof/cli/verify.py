@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from argparse import ArgumentParser, Namespace
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.evidence.check import EFFORTS, Check
+from logproof.checkers.evidence.check import EFFORTS, Check, Evidence
 from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage, refuted_evidence
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_checks
@@ -24,6 +25,7 @@ from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.terminal import print_command
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
+from logproof.reports.evidence.live_lines import LiveLines
 from logproof.reports.evidence.machine_readable import as_json, as_junit
 from logproof.reports.evidence.text import count_problems, failures, report
 from logproof.reports.progress import check_progress
@@ -37,7 +39,9 @@ def add(parser: ArgumentParser) -> None:
     """Declare the arguments."""
     parser.add_argument("ids", nargs="*", metavar="ID", help="a guarantee such as REP-3, or an area such as REP")
     effort = parser.add_mutually_exclusive_group()
-    effort.add_argument("--quick", action="store_const", const="quick", dest="effort", help="only the cheap checks")
+    effort.add_argument(
+        "--quick", action="store_const", const="quick", dest="effort", help="some evidence for each, quickly"
+    )
     effort.add_argument(
         "--deep", action="store_const", const="deep", dest="effort", help="also the checks that take minutes each"
     )
@@ -73,21 +77,27 @@ def run(arguments: Namespace) -> int:
         return verify_broker(arguments, ids)
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
     checks, others = select_checks(ids, arguments.effort)
-    results = run_all(checks, Resources(arguments.workers, arguments.executor, arguments.max_seconds), kept)
-    refuted = refuted_evidence([(result.check, result.outcome) for result in results])
-    left_out = all_evidence(others) if arguments.effort == "quick" else ()
-    covered = [one for one in coverage(all_evidence(checks), refuted, left_out) if one.guarantee.id in ids]
+    detailed = ids if arguments.full else {name.upper() for name in arguments.ids}
+    cover = partial(coverage_of, all_evidence(others) if arguments.effort == "quick" else ())
+    is_live = arguments.format == "text" and sys.stdout.isatty()
+    live = LiveLines(checks, ids - detailed if is_live else (), cover)
+    results = run_all(checks, Resources(arguments.workers, arguments.executor, arguments.max_seconds), kept, live.add)
+    covered = [one for one in cover(results) if one.guarantee.id in ids]
     if arguments.junit is not None:
         write_atomically(arguments.junit, as_junit(results))
     if arguments.html is not None:
         from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
 
         write_atomically(arguments.html, guarantees_page(covered, results).encode())
-    print_results(
-        arguments.format, covered, results, ids if arguments.full else {name.upper() for name in arguments.ids}
-    )
+    print_results(arguments.format, covered, results, detailed, live.shown)
     codes = {result.outcome.exit_code for result in results}
     return next((code for code in (1, 2) if code in codes), 0)
+
+
+def coverage_of(left_out: Collection[Evidence], results: Sequence[Result]) -> Sequence[Coverage]:
+    """The evidence that some results give to each guarantee."""
+    refuted = refuted_evidence([(result.check, result.outcome) for result in results])
+    return coverage(all_evidence([result.check for result in results]), refuted, left_out)
 
 
 def refuse_bad_limits(arguments: Namespace) -> None:
@@ -132,7 +142,9 @@ def select_checks(ids: frozenset[str], effort: str) -> tuple[list[Check], list[C
     return checks, [check for check in supporting if check.effort not in affordable]
 
 
-def run_all(checks: Sequence[Check], resources: Resources, kept: KeptResults) -> list[Result]:
+def run_all(
+    checks: Sequence[Check], resources: Resources, kept: KeptResults, show: Callable[[Result], None]
+) -> list[Result]:
     """The results in the order of the checks. Meanwhile, show the progress."""
     results: list[Result] = []
     with check_progress(len(checks)) as progress:
@@ -140,6 +152,7 @@ def run_all(checks: Sequence[Check], resources: Resources, kept: KeptResults) ->
         for result in run_checks(checks, resources, kept):
             results.append(result)
             progress.add(result)
+            show(result)
     places = {check.name: place for place, check in enumerate(checks)}
     return sorted(results, key=lambda result: places[result.check.name])
 
@@ -150,12 +163,14 @@ def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:
     return "\n".join([*failures(results), f"interrupted (Ctrl-C): {counts}"])
 
 
-def print_results(form: str, covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str]) -> None:
+def print_results(
+    form: str, covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str], shown: Collection[str]
+) -> None:
     """Print the results as JSON or text, and for GitHub also the annotations and the summary of the job."""
     if form == "json":
         print(json.dumps({"guarantees": [as_json(one, results) for one in covered]}))
         return
-    print("\n".join(report(covered, results, detailed)))
+    print("\n".join(report(covered, results, detailed, shown)))
     if form == "github":
         for line in annotate(results):
             print_command(line)

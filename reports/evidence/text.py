@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from textwrap import shorten
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.results.coverage import Coverage
@@ -13,22 +12,25 @@ from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.guarantees import AREAS, KINDS
 
 
-def report(covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str] = ()) -> Iterator[str]:
+def report(
+    covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str] = (), shown: Collection[str] = ()
+) -> Iterator[str]:
     """The lines of the report: one for each guarantee, then the failed checks, and then a summary.
 
-    The guarantees in `detailed` have a paragraph with all their evidence instead.
+    The guarantees in `detailed` have a paragraph with all their evidence instead. The lines in `shown` are left out.
     """
-    width = text_width()
-    area = ""
+    width, area = text_width(), ""
     for one in covered:
         if one.guarantee.id not in detailed:
-            yield line_of(one, results, width)
+            yield from {line_of(one, results)}.difference(shown)
             continue
         if one.guarantee.area != area:
             area = one.guarantee.area
             yield from ("", f"{area}: {AREAS[area]}")
         for text, indent in paragraphs(one, results):
             yield from indented(text, indent, width)
+    if any(one.guarantee.id not in detailed for one in covered) and not shown:
+        yield from ("", *legend())
     for result in results:
         if result.outcome.complaint is not None:
             yield ""
@@ -38,8 +40,14 @@ def report(covered: Sequence[Coverage], results: Sequence[Result], detailed: Col
     yield from indented(summary(covered, results), 0, width)
 
 
-def line_of(one: Coverage, results: Sequence[Result], width: int) -> str:
-    """A guarantee with its verdict, the kinds of evidence that it has, and as much of its statement as fits."""
+def legend() -> Iterator[str]:
+    """What the letters in the lines of guarantees mean."""
+    for kind, meaning in KINDS.items():
+        yield from indented(f"{kind}  {meaning}", 0, text_width())
+
+
+def line_of(one: Coverage, results: Sequence[Result]) -> str:
+    """A guarantee with its verdict, the kinds of evidence that it has, and its title."""
     codes = {r.outcome.exit_code_for(one.guarantee.id) for r in results if r.concerns(one.guarantee.id)}
     lacking = [kind for kind in one.missing if kind not in one.left_out]
     if codes - {0}:
@@ -49,8 +57,7 @@ def line_of(one: Coverage, results: Sequence[Result], width: int) -> str:
     else:
         verdict = "holds" if one.evidence else "left out"
     kinds = "".join(kind for kind in KINDS if any(evidence.kind == kind for evidence in one.evidence))
-    begin = f"{one.guarantee.id:<9}{verdict:<11}{kinds:<6}"
-    return begin + shorten(one.guarantee.statement, max(width - len(begin), 20), placeholder=" ...")
+    return f"{one.guarantee.id:<9}{verdict:<11}{kinds:<6}{one.guarantee.title}"
 
 
 def paragraphs(one: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, int]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -17,6 +18,7 @@ from logproof.checkers.evidence.model_checking import evidence_of, expected_viol
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_one
 from logproof.cli import verify
+from logproof.cli.main import main
 from logproof.specs.alter_partition import SPEC as ALTER_PARTITION
 from logproof.specs.catalogue import find_spec
 from logproof.specs.guarantees import GUARANTEES
@@ -149,6 +151,36 @@ def test_the_report_ends_with_what_has_failed_and_the_counts(monkeypatch: pytest
     assert lines[-1].startswith("3 checks, 1 failed, 1 unknown; 1 guarantee: 0 with all the evidence they need, ")
 
 
+def test_on_a_terminal_a_line_appears_when_its_guarantee_is_decided(monkeypatch, capsys):
+    def check(name, outcome, *ids):
+        return Check(name, "", "", tuple(replace(STRONG_ISR, guarantee=it) for it in ids), partial(replace, outcome))
+
+    def run_and_tell(checks, *_):
+        for one in checks:
+            print(f"run {one.name}")
+            yield Result(one, *run_one(one.run))
+
+    breaks = replace(LOST, breaks="REP-4")
+    checks = check("a", HOLDS, "REP-4", "REP-5"), check("b", HOLDS, "REP-5"), check("c", breaks, "REP-6")
+    monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
+    monkeypatch.setattr(verify, "run_checks", run_and_tell)
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert main(["verify", "REP"]) == 1
+    lines = capsys.readouterr().out.splitlines()
+    assert [line[0] for line in lines[1:6]] == list("EPSHM")
+    assert [lines[0], *lines[7:14]] == [
+        "run a",
+        "REP-4    lacks S    E     Truncation leaves a prefix of the leader's log",
+        "run b",
+        "REP-5    lacks SH   E     Stale epochs are fenced",
+        "run c",
+        "REP-4    FAILED     E     Truncation leaves a prefix of the leader's log",
+        "REP-6    unknown          Nothing commits below min.insync.replicas",
+        "REP-1    lacks EPSH       Every leader has all acknowledged records",
+    ]
+    assert sum(line.startswith("REP-5") for line in lines) == 1
+
+
 def test_long_lines_are_broken_between_words(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "60")
     name = "a_name_that_is_longer_than_a_line_but_is_not_broken_since_it_could_not_be_copied"
@@ -223,7 +255,7 @@ def test_an_internal_error_is_annotated_where_it_was_raised(monkeypatch):
 @pytest.mark.parametrize(
     ("outcome", "begins"),
     [
-        (HOLDS, "REP-3    lacks PS   E     Every"),
+        (HOLDS, "REP-3    lacks PS   E     The whole ISR"),
         (LOST, "REP-3    FAILED  "),
         (UNKNOWN, "REP-3    unknown  "),
         (MISSED, "REP-3    unknown  "),

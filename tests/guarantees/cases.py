@@ -4,11 +4,10 @@ from collections import Counter
 
 import pytest
 
-from logproof.checkers.evidence.catalogue import all_checks
-from logproof.specs.catalogue import NAMES, find_spec
+from logproof.checkers.evidence.catalogue import engine_checks
 from logproof.specs.guarantees import GUARANTEES
 
-CHECKS = all_checks()
+CHECKS = tuple(engine_checks())
 BY_DEFAULT = (
     "log_order", "replication", "retention", "replica_reads", "compaction", "cooperative_rebalance", "offsets",
     "assignor_change", "classic_group", "coordinator_loading", "deleted_topic_offsets", "share_group",
@@ -46,11 +45,8 @@ def area_of(check):
 
 
 def is_default(check):
-    """Whether a check runs without `-m deep`. The search for a lasso does not, since it compiles a spec once more."""
-    subject = check.name.partition("-")[0]
-    if subject in NAMES and any(check.name.endswith(f"-{promise.name}") for promise in find_spec(subject).liveness):
-        return False
-    separator = "_" if subject == "history" else "-"
+    """Whether a check runs without `-m deep`."""
+    separator = "_" if check.name.startswith("history-") else "-"
     is_control = check.effort == "quick" and any(check.name.startswith(name + separator) for name in BY_DEFAULT)
     return check.name in BY_DEFAULT or is_control
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.checkers.evidence.catalogue import COSTLY
+from logproof.checkers.evidence.catalogue import QUICK, is_left_out
 from logproof.checkers.evidence.results.coverage import all_evidence, coverage
 from logproof.specs.guarantees import GUARANTEES
 from tests.command_line import logproof
@@ -21,8 +21,13 @@ def test_every_check_has_its_own_name():
 
 
 def test_the_checks_that_are_listed_by_name_exist():
-    assert COSTLY - {check.name for check in CHECKS if check.effort == "default"} == set()
-    assert [name for name in BY_DEFAULT if not any(check.name.startswith(name) for check in CHECKS)] == []
+    assert [name for name in (*BY_DEFAULT, *QUICK) if not any(check.name.startswith(name) for check in CHECKS)] == []
+
+
+def test_every_guarantee_has_evidence_in_a_quick_run():
+    quick = [check for check in CHECKS if check.effort == "quick" and not is_left_out(check)]
+    holding = [c for c in quick if not any(bug in c.name for evidence in c.evidence for bug in evidence.catches)]
+    assert {evidence.guarantee for check in holding for evidence in check.evidence} == set(GUARANTEES)
 
 
 def test_every_guarantee_has_evidence_in_the_default_run():

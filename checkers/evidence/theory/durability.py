@@ -70,4 +70,7 @@ def checks() -> Iterator[Check]:
     """The checks of this module."""
     for trial, *bugs in ((chain_agrees_with_the_cluster, last_replica_standing), (chain_agrees_with_weaker_settings,)):
         for check in trial_checks("REP-10", "M", "durability", trial, *bugs):
-            yield replace(check, evidence=(*check.evidence, *(replace(one, kind="S") for one in check.evidence)))
+            evidence = (*check.evidence, *(replace(one, kind="S") for one in check.evidence))
+            yield replace(
+                check, evidence=evidence, effort="quick" if check.name.endswith(trial.__name__) else "default"
+            )

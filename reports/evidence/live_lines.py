@@ -1,0 +1,43 @@
+"""Prints the line of each guarantee as soon as it is decided, while other checks still run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+
+from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.results.coverage import Coverage
+from logproof.checkers.evidence.results.runner import Result
+from logproof.reports.evidence.text import legend, line_of
+
+
+class LiveLines:
+    """A guarantee is decided when its last check is done, or one fails it.
+
+    The run of another check may still break it. Then it gets a second line.
+    """
+
+    def __init__(
+        self, checks: Sequence[Check], ids: Collection[str], cover: Callable[[Sequence[Result]], Sequence[Coverage]]
+    ) -> None:
+        """Only the guarantees with these ids get lines. `cover` says what evidence some results give."""
+        self._waiting = {
+            name: {check.name for check in checks if any(it.guarantee == name for it in check.evidence)} for name in ids
+        }
+        self._cover, self._results = cover, list[Result]()
+        self._failed = set[str]()
+        self.shown: list[str] = []
+
+    def add(self, result: Result) -> None:
+        """Print the lines that a result decides."""
+        self._results.append(result)
+        decided = set()
+        for name, waiting in self._waiting.items():
+            waiting.discard(result.check.name)
+            if result.concerns(name):
+                has_failed = result.outcome.exit_code_for(name) == 1 and name not in self._failed
+                self._failed |= {name} if has_failed else set()
+                decided |= {name} if has_failed or not waiting else set()
+        for one in self._cover(self._results) if decided else ():
+            if one.guarantee.id in decided and (line := line_of(one, self._results)) not in self.shown:
+                print(*(() if self.shown else (*legend(), "")), line, sep="\n", flush=True)
+                self.shown.append(line)
