@@ -169,7 +169,7 @@ def changes_initial_state(search: Search) -> bool:
     out, labels = np.empty((steps_max, search.store.words), np.uint64), np.empty(steps_max, np.int32)
     for rows in initial_rows(search.instance):
         degrees = np.zeros(len(rows), np.int32)
-        compiled.module.edges(rows, 0, len(rows), out, labels, degrees, 0, *workspace, search.control)
+        compiled.module.entry("edges", "quick")(rows, 0, len(rows), out, labels, degrees, 0, *workspace, search.control)
         if degrees.any():  # `edges` has stopped at the first such state, since there is no room for more
             return True
     return False

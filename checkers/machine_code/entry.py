@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
 from threading import Lock
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 import llvmlite
 import llvmlite.binding as llvm
@@ -41,6 +41,9 @@ from logproof.checkers.verdict import UserError
 ENTRY = "entry"
 """The name of the function that Python calls. It takes the addresses of the result and of the arguments."""
 RESULT_WORDS = 16
+Optimisation = Literal["quick", "usual", "thorough"]
+"""Quick code takes LLVM a quarter of the usual time, and runs 2.5 times as long. Thorough code takes it several times
+the usual time, so it is for what runs for seconds."""
 _lock = Lock()
 _engines: list[Any] = []
 """The engines that contain the loaded machine code. They must exist as long as the process."""
@@ -50,13 +53,10 @@ class Entry:
     """A function that is compiled when it is first called with certain types of arguments."""
 
     def __init__(
-        self, folder: str, name: str, text: str, find: Callable[[], Source], *, is_thorough: bool = False
+        self, folder: str, name: str, text: str, find: Callable[[], Source], optimisation: Optimisation = "usual"
     ) -> None:
-        """`text` is everything on which the machine code depends. `find` returns the source if it must be compiled.
-
-        Thorough optimisation takes several times as long, so it is for code that runs for seconds.
-        """
-        self.folder, self.name, self.text, self.find, self.is_thorough = folder, name, text, find, is_thorough
+        """`text` is everything on which the machine code depends. `find` returns the source if it must be compiled."""
+        self.folder, self.name, self.text, self.find, self.optimisation = folder, name, text, find, optimisation
         self._loaded: dict[tuple[object, ...], tuple[Callable[[int, int], int], Kind | None]] = {}
 
     def __call__(self, *arguments: Any) -> Any:
@@ -102,16 +102,16 @@ class Entry:
         """The address of the machine code, which is compiled only if it is not on the disk."""
 
         def compile_now() -> bytes:
-            unit = Unit(write_function, is_thorough=self.is_thorough)
+            unit = Unit(write_function, is_thorough=self.optimisation == "thorough")
             returns = write(unit)
-            return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module), self.is_thorough)
+            return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module), self.optimisation)
 
         returns, _, code = cached_answer(*self.place_in_cache(kinds), compile_now).partition(b"\n")
         return link(code), result_from(returns.decode())
 
     def place_in_cache(self, kinds: tuple[Kind, ...]) -> tuple[str, Question]:
         """The name and the question of the machine code."""
-        asked = {"source": digest_of([self.text]), "arguments": f"{kinds} {self.is_thorough}"}
+        asked = {"source": digest_of([self.text]), "arguments": f"{kinds} {self.optimisation}"}
         return f"{self.folder}/{self.name}", toolchain() | asked
 
     def is_cached(self, *arguments: Any) -> bool:
@@ -165,11 +165,16 @@ def kind_of(argument: object) -> Kind:
     raise CompileError(f"{argument!r} is neither a number nor an array")
 
 
+def data_address(array: np.ndarray[Any, Any]) -> int:
+    """Like `array.ctypes.data`, which takes longer than many calls. In numpy's C interface, it is the first field."""
+    return ctypes.c_size_t.from_address(id(array) + object.__basicsize__).value
+
+
 def add_words(words: list[int], argument: Any) -> None:
     """Append the words by which an argument is passed."""
     if isinstance(argument, np.ndarray):
         assert argument.flags.c_contiguous, "compiled code takes arrays in C order"
-        words.append(argument.ctypes.data)
+        words.append(data_address(argument))
         words.extend(argument.shape)
     elif isinstance(argument, tuple):
         for part in argument:
@@ -253,39 +258,43 @@ def has_feature(name: str) -> bool:
 
 
 @cache
-def target_machine() -> Any:
-    """The target machine of LLVM."""
+def target_machine(level: int = 2) -> Any:
+    """The target machine of LLVM, with a level of optimisation for choosing instructions and registers."""
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     target = llvm.Target.from_default_triple()
     name, features = processor()
     return target.create_target_machine(
-        cpu=name, features=features, opt=2, reloc="default", codemodel="jitdefault", jit=True
+        cpu=name, features=features, opt=level, reloc="default", codemodel="jitdefault", jit=True
     )
 
 
-def object_code(text: str, is_thorough: bool) -> bytes:  # noqa: FBT001
+def object_code(text: str, optimisation: Optimisation) -> bytes:
     """Compile an LLVM module to optimised machine code."""
-    machine = target_machine()
+    machine = target_machine(0) if optimisation == "quick" else target_machine()
     module = llvm.parse_assembly(text)
     module.triple, module.data_layout = machine.triple, str(machine.target_data)
-    (optimise_thoroughly if is_thorough else optimise)(module, machine)
+    if optimisation == "thorough":
+        optimise_thoroughly(module, machine)
+    else:
+        optimise(module, machine, unrolls=optimisation == "usual")
     code: bytes = machine.emit_object(module)
     return code
 
 
-def optimise(module: Any, machine: Any) -> None:
+def optimise(module: Any, machine: Any, *, unrolls: bool) -> None:
     """Run the few passes that gain most: LLVM's own selection takes four times as long."""
     passes = llvm.create_new_module_pass_manager()
     passes.add_always_inliner_pass()
     passes.add_global_dead_code_eliminate_pass()
     passes.add_sroa_pass()
     passes.add_simplify_cfg_pass()
-    passes.add_loop_rotate_pass()
-    passes.add_loop_unroll_pass()
-    passes.add_sroa_pass()
-    passes.add_simplify_cfg_pass()
-    passes.add_instruction_combine_pass()
+    if unrolls:
+        passes.add_loop_rotate_pass()
+        passes.add_loop_unroll_pass()
+        passes.add_sroa_pass()
+        passes.add_simplify_cfg_pass()
+        passes.add_instruction_combine_pass()
     passes.run(module, llvm.create_pass_builder(machine, llvm.create_pipeline_tuning_options()))
 
 

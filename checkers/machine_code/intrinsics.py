@@ -74,6 +74,26 @@ def begins_with(longer: Any, start: Any) -> bool:
     return bool((longer[: len(start)] == start).all())
 
 
+def load_shared(array: Any, index: int) -> np.uint64:
+    """A word that other threads set. What they have written before it is visible afterwards."""
+    return np.uint64(array[index])
+
+
+def set_if_zero(array: Any, index: int, word: np.uint64) -> bool:
+    """Set a word unless another thread has done so, and return whether it was set."""
+    raise NotImplementedError("only compiled code has atomic operations")
+
+
+def add_shared(array: Any, index: int, amount: int) -> int:
+    """Add to a number that other threads add to, and return the number before."""
+    raise NotImplementedError("only compiled code has atomic operations")
+
+
+def find_in_eight(array: Any, index: int, word: Any) -> int:
+    """The position of a word among the eight from an index on, or 8 if it is not there."""
+    return [*array[index : index + 8], word].index(word)
+
+
 def address_of(array: Any) -> int:
     """The address of the first element of an array."""
     return int(array.ctypes.data)
@@ -220,6 +240,34 @@ def compare_bytes(code: Instructions, longer: Value, start: Value) -> Value:
     return code.number(code.builder.icmp_unsigned("==", order, I32(0)))
 
 
+def load_atomically(code: Instructions, array: Value, index: Value) -> Value:
+    """See `load_shared`."""
+    place = memory.address(code.builder, array, [index])
+    return Value(UNSIGNED, (code.builder.load_atomic(place, "acquire", 8, typ=I64),))
+
+
+def compare_and_swap(code: Instructions, array: Value, index: Value, word: Value) -> Value:
+    """See `set_if_zero`."""
+    result = code.builder.cmpxchg(memory.address(code.builder, array, [index]), I64(0), word.only, "acq_rel", "acquire")
+    return code.number(code.builder.extract_value(result, 1))
+
+
+def add_atomically(code: Instructions, array: Value, index: Value, amount: Value) -> Value:
+    """See `add_shared`."""
+    place = memory.address(code.builder, array, [index])
+    return Value(SIGNED, (code.builder.atomic_rmw("add", place, amount.only, "monotonic"),))
+
+
+def compare_eight(code: Instructions, array: Value, index: Value, word: Value) -> Value:
+    """See `find_in_eight`."""
+    builder, kind = code.builder, ir.VectorType(I64, 8)
+    words = builder.load(memory.address(builder, array, [index]), typ=kind, align=8)
+    first = builder.insert_element(kind(ir.Undefined), word.only, I32(0))
+    wanted = builder.shuffle_vector(first, first, ir.VectorType(I32, 8)(None))
+    equal = builder.zext(builder.bitcast(builder.icmp_unsigned("==", words, wanted), ir.IntType(8)), I64)
+    return Value(SIGNED, (builder.cttz(builder.or_(equal, I64(1 << 8)), ir.IntType(1)(1)),))
+
+
 def address(code: Instructions, array: Value) -> Value:
     """See `address_of`."""
     return Value(SIGNED, (code.builder.ptrtoint(array.only, I64),))
@@ -248,6 +296,10 @@ INTRINSICS: Mapping[object, object] = {
     prefetch: ask_for,
     copy_array: copy_bytes,
     begins_with: compare_bytes,
+    load_shared: load_atomically,
+    set_if_zero: compare_and_swap,
+    add_shared: add_atomically,
+    find_in_eight: compare_eight,
     address_of: address,
     call_at: call_address,
 }

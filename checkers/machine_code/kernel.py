@@ -41,7 +41,8 @@ class Marked:
         """The function that runs the machine code."""
         from logproof.checkers.machine_code.entry import Entry  # noqa: PLC0415 - LLVM takes long to load
 
-        return Entry("kernels", self.function.__name__, self.text, lambda: self.source, is_thorough=self.is_thorough)
+        name, source = self.function.__name__, lambda: self.source
+        return Entry("kernels", name, self.text, source, "thorough" if self.is_thorough else "usual")
 
     def __call__(self, *arguments: object) -> Any:
         """Run the machine code."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cached_property
 
-from logproof.checkers.machine_code.entry import Entry
+from logproof.checkers.machine_code.entry import Entry, Optimisation
 from logproof.checkers.machine_code.source import GeneratedModule, Source
 
 
@@ -15,6 +15,7 @@ class CompiledModule:
     def __init__(self, name: str, text: str, names: Mapping[str, object]) -> None:
         """`names` has the values of the names that the text uses but does not define."""
         self.name, self.text, self.names = name, text, names
+        self._entries: dict[tuple[str, Optimisation], Entry] = {}
 
     @cached_property
     def syntax_trees(self) -> GeneratedModule:
@@ -24,13 +25,14 @@ class CompiledModule:
     def __getattr__(self, function: str) -> Entry:
         if function.startswith("_"):
             raise AttributeError(function)
-        entry = Entry(self.name, function, self.text, lambda: self.source(function))
-        setattr(self, function, entry)
-        return entry
+        return self.entry(function, "usual")
 
-    def thorough(self, function: str) -> Entry:
-        """A function that is optimised thoroughly."""
-        return Entry(self.name, function, self.text, lambda: self.source(function), is_thorough=True)
+    def entry(self, function: str, optimisation: Optimisation) -> Entry:
+        """A function with a certain optimisation."""
+        if (function, optimisation) not in self._entries:
+            entry = Entry(self.name, function, self.text, lambda: self.source(function), optimisation)
+            self._entries.setdefault((function, optimisation), entry)
+        return self._entries[function, optimisation]
 
     def source(self, function: str) -> Source:
         """One of the functions."""

@@ -76,6 +76,7 @@ class Oracle:
         """The actions that enough runs of any kind must take."""
         self.initial = self.row_of(next(iter(self.instance.initial_states())))
         self.module = self._compile()
+        self.judge, self.try_steps = self.module.entry("judge", "quick"), self.module.entry("try_steps", "quick")
 
     def _compile(self) -> CompiledModule:
         translator = Translator(self.instance.bounds, ablation_names(self.instance.spec), self.instance.storage_bits)
@@ -210,7 +211,7 @@ class Judgement:
         self.at[0] = 0
         told = self.told.columns[: self.oracle.compared]
         try:
-            reason = self.oracle.module.judge(
+            reason = self.oracle.judge(
                 np.array(news, np.int64), self.expected.states, told, MEMCMP, told.nbytes, self.counts, self.at
             )
         except (ArithmeticError, AssertionError, IndexError):
@@ -227,14 +228,14 @@ class Judgement:
     def allowed(self, steps: Array) -> Array:
         """Which steps the spec allows now. Each row has the number of an action, and its arguments."""
         allowed = np.zeros(len(steps), np.bool_)
-        self.oracle.module.try_steps(self.expected.states, np.empty_like(self.expected.states), steps, allowed)
+        self.oracle.try_steps(self.expected.states, np.empty_like(self.expected.states), steps, allowed)
         return allowed
 
     def take(self, action: str, *arguments: int) -> bool:
         """Let the spec take a step that no journal has. Returns whether it allows the step."""
         step, taken = np.array([[self.oracle.numbers[action], *arguments]], np.int64), np.zeros(1, np.bool_)
         states = np.empty_like(self.expected.states)
-        self.oracle.module.try_steps(self.expected.states, states, step, taken)
+        self.oracle.try_steps(self.expected.states, states, step, taken)
         if taken[0]:
             self.expected.states[:] = states
         return bool(taken[0])

@@ -13,15 +13,18 @@ from pathlib import Path
 from typing import Any
 
 from logproof.checkers.counterexample.file_format import from_violation, save
+from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
+from logproof.checkers.explore.search.breadth_first import CHUNKS_PER_ROUND
 from logproof.checkers.explore.search.memory import peak_rss_bytes
 from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.load_spec import describe_ablations, further_ablations
 from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import EXIT_CODES, Unknown, UserError, Verdict, Violated, worst_verdict
+from logproof.checkers.worker_processes import processors
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.spec_arguments import add_properties, add_subject, instance_of, requested_properties
 from logproof.reports.counterexample import draw, terminal_look
@@ -44,7 +47,7 @@ def add(parser: ArgumentParser) -> None:
         "--deadlock", action="store_true", help="report a state without any enabled action as a violation"
     )
     parser.add_argument("--symmetry", action=BooleanOptionalAction, default=None, help="treat ids as interchangeable")
-    parser.add_argument("--workers", type=int, default=2, metavar="N", help="threads that search (2)")
+    parser.add_argument("--workers", type=int, metavar="N", help="threads that search (one for each processor)")
     parser.add_argument("--max-states", type=int, metavar="N", help="stop with the verdict unknown after N states")
     parser.add_argument(
         "--max-memory",
@@ -104,7 +107,7 @@ def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
     return SearchOptions(
         properties=requested_properties(arguments, instance),
         symmetric=arguments.symmetry,
-        workers=require_positive("--workers", arguments.workers),
+        workers=usual_workers() if arguments.workers is None else require_positive("--workers", arguments.workers),
         max_states=None if arguments.max_states is None else require_positive("--max-states", arguments.max_states),
         memory_bytes=None if arguments.max_memory is None else parse_size(arguments.max_memory),
         deadlock=arguments.deadlock,
@@ -161,6 +164,11 @@ def run_search(arguments: Namespace, instance: Instance, options: SearchOptions)
         properties=(*result.exploration.properties, *result.verdicts),
         peak_rss_bytes=result.peak_rss_bytes,
     )
+
+
+def usual_workers() -> int:
+    """A thread for each processor, as far as a round has jobs for them."""
+    return min(processors(), CHUNKS_PER_ROUND + PARTITIONS)
 
 
 def require_positive(argument: str, value: int) -> int:

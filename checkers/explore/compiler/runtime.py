@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from logproof.checkers.explore.compiler import wide_states
+from logproof.checkers.explore.compiler import collapse, wide_states
 from logproof.checkers.explore.compiler.bit_fields import gatherer, scatterer
 from logproof.checkers.machine_code.arithmetic import OPERATIONS, mix
 from logproof.checkers.machine_code.intrinsics import PYTHON, copy_array, int64, uint64
@@ -39,6 +39,9 @@ NAMES: Mapping[str, object] = {
     "copy_array": copy_array,
     "numbers_of": wide_states.numbers_of,
     "repack": wide_states.repack,
+    "restore_state": collapse.restore_state,
+    "collapse_state": collapse.collapse_state,
+    "collapse_changes": collapse.collapse_changes,
     "sum_of_shares": wide_states.sum_of_shares,
     "rename_set_of_sets": rename_set_of_sets,
 }

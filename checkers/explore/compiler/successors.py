@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from logproof.checkers.counterexample.refinement import upper_instance
 from logproof.checkers.explore.compiler.canonical_form import CanonicalSource
+from logproof.checkers.explore.compiler.collapse import WHOLE_WORDS_MAX, collapsed_words
 from logproof.checkers.explore.compiler.encoding import PackSource
 from logproof.checkers.explore.compiler.renaming import NO_SYMMETRY, Symmetry
 from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, field_table
@@ -72,6 +73,7 @@ class Generator:
         """The width of the integers that unpacked states are made of."""
         self.pack = CanonicalSource(instance, options.symmetry, storage_bits=self.storage_bits)
         self.is_wide = instance.packing.words > CHAINED_WORDS_MAX
+        self.may_collapse = instance.packing.words > WHOLE_WORDS_MAX
         self.repacks = self.is_wide and not instance.packing.bags and not options.symmetry.kinds
         """Whether successors are packed by their changes."""
         self.uppers = [UpperSource(self, k, *pair) for k, pair in enumerate(zip(refinements, uppers, strict=True))]
@@ -114,43 +116,53 @@ class Generator:
         if self.repacks:
             before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
             yield from ["make_blank(t)"] if self.pack.packing.needs_tidying else []
-            yield f"added, is_changed = repack({before}, {after}, fields, rows[i], scratch)"
+            yield f"added, is_changed = repack({before}, {after}, fields, source[row], scratch)"
             yield "hashed = mix(shares + added, uint64(0))"
             return
         yield from self.pack_state("t")
-        differences = " | ".join(f"({word} ^ rows[i, {k}])" for k, word in enumerate(self.pack.word_names()))
+        differences = " | ".join(f"({word} ^ source[row, {k}])" for k, word in enumerate(self.pack.word_names()))
         yield "is_changed = 1" if self.is_wide else f"is_changed = ({differences}) != 0"
 
-    def emit(self, parent: str, counts: str) -> Iterator[str]:
+    def buffer_sizes(self) -> Iterator[str]:
+        """The words of a state in `out`, and how many rows it has for each partition."""
+        words = self.pack.packing.words
+        yield "    is_collapsed = pool[1].shape[0] > 0"
+        yield f"    width = {f'{collapsed_words(words)} if is_collapsed else ' * self.may_collapse}{words}"
+        yield f"    capacity = out.shape[0] // ({PARTITIONS} * (width + 2))"
+
+    def emit(self, parent: str, counts: str, *collapse: str) -> Iterator[str]:
         """Put the packed state, with its hash and its parent, where its partition collects them.
 
         It stays there only if `counts` is 1. That is cheaper than a branch, which the processor could not predict.
         """
-        width = self.pack.packing.words
+        whole = f"copy_array(out[at:], scratch[:{self.pack.packing.words}])"
         yield f"p = int64(hashed >> uint64({WORD_BITS - PARTITION_BITS}))"
         yield "used = filled[p]"
-        yield f"at = (p * capacity + used) * {width + 2}"
-        if self.is_wide:
-            yield f"copy_array(out[at:], scratch[:{width}])"
+        yield "at = (p * capacity + used) * (width + 2)"
+        if self.may_collapse:
+            yield from ("if is_collapsed:", *(f"    {line}" for line in collapse), "else:", f"    {whole}")
+        elif self.is_wide:
+            yield whole
         else:
             yield from (f"out[at + {k}] = {word}" for k, word in enumerate(self.pack.word_names()))
-        yield f"out[at + {width}] = hashed"
-        yield f"out[at + {width + 1}] = {parent}"
+        yield "out[at + width] = hashed"
+        yield f"out[at + width + 1] = {parent}"
         yield f"filled[p] = used + {counts}"
 
     def canonicalise(self) -> str:
         """Emit the states `0..count-1` of `rows` themselves, in canonical form: to insert them, or to look them up."""
+        collapse = f"collapse_state(scratch[:{self.pack.packing.words}], out[at:], pool)"
         return "\n".join(
             [
                 "@unchecked",
-                "def canonicalise(rows, count, parent, out, filled, states, scratch):",
+                "def canonicalise(rows, count, parent, out, filled, states, scratch, pool):",
                 f"    spare = states[{SPARE} : {SPARE + 1}]",
-                f"    capacity = out.shape[0] // {PARTITIONS * (self.pack.packing.words + 2)}",
+                *self.buffer_sizes(),
                 "    for i in range(count):",
                 f"        states[{CURRENT}] = states[{BLANK}]",
                 f"        unpack(rows, i, states[{CURRENT}])",
                 *(f"        {line}" for line in self.pack_state(f"states[{CURRENT}]")),
-                *(f"        {line}" for line in self.emit("uint64(parent)", "1")),
+                *(f"        {line}" for line in self.emit("uint64(parent)", "1", collapse)),
             ]
         )
 
@@ -159,20 +171,21 @@ class Generator:
 
         Stops early where `out` may not hold the successors of one more state (FULL), or at a broken property. State `i`
         is known as `i * stride + offset`. The successors of a state are all computed before the first is packed: a
-        field that was just written can't be read as part of a longer chunk without a stall.
+        field that was just written can't be read as part of a longer chunk without a stall. With a pool, the rows of
+        `rows` and `out` are collapsed, and `whole` has room for one state.
         """
-        states = "states, uppers" if self.uppers else "states"
+        states, rest = "states, uppers" if self.uppers else "states", "scratch, control, report, whole, pool"
         return "\n".join(
             [
                 "@unchecked",
-                f"def expand(rows, lo, hi, stride, offset, out, filled, {states}, scratch, control, report):",
+                f"def expand(rows, lo, hi, stride, offset, out, filled, {states}, {rest}):",
                 f"    spare = states[{SPARE} : {SPARE + 1}]",
                 f"    after = states[{AFTER}:]",
                 *(f"    up{u.index} = uppers[{u.index}]" for u in self.uppers),
                 f"    s = states[{CURRENT}]",
                 "    _flags = control" if self.options.coverage else f"    _flags = control[{FLAGS}]",
                 f"    wanted = control[{WANTED}]",
-                f"    capacity = out.shape[0] // {PARTITIONS * (self.pack.packing.words + 2)}",
+                *self.buffer_sizes(),
                 f"    room = capacity - {self.successors_max()}",
                 "    slack = -1",
                 "    for i in range(lo, hi):",
@@ -181,8 +194,7 @@ class Generator:
                 f"            slack = room - max({', '.join(f'filled[{p}]' for p in range(PARTITIONS))})",
                 "            if slack < 0:",
                 *self.stop("                ", FULL, 0),
-                f"        states[{CURRENT}] = states[{BLANK}]",
-                "        unpack(rows, i, s)",
+                *self.load_state(),
                 *self.checks(),
                 *self.outside("        ", f"report[{COUNTS + len(self.actions)}] += 1", "continue"),
                 *self.reachable_checks(),
@@ -194,17 +206,34 @@ class Generator:
                 f"        if n == 0 and control[{FIND_DEADLOCK}] != 0:",
                 *self.stop("            ", DEADLOCK, 0),
                 "        slack -= n",
-                *(["        shares = sum_of_shares(rows[i])"] if self.repacks else []),
-                "        parent = uint64(i * stride + offset)",
-                "        for j in range(n):",
-                "            t = after[j]",
-                *(f"            {line}" for line in self.pack_successor()),
-                *(f"            {line}" for line in self.emit("parent", "is_changed")),
-                *self.step_checks(),
+                *self.emit_successors(),
                 f"    report[{REASON}] = {DONE}",
                 "    return hi",
             ]
         )
+
+    def load_state(self) -> Iterator[str]:
+        """Unpack state `i` into `s`. Its packed form is `source[row]`."""
+        yield "        source, row = rows, i"
+        if self.may_collapse:
+            yield "        if is_collapsed:"
+            yield f"            restore_state(rows[i], pool[1], whole[0][:{self.pack.packing.words}])"
+            yield "            source, row = whole, 0"
+        yield f"        states[{CURRENT}] = states[{BLANK}]"
+        yield "        unpack(source, row, s)"
+
+    def emit_successors(self) -> Iterator[str]:
+        """Pack and emit the first `n` states of `after`, and check the steps to them."""
+        words = self.pack.packing.words
+        copy = f"copy_array(out[at:], rows[i][:{collapsed_words(words)}])"
+        change = f"collapse_changes(scratch[:{words}], whole[0][:{words}], out[at:], pool)"
+        yield from ["        shares = sum_of_shares(source[row])"] if self.repacks else []
+        yield "        parent = uint64(i * stride + offset)"
+        yield "        for j in range(n):"
+        yield "            t = after[j]"
+        for line in (*self.pack_successor(), *self.emit("parent", "is_changed", copy, change)):
+            yield f"            {line}"
+        yield from self.step_checks()
 
     def checks(self) -> Iterator[str]:
         """The invariants."""

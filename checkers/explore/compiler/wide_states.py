@@ -82,16 +82,25 @@ def repack(before: Any, after: Any, fields: Any, packed: Any, row: Any) -> tuple
     copy_array(row, packed)
     added, is_changed = uint64(0), 0
     in_word = before[1].shape[0] // before[0].shape[0]
-    for block in range(before[0].shape[0] * 8 // BLOCK_BYTES):
-        if not blocks_differ(before[0], after[0], block):  # type: ignore[call-arg, arg-type, truthy-bool]
-            continue
+    block = next_difference(before[0], after[0], 0)
+    while block >= 0:
         for word in range(block * BLOCK_BYTES // 8, (block + 1) * BLOCK_BYTES // 8):
             if before[0][word] != after[0][word]:
                 for k in range(word * in_word, min((word + 1) * in_word, fields.shape[0])):
                     if before[1][k] != after[1][k] and fields[k, WORD] >= 0:
                         added += put_field(row, fields[k], after[1][k])
                         is_changed = 1
+        block = next_difference(before[0], after[0], block + 1)
     return added, is_changed
+
+
+@machine_code
+def next_difference(left: Any, right: Any, first: int) -> int:
+    """The first block from a given one on in which two arrays of words differ, or -1."""
+    for block in range(first, left.shape[0] * 8 // BLOCK_BYTES):
+        if blocks_differ(left, right, block):  # type: ignore[call-arg, arg-type, truthy-bool]
+            return block
+    return -1
 
 
 @machine_code

@@ -27,11 +27,13 @@ from logproof.checkers.explore.search.batch import FAULTS
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.state_store import MAX_LOAD
+from logproof.checkers.machine_code.entry import Entry
 from logproof.checkers.verdict import Trace, TraceStep, UserError
 from logproof.specs.language import Record
 from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.predicates import Member
 
+OPTIMISED_STATES_MIN = 200_000
 CHUNK_SIZE = 1 << 13
 """How many states are expanded at a time."""
 BUFFER_EDGES = 1 << 15
@@ -75,10 +77,17 @@ class StateGraph:
         at = np.zeros(1, np.int64)
         try:
             states, _ = self.compiled.workspace()
-            self.compiled.module.hold(self.states, 0, len(self.states), held, at, states, self.control)
+            entry_for(self.compiled, "hold", self.states)(
+                self.states, 0, len(self.states), held, at, states, self.control
+            )
         except FAULTS as error:
             raise PredicateFault(int(at[0])) from error
         return held
+
+
+def entry_for(compiled: CompiledSpec, function: str, states: Array) -> Entry:
+    """A function that is applied to all states once, with as much optimisation as pays."""
+    return compiled.module.entry(function, "quick" if len(states) < OPTIMISED_STATES_MIN else "usual")
 
 
 class PredicateFault(Exception):
@@ -108,7 +117,7 @@ def state_graph(search: Search, predicates: tuple[Member, ...] = (), *, stutters
     """The graph of a completed search. With `stutters`, it includes steps that change nothing."""
     instance = search.instance
     compiled = compile_graph(instance, predicates)
-    states = np.concatenate([p.states[: p.known] for p in search.store.partitions])
+    states = search.store.all_states()
     table = np.zeros(int(len(states) / MAX_LOAD) + 1, np.uint64)
     hash_table.rebuild(table, states, len(states), 0)
     steps = all_steps(compiled.generator)
@@ -159,7 +168,7 @@ class _Builder:
         workspace = self.compiled.workspace()
         begin = low
         while begin < high:
-            end = self.compiled.module.edges(
+            end = entry_for(self.compiled, "edges", self.states)(
                 self.states, begin, high, out, labels, degrees[begin - low :], self.stutters,
                 *workspace, self.control,
             )  # fmt: skip

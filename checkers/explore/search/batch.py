@@ -5,23 +5,27 @@ Source: the tasks of TLC's workers, but of a fixed size and order, so that resul
 
 from __future__ import annotations
 
-from copy import deepcopy
+from operator import is_not
 from typing import Any
 
 import numpy as np
 
 from logproof.checkers.explore.compiler import successors
+from logproof.checkers.explore.compiler.collapse import NO_POOL, Pool, collapsed_words
 from logproof.checkers.explore.compiler.compile import Program
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.search import hash_table
+from logproof.checkers.explore.search.memory import aligned_copy
 from logproof.checkers.explore.search.state_store import NO_PARENT, Array
-from logproof.checkers.machine_code.entry import Call, Entry
+from logproof.checkers.machine_code.entry import Call, Entry, data_address
 from logproof.specs.language.encoding import Words
 
 CHUNK_SIZE = 2048
 """The states of a piece."""
 BUFFER_BYTES_MAX = 1 << 17
 """Wide states get buffers of fewer rows than a piece has states, so that these stay in the processor's caches."""
+COLLAPSED_BYTES_MAX = 1 << 19
+"""The size that the collapsed states in a buffer have as a whole. The pool needs room for all their blocks."""
 PADDING = 16
 """Words between the counters of two tasks. If they shared a cache line, threads would take it from each other."""
 FAULTS = (AssertionError, IndexError, OverflowError, ZeroDivisionError)
@@ -37,9 +41,12 @@ Chunk = tuple[int, int, int]
 class Buffers:
     """The memory of several tasks, in arrays whose first index is the task."""
 
-    def __init__(self, program: Program, count: int) -> None:
-        width = program.words + 2
-        rows = min(CHUNK_SIZE, BUFFER_BYTES_MAX // (8 * width)) + program.successors_max
+    def __init__(self, program: Program, count: int, *, is_collapsed: bool = False) -> None:
+        width = (collapsed_words(program.words) if is_collapsed else program.words) + 2
+        size_bytes = COLLAPSED_BYTES_MAX if is_collapsed else BUFFER_BYTES_MAX
+        rows = min(CHUNK_SIZE, size_bytes // (8 * (program.words + 2))) + program.successors_max
+        self.states_max = count * (PARTITIONS * (rows - program.successors_max) + program.successors_max)
+        """How many successors they get at most. A task stops when one more state might overfill a buffer."""
         self.out = np.zeros((count, PARTITIONS, rows, width), np.uint64)
         self.filled = np.zeros((count, PARTITIONS + PADDING), np.int64)
         self.reports = np.zeros((count, successors.COUNTS + program.actions + 1 + PADDING), np.int64)
@@ -50,29 +57,31 @@ class Task:
     """The buffers of one piece at a time."""
 
     def __init__(self, program: Program, out: Array, filled: Array, report: Array) -> None:
-        self.program, self.workspace = program, deepcopy(program.workspace)
+        self.program, self.workspace = program, aligned_copy(program.workspace)
         self.out, self.filled, self.report = out, filled[:PARTITIONS], report[:-PADDING]
+        self.whole = aligned_copy(np.zeros((1, program.words), np.uint64))
         self.stopped = 0
         self.chunk: Chunk = (0, 0, 0)
         self.expand: Entry = program.module.expand
-        self._prepared: tuple[Entry, Array, Call] | None = None
+        self._call: Call | None = None
+        self._prepared_for: tuple[object, ...] = ()
 
-    def arguments(self, rows: Array, control: Array, piece: Chunk) -> tuple[Any, ...]:
+    def arguments(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> tuple[Any, ...]:
         """See `Generator.expand`."""
         partition, low, high = piece
         buffers = (self.out.reshape(-1), self.filled, *self.workspace)
-        return rows, low, high, PARTITIONS, partition, *buffers, control, self.report
+        return rows, low, high, PARTITIONS, partition, *buffers, control, self.report, self.whole, pool
 
-    def prepare(self, rows: Array, control: Array, piece: Chunk) -> Call:
+    def prepare(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> Call:
         """The call that expands a piece."""
-        return self.expand.prepare(*self.arguments(rows, control, piece))
+        return self.expand.prepare(*self.arguments(rows, control, piece, pool))
 
-    def run(self, rows: Array, control: Array, piece: Chunk) -> None:
+    def run(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> None:
         """Expand a piece of some rows; the buffers then hold what came of it."""
-        if self._prepared is None or self._prepared[0] is not self.expand or self._prepared[1] is not control:
-            self._prepared = self.expand, control, self.prepare(rows, control, piece)
-        call, self.chunk = self._prepared[2], piece
-        call.words[ROWS], call.words[LENGTH] = rows.ctypes.data, len(rows)
+        if self._call is None or any(map(is_not, self._prepared_for, (self.expand, control, pool))):
+            self._call, self._prepared_for = self.prepare(rows, control, piece, pool), (self.expand, control, pool)
+        call, self.chunk = self._call, piece
+        call.words[ROWS], call.words[LENGTH] = data_address(rows), len(rows)
         call.words[PARTITION], call.words[LOW], call.words[HIGH] = piece
         self.filled.fill(0)
         self.report.fill(0)
@@ -87,17 +96,20 @@ class Task:
         """How many rows each buffer holds."""
         return int(self.out.shape[1])
 
-    def canonicalise(self, rows: Array) -> None:
+    def canonicalise(self, rows: Array, pool: Pool = NO_POOL) -> None:
         """Fill the buffers with at most `rows_max` given states, in canonical form."""
+        self._canonicalise(rows, self.out, pool)
+
+    def _canonicalise(self, rows: Array, out: Array, pool: Pool) -> None:
         self.filled.fill(0)
-        states, scratch = self.workspace[0], self.workspace[-1]
-        self.program.module.canonicalise(rows, len(rows), NO_PARENT, self.out.reshape(-1), self.filled, states, scratch)
+        memory = out.reshape(-1), self.filled, self.workspace[0], self.workspace[-1], pool
+        self.program.module.entry("canonicalise", "quick")(rows, len(rows), NO_PARENT, *memory)
 
     def canonical_form(self, words: Words) -> Words:
         """The canonical form of one packed state."""
-        self.canonicalise(np.array([words], np.uint64))
-        partition = int(np.flatnonzero(self.filled)[0])
-        return tuple(int(w) for w in self.out[partition, 0, : len(words)])
+        out = np.empty((PARTITIONS, len(words) + 2), np.uint64)
+        self._canonicalise(np.array([words], np.uint64), out, NO_POOL)
+        return tuple(out[self.filled.argmax(), : len(words)].tolist())
 
     def parent_of(self, words: Words) -> int | None:
         """The position of the first state of the piece that has a step to a given state, if there is one."""

@@ -5,6 +5,9 @@ of chunks, and collects the new states in a buffer for each chunk and partition.
 buffers, in order. The workers share the chunks and partitions, but the result does not depend on which worker does
 what. So counts and counterexamples are the same for any number of workers.
 
+With several workers, the chunks of the next round are expanded into a second set of buffers while the partitions are
+filled. So the workers wait for each other once in a round, and have twice as many jobs to share.
+
 The partitions take turns with their chunks. So a round has states that were found at about the same time. Many of their
 successors are the same, and are looked up while they are in the processor's cache.
 
@@ -22,7 +25,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice
+from itertools import islice, zip_longest
 from typing import Any
 
 import numpy as np
@@ -37,7 +40,7 @@ from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, C
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.properties import Properties
-from logproof.checkers.explore.search.state_store import NO_PARENT, OutOfMemory, Store, state_id
+from logproof.checkers.explore.search.state_store import NO_PARENT, OutOfMemory, Store, collapses, state_id
 from logproof.checkers.explore.search.thin_levels import search_thin_levels
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Unknown
@@ -45,6 +48,8 @@ from logproof.specs.language.encoding import Words
 
 CHUNKS_PER_ROUND = 8
 """How many chunks a round expands."""
+SPARE_SHARE = 16
+"""A search has no second set of buffers unless it may use so many times their memory."""
 THIN_DEPTH_MIN = 64
 """From this depth on, levels of few states are searched without returning to Python. Before, it is not worth it."""
 THIN_LEVELS_MAX = 1 << 16
@@ -109,10 +114,16 @@ class Search:
         """`compiled` must have the same spec and bounds as `properties`."""
         self.instance, self.properties, self.options = properties.instance, properties, options
         self.compiled = compiled
-        self.buffers = Buffers(compiled.program, CHUNKS_PER_ROUND)
-        self.tasks, buffers = self.buffers.tasks, self.buffers.out.nbytes
+        words, hash_words = compiled.program.words, options.hash_bits // 64
+        new_buffers = partial(Buffers, compiled.program, CHUNKS_PER_ROUND, is_collapsed=collapses(words, hash_words))
+        self.buffers = new_buffers()
+        buffers = self.buffers.out.nbytes
         limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
-        self.store = Store(compiled.instance.packing.words, max(limit - buffers, 0), options.hash_bits // 64)
+        self.store = Store(words, max(limit - buffers, 0), hash_words, self.buffers.states_max)
+        self.works_ahead = options.workers > 1 and not options.coverage and buffers * SPARE_SHARE <= limit
+        self.spare = new_buffers() if self.works_ahead else self.buffers
+        self.is_ahead = False
+        """Whether the buffers have the successors of the next round already."""
         covered = compiled.generator.translator.covered
         lines = [0] * len(covered.lines) if covered else []
         self.control = np.array([*properties.control(deadlock=options.deadlock), *lines], np.int64)
@@ -134,17 +145,23 @@ class Search:
         """The number of distinct states that were found."""
         return self.store.count + self.counters.states_on_disk
 
+    @property
+    def tasks(self) -> list[Task]:
+        """The tasks of the current round."""
+        return self.buffers.tasks
+
     def warm_up(self) -> None:
         """Compile or load all code, so that the duration of the search does not include it."""
         next(initial_rows(self.instance))
         task, partition = self.tasks[0], self.store.partitions[0]
         task.canonicalise(np.zeros((0, self.store.words), np.uint64))
-        task.run(partition.rows(), self.control, (0, 0, 0))
         partition.insert((self.buffers.out, self.buffers.filled, 1, 0))
         partition.grow(partition.table.shape[0])
         arguments = task.arguments(partition.rows(), self.control, (0, 0, 0))
-        if self.compiled.module.thorough("expand").is_cached(*arguments):
-            self.seconds_before_thorough = 0
+        if self.compiled.module.entry("expand", "thorough").is_cached(*arguments):
+            self.seconds_before_thorough, self.thorough_at = 0, float("-inf")
+            self.optimise_in_time()
+        task.run(partition.rows(), self.control, (0, 0, 0))
 
     # -- the search
 
@@ -207,19 +224,19 @@ class Search:
         size = self.tasks[0].rows_max
         pieces = (rows[k : k + size] for rows in initial_rows(self.instance) for k in range(0, len(rows), size))
         while not self.is_full() and (some := list(islice(pieces, CHUNKS_PER_ROUND))):
-            tasks = self.tasks[: len(some)]
-            self.run_parallel([partial(t.canonicalise, rows) for t, rows in zip(tasks, some, strict=True)])
+            tasks, pool = self.tasks[: len(some)], self.store.pool_for_round()
+            self.run_parallel([partial(t.canonicalise, rows, pool) for t, rows in zip(tasks, some, strict=True)])
             self.insert(tasks)
             self.report_progress()
         self.counters.depth = -1
 
     def expand_round(self) -> Violation | Unknown | None:
         """Expand some chunks and insert the new states."""
-        pieces = [self.chunks.popleft() for _ in range(min(CHUNKS_PER_ROUND, len(self.chunks)))]
-        tasks = self.tasks[: len(pieces)]
-        self.optimise_in_time()
-        rows = [partition.rows() for partition in self.store.partitions]
-        self.run_parallel([partial(t.run, rows[p[0]], self.control, p) for t, p in zip(tasks, pieces, strict=True)])
+        if not self.is_ahead:
+            self.run_parallel(self.expansions(self.buffers))
+        tasks = self.tasks[: min(CHUNKS_PER_ROUND, len(self.chunks))]
+        for _ in tasks:
+            self.chunks.popleft()
         broken = self.collect_results(tasks)
         if broken is not None:
             return broken
@@ -234,11 +251,18 @@ class Search:
             self.on_round()
         return None
 
+    def expansions(self, buffers: Buffers) -> list[Callable[[], object]]:
+        """The jobs that expand the first of the waiting chunks."""
+        self.optimise_in_time()
+        pool, rows = self.store.pool_for_round(), [partition.rows() for partition in self.store.partitions]
+        pieces = zip(buffers.tasks, self.chunks, strict=False)
+        return [partial(task.run, rows[piece[0]], self.control, piece, pool) for task, piece in pieces]
+
     def optimise_in_time(self) -> None:
         """Switch to thoroughly optimised code once that pays. It gives the same results."""
         if now() > self.thorough_at:
-            self.thorough_at, expand = float("inf"), self.compiled.module.thorough("expand")
-            for task in self.tasks:
+            self.thorough_at, expand = float("inf"), self.compiled.module.entry("expand", "thorough")
+            for task in (*self.tasks, *self.spare.tasks):
                 task.expand = expand
 
     def is_full(self) -> bool:
@@ -276,7 +300,7 @@ class Search:
     def violation_in(self, task: Task) -> Violation:
         """The violation at which a task has stopped."""
         partition = task.chunk[0]
-        words = tuple(int(w) for w in self.store.partitions[partition].rows()[task.stopped])
+        words = tuple(self.store.partitions[partition].read(task.stopped, task.stopped + 1)[0].tolist())
         number = state_id(partition, task.stopped)
         return Violation(
             int(task.report[successors.REASON]),
@@ -295,15 +319,16 @@ class Search:
         self.control[successors.WANTED] &= ~new
 
     def insert(self, tasks: Sequence[Task]) -> None:
-        """Insert the new states of the tasks into all partitions."""
-        incoming = self.buffers.filled[: len(tasks), :PARTITIONS].sum(axis=0).tolist()
-        growing = self.store.make_room(incoming)
-        self.run_parallel([partial(p.grow, length) for p, length in growing])
-        self.run_parallel([partial(self.fill_partition, number, tasks) for number, n in enumerate(incoming) if n])
-
-    def fill_partition(self, number: int, tasks: Sequence[Task]) -> None:
-        """Insert the new states of one partition, in the order of the tasks."""
-        self.store.partitions[number].insert((self.buffers.out, self.buffers.filled, len(tasks), number))
+        """Insert the new states of the tasks into all partitions, in the order of the tasks."""
+        out, filled = self.buffers.out, self.buffers.filled
+        incoming = filled[: len(tasks), :PARTITIONS].sum(axis=0).tolist()
+        self.store.make_room(incoming)
+        jobs = [partial(self.store.insert, k, (out, filled, len(tasks), k), n) for k, n in enumerate(incoming) if n]
+        ahead = self.expansions(self.spare) if self.works_ahead else []
+        self.run_parallel([job for pair in zip_longest(ahead, jobs) for job in pair if job is not None])
+        self.is_ahead = bool(ahead)
+        if self.is_ahead:
+            self.buffers, self.spare = self.spare, self.buffers
 
     def run_parallel(self, jobs: Sequence[Callable[[], object]]) -> None:
         """Let each worker take the next job when it is free, and wait for all of them."""

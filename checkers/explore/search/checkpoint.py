@@ -29,7 +29,7 @@ from logproof.checkers.explore.compiler.successors import FLAGS
 from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX
 from logproof.checkers.explore.search.breadth_first import Search, Violation
 from logproof.checkers.explore.search.initial_states import Array, initial_rows
-from logproof.checkers.explore.search.state_store import OutOfMemory
+from logproof.checkers.explore.search.state_store import PIECE_BYTES, CompactPartition, OutOfMemory, Partition, Store
 from logproof.checkers.explore.spec_question import INITIAL, LIVENESS, question_of
 from logproof.checkers.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
 from logproof.checkers.question import Question, digest_of
@@ -116,13 +116,12 @@ class Checkpoint:
             "levels": [[p.begin, p.end, p.known, getattr(p, "filled", 0)] for p in search.store.partitions],
             "step_violation": None if step is None else [step.reason, step.which, step.words, step.number, step.depth],
         }
-        arrays = {"header": np.frombuffer(json.dumps(header).encode(), np.uint8)}
-        for number, partition in enumerate(search.store.partitions):
-            arrays |= {f"{name}{number}": array for name, array in arrays_of(partition).items()}
         try:
             with temporary_file(self.path.with_name(self.path.name + ".new")) as new:
-                with new.open("wb") as file:
-                    np.savez(file, **arrays)  # type: ignore[arg-type]
+                with zipfile.ZipFile(new, "w") as archive:
+                    write_array(archive, "header", np.frombuffer(json.dumps(header).encode(), np.uint8))
+                    for number, partition in enumerate(search.store.partitions):
+                        write_partition(archive, number, partition)
                 new.replace(self.path)
         except OSError as error:
             raise UserError(
@@ -175,12 +174,11 @@ class Checkpoint:
         search = self.search
         try:
             search.store.check_room([(known, max(end, filled)) for _, end, known, filled in header["levels"]])
+            for number, levels in enumerate(header["levels"]):
+                restore_partition(search.store, file, number, levels)
         except OutOfMemory:
             count = sum(level[2] for level in header["levels"])
             raise self.refusal(f"its {count:,} states need more memory than there is; raise --max-memory") from None
-        for number, partition in enumerate(search.store.partitions):
-            begin, end, known, filled = header["levels"][number]
-            restore_partition(partition, file, number, (begin, end, known, filled))
         search.counters.depth, search.counters.last_level = header["depth"], header["last_level"]
         search.counters.met = {k: depth for k, depth in header["met"]}  # noqa: C416 - JSON has lists for pairs
         search.counters.counts[:], search.counters.before_level[:] = header["counts"]
@@ -215,8 +213,8 @@ class Checkpoint:
         """Raise UserError unless the search, which is past the checkpoint's depth or done, has found all its states."""
         if self.unvalidated_depth is None:
             return
-        name = "table" if self.search.options.hash_bits else "states"
-        found = np.concatenate([arrays_of(partition)[name] for partition in self.search.store.partitions])
+        store, name = self.search.store, "table" if self.search.options.hash_bits else "states"
+        found = np.concatenate([p.table for p in store.partitions]) if name == "table" else store.all_states()
         with self.opened() as (_, file):
             saved = np.concatenate([file[f"{name}{number}"] for number in range(len(self.search.store.partitions))])
             if not contains_rows(found, saved[saved[:, 0] != 0] if name == "table" else saved):
@@ -246,26 +244,45 @@ def contains_rows(rows: Array, others: Array) -> bool:
     return bool(np.isin(others.view(whole), rows.view(whole)).all())
 
 
-def arrays_of(partition: Any) -> dict[str, Any]:
-    """The arrays that a checkpoint stores for a partition."""
-    if hasattr(partition, "frontier"):
-        return {
-            "frontier": partition.frontier[: partition.end],
-            "next_frontier": partition.next_frontier[: partition.filled],
-            "table": partition.table,
-        }
-    return {"states": partition.states[: partition.known], "parents": partition.parents[: partition.known]}
+def write_array(archive: zipfile.ZipFile, name: str, array: Array) -> None:
+    """Write an array as `numpy.savez` does."""
+    with archive.open(f"{name}.npy", "w", force_zip64=True) as member:
+        np.lib.format.write_array(member, array, allow_pickle=False)
 
 
-def restore_partition(partition: Any, file: Any, number: int, levels: tuple[int, int, int, int]) -> None:
-    """Restore a partition from the arrays of a checkpoint."""
-    partition.begin, partition.end, partition.known, filled = levels
-    if hasattr(partition, "frontier"):
-        partition.filled = filled
+def write_partition(archive: zipfile.ZipFile, number: int, partition: Partition | CompactPartition) -> None:
+    """Write the arrays of a partition. States are written whole, however they are stored."""
+    if isinstance(partition, CompactPartition):
+        write_array(archive, f"frontier{number}", partition.frontier[: partition.end])
+        write_array(archive, f"next_frontier{number}", partition.next_frontier[: partition.filled])
+        write_array(archive, f"table{number}", partition.table)
+        return
+    write_array(archive, f"parents{number}", partition.parents[: partition.known])
+    with archive.open(f"states{number}.npy", "w", force_zip64=True) as member:
+        header = np.lib.format.header_data_from_array_1_0(none := partition.read(0, 0))
+        np.lib.format.write_array_header_1_0(member, header | {"shape": (partition.known, none.shape[1])})
+        for states in partition.pieces(0, partition.known):
+            member.write(states.tobytes())
+
+
+def restore_partition(store: Store, file: Any, number: int, levels: list[int]) -> None:
+    """Restore a partition from the arrays of a checkpoint. Raises OutOfMemory, and ValueError for a damaged one."""
+    partition = store.partitions[number]
+    partition.begin, partition.end, known, filled = levels
+    if isinstance(partition, CompactPartition):
+        partition.known, partition.filled = known, filled
         partition.frontier[: partition.end] = file[f"frontier{number}"]
         partition.next_frontier[:filled] = file[f"next_frontier{number}"]
         partition.table = file[f"table{number}"]
         return
-    partition.states[: partition.known] = file[f"states{number}"]
-    partition.parents[: partition.known] = file[f"parents{number}"]
-    partition.index()
+    parents, step = file[f"parents{number}"], max(min(PIECE_BYTES, store.limit_bytes >> 6) // (8 * store.words), 1)
+    with file.zip.open(f"states{number}.npy") as member:
+        np.lib.format.read_magic(member)
+        shape, _, dtype = np.lib.format.read_array_header_1_0(member)
+        if shape != (known, store.words) or parents.shape != (known,):
+            raise ValueError(f"partition {number} has another size than its header says")
+        for first in range(0, known, step):
+            states = np.frombuffer(member.read(8 * store.words * step), dtype).reshape(-1, store.words)
+            store.append(number, states.astype(np.uint64), parents[first : first + step])
+    if partition.known != known:
+        raise ValueError(f"partition {number} has a state twice")

@@ -6,6 +6,7 @@ the partition. The lower half is the state's position plus one, and a slot that 
 the search is exact.
 
 The hash of a state of one word is a bijection. So its slot holds all the rest of the hash, and is exact by itself.
+Its search begins at the start of a cache line, whose slots are compared at once.
 
 Linear probing. The tag is multiplied into the table's length, so a table can have any length, and its slots are nearly
 sorted by their tags: a larger table is filled from a smaller one in one sweep.
@@ -20,13 +21,14 @@ import numpy as np
 from logproof.checkers.explore.compiler.successors import PARTITION_BITS
 from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, sum_of_shares
 from logproof.checkers.machine_code.arithmetic import mix
-from logproof.checkers.machine_code.intrinsics import begins_with, copy_array, int64, prefetch, uint64
+from logproof.checkers.machine_code.intrinsics import begins_with, copy_array, find_in_eight, int64, prefetch, uint64
 from logproof.checkers.machine_code.kernel import machine_code
 
 PREFETCH_DISTANCE = 24
 """How many rows ahead slots are prefetched; states half as far."""
 
-WORDS_IN_LINE = 8
+WORDS_IN_LINE = BUCKET = 8
+"""The length of a table is a multiple of this."""
 
 Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint64]]
 Vector = np.ndarray[tuple[int], np.dtype[np.uint64]]
@@ -42,6 +44,12 @@ def home_of(slot: np.uint64, length: int) -> int:
 def first_slot(hashed: np.uint64, length: int) -> int:
     """Where the search for a hash begins."""
     return home_of(hashed << uint64(PARTITION_BITS), length)
+
+
+@machine_code
+def bucket_of(slot: np.uint64, length: int) -> int:
+    """Where the search for the slot of a state of one word begins."""
+    return home_of(slot, length) & -BUCKET
 
 
 @machine_code
@@ -115,24 +123,23 @@ def insert_batches(batches: Any, table: Vector, states: Matrix, parents: Any, kn
 
 @machine_code
 def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int) -> int:
-    """Like `insert`, for states of one word."""
+    """Like `insert`, for states of one word. No branch depends on whether a state is new, which can't be predicted."""
     length = table.shape[0]
     count = rows.shape[0]
     for n in range(min(count, PREFETCH_DISTANCE)):
-        prefetch_slots(table, rows[n, 1])
+        prefetch(table, bucket_of(whole_slot(rows[n, 1]), length))
     for n in range(count):
-        prefetch_slots(table, rows[min(n + PREFETCH_DISTANCE, count - 1), 1])
+        prefetch(table, bucket_of(whole_slot(rows[min(n + PREFETCH_DISTANCE, count - 1), 1]), length))
+        prefetch(rows, n + 3 * PREFETCH_DISTANCE)
         wanted = whole_slot(rows[n, 1])
-        at = home_of(wanted, length)
-        slot = table[at]
-        while (slot != wanted) & (slot != 0):
-            at = at + 1 if at + 1 < length else 0
-            slot = table[at]
-        if slot == 0:
-            table[at] = wanted
-            states[known, 0] = rows[n, 0]
-            parents[known] = rows[n, 2]
-            known += 1
+        at = bucket_of(wanted, length)
+        place = min(find_in_eight(table, at, wanted), find_in_eight(table, at, 0))
+        while place == BUCKET:
+            at = at + BUCKET if at + BUCKET < length else 0
+            place = min(find_in_eight(table, at, wanted), find_in_eight(table, at, 0))
+        states[known, 0], parents[known] = rows[n, 0], rows[n, 2]
+        known += table[at + place] == 0
+        table[at + place] = wanted
     return known
 
 
@@ -193,12 +200,15 @@ def add_hashes(states: Matrix, rows: Matrix) -> None:
 
 
 @machine_code
-def move_slots(table: Vector, old: Vector) -> None:
+def move_slots(table: Vector, old: Vector, are_whole: int) -> None:
     """Fill an empty table with the slots of a smaller one."""
     length = table.shape[0]
     for n in range(old.shape[0]):
         if old[n] != 0:
-            at = home_of(old[n], length)
+            at = bucket_of(old[n], length) if are_whole else home_of(old[n], length)
+            while are_whole and find_in_eight(table, at, 0) == BUCKET:
+                at = at + BUCKET if at + BUCKET < length else 0
+            at += find_in_eight(table, at, 0) if are_whole else 0
             while table[at] != 0:
                 at = at + 1 if at + 1 < length else 0
             table[at] = old[n]
@@ -212,7 +222,7 @@ def rebuild(table: Vector, states: Matrix, known: int, are_whole: int) -> None:
         if position + PREFETCH_DISTANCE < known:
             prefetch(table, first_slot(hash_state(states, position + PREFETCH_DISTANCE), length))
         hashed = hash_state(states, position)
-        at = first_slot(hashed, length)
+        at = bucket_of(whole_slot(hashed), length) if are_whole else first_slot(hashed, length)
         while table[at] != 0:
             at += 1
             if at == length:

@@ -17,6 +17,7 @@ import numpy as np
 
 MAP_NORESERVE = 0x4000 if sys.platform == "linux" else 0
 HUGE_PAGES_MIN = 4 << 20
+LINE_BYTES = 64
 KEEP_FREE = 0.15
 """The share of the available memory that a search does not use."""
 
@@ -68,3 +69,13 @@ def reserve_array(shape: tuple[int, ...], dtype: type[np.generic], small_bytes: 
         with suppress(OSError):  # the kernel has none
             block.madvise(mmap.MADV_HUGEPAGE, small_bytes, size - small_bytes)
     return np.frombuffer(block, dtype=dtype, count=prod(shape)).reshape(shape)
+
+
+def aligned_copy(arrays: Any) -> Any:
+    """A copy of an array, or of tuples of arrays, in which each begins at a cache line."""
+    if isinstance(arrays, tuple):
+        return tuple(map(aligned_copy, arrays))
+    room = np.empty(arrays.nbytes + LINE_BYTES, np.uint8)
+    copy = room[-room.ctypes.data % LINE_BYTES :][: arrays.nbytes]
+    copy[:] = np.frombuffer(arrays.tobytes(), np.uint8)
+    return np.ndarray(arrays.shape, arrays.dtype, copy)

@@ -3,19 +3,26 @@
 The states are divided into partitions by their hash. One task at a time fills a partition, in a fixed order, so the
 store does not depend on the number of workers.
 
+An exact store collapses wide states (`checkers.explore.compiler.collapse`).
+
 Source: Stern and Dill, Improved probabilistic verification by hash compaction (1995), for the compact mode.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from math import expm1
 from typing import Any
 
 import numpy as np
 
+from logproof.checkers.explore.compiler import collapse
+from logproof.checkers.explore.compiler.collapse import BLOCK_WORDS, NO_POOL, Pool
 from logproof.checkers.explore.compiler.successors import PARTITIONS
+from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES
 from logproof.checkers.explore.search import hash_table
+from logproof.checkers.explore.search.hash_table import BUCKET
 from logproof.checkers.explore.search.memory import reserve_array
 from logproof.checkers.machine_code.entry import Call
 from logproof.checkers.machine_code.kernel import prepare
@@ -23,12 +30,17 @@ from logproof.checkers.machine_code.kernel import prepare
 Array = np.ndarray[Any, np.dtype[Any]]
 Batches = tuple[Array, Array, int, int]
 """See `hash_table.insert_batches`."""
+TASKS = 8
+"""The word of a call of `insert_batches` that has the number of tasks."""
 FIRST_LENGTH = 1 << 15
 MAX_LOAD = 0.7
 """A hash table grows before a larger share of its slots is used."""
-GROWTH = 1.5
+DOUBLED_LENGTH_MAX = 1 << 21
+"""Up to this length a table grows by doubling, which saves time. Then it grows by half, which saves memory."""
 NO_PARENT = 0xFFFFFFFF
 """The parent of an initial state."""
+PIECE_BYTES = 1 << 20
+"""The size of the pieces in which all states are read or written."""
 
 
 class OutOfMemory(Exception):
@@ -43,8 +55,49 @@ def state_id(partition: int, position: int) -> int:
 def grown_length(length: int, states: int) -> int:
     """The length to which a hash table must grow before it holds this number of states."""
     while states > MAX_LOAD * length:
-        length = int(length * GROWTH)
+        length += length if length <= DOUBLED_LENGTH_MAX else length // (2 * BUCKET) * BUCKET
     return length
+
+
+def larger_table(old: Array, length: int, *, are_whole: bool) -> Array:
+    """A hash table with the slots of a shorter one."""
+    table = reserve_array((length,), np.uint64, 0)
+    hash_table.move_slots(table, old, are_whole)
+    return table
+
+
+def collapses(words: int, hash_words: int) -> bool:
+    """Whether a store has the numbers of blocks in place of states."""
+    return words > collapse.WHOLE_WORDS_MAX and not hash_words
+
+
+class BlockPool:
+    """The distinct blocks of all collapsed states, and of the successors in the buffers."""
+
+    def __init__(self, words: int, blocks: int) -> None:
+        """`words` is the length of a packed state. Address space is reserved for so many blocks."""
+        self.words, self.per_state = words, -(-words // BLOCK_WORDS)
+        room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
+        self.arrays: Pool = reserve_array((FIRST_LENGTH,), np.uint64), room, np.zeros(1, np.int64)
+
+    @property
+    def bytes(self) -> int:
+        """The memory that the blocks take, with their share of a hash table that has just grown."""
+        return int(self.arrays[2][0]) * (BLOCK_BYTES + int(16 / MAX_LOAD))
+
+    @property
+    def room(self) -> int:
+        """For how many states there is room, even if all their blocks are new."""
+        table, blocks, count = self.arrays
+        return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(count[0])) // self.per_state
+
+    def make_room(self, states: int) -> None:
+        """Make room for so many states, while no other thread uses the pool. Raises OutOfMemory."""
+        table, blocks, count = self.arrays
+        if (needed := int(count[0]) + states * self.per_state) > len(blocks):
+            raise OutOfMemory
+        if (length := grown_length(len(table), needed)) > len(table):
+            self.arrays = larger_table(table, length, are_whole=False), blocks, count
 
 
 @dataclass
@@ -62,10 +115,27 @@ class Partition:
     begin: int = 0
     """The current level has the states from `begin` to `end` - 1."""
     end: int = 0
+    pool: BlockPool | None = None
+    """If there is one, `states` has the numbers of its blocks."""
+    calls: dict[int, Call] = field(default_factory=dict)
+    """The calls that insert into the present table, by the identity of their buffers."""
 
     def rows(self) -> Array:
         """The array that has the states of the current level, from `begin` to `end` - 1."""
         return self.states
+
+    def read(self, low: int, high: int) -> Array:
+        """The packed states from `low` to `high` - 1."""
+        if self.pool is None:
+            return self.states[low:high]
+        states = np.empty((high - low, self.pool.words), np.uint64)
+        collapse.restore_states(self.states[low:high], self.pool.arrays[1], states)
+        return states
+
+    def pieces(self, low: int, high: int) -> Iterator[Array]:
+        """The same, a few at a time. All at once may not fit the memory."""
+        step = max(PIECE_BYTES // self.read(0, 1).nbytes, 1)
+        return (self.read(first, min(first + step, high)) for first in range(low, high, step))
 
     def has_room(self, count: int) -> bool:
         """Whether the reserved address space has room for `count` more states."""
@@ -73,7 +143,15 @@ class Partition:
 
     def insert(self, batches: Batches) -> None:
         """Insert the rows that are new."""
-        self.known = self.prepare_insert(batches)()
+        out, _, tasks, _ = batches
+        if out.shape[0] == 1:  # no buffers of a search, so they don't come again
+            self.known = self.prepare_insert(batches)()
+            return
+        if id(out) not in self.calls:
+            self.calls[id(out)] = self.prepare_insert(batches)
+        call = self.calls[id(out)]
+        call.words[TASKS], call.words[-1] = tasks, self.known
+        self.known = call()
 
     def prepare_insert(self, batches: Batches) -> Call:
         """The call that inserts rows, and returns how many states there are then. Its last word is `known`."""
@@ -85,11 +163,12 @@ class Partition:
 
     def grow(self, length: int) -> None:
         """Enlarge the hash table."""
-        old, self.table = self.table, reserve_array((length,), np.uint64, 0)
-        hash_table.move_slots(self.table, old)
+        self.calls.clear()
+        self.table = larger_table(self.table, length, are_whole=self.states.shape[1] == 1)
 
     def index(self) -> None:
-        """Make the hash table anew, after states were written or dropped."""
+        """Make the hash table anew, after whole states were written or dropped."""
+        self.calls.clear()
         self.table = reserve_array((grown_length(FIRST_LENGTH, self.known),), np.uint64, 0)
         hash_table.rebuild(self.table, self.states, self.known, self.states.shape[1] == 1)
 
@@ -112,6 +191,10 @@ class CompactPartition:
     end: int = 0
     filled: int = 0
     """How many states of the next level have been found."""
+
+    def read(self, low: int, high: int) -> Array:
+        """Packed states of the current level."""
+        return self.frontier[low:high]
 
     def rows(self) -> Array:
         """The array that has the states of the current level, from `begin` to `end` - 1."""
@@ -156,21 +239,37 @@ class Store:
     words: int
     limit_bytes: int
     hash_words: int = 0
+    round_max: int = 0
+    """How many states the buffers of a round hold."""
     partitions: list[Any] = field(default_factory=list)
+    pool: BlockPool | None = None
 
     def __post_init__(self) -> None:
         """Reserve address space for as many states as the memory limit allows."""
-        rows = max(self.limit_bytes // (PARTITIONS * (8 * self.words + 4)), FIRST_LENGTH)
+        if collapses(self.words, self.hash_words):
+            self.pool = BlockPool(self.words, self.limit_bytes // BLOCK_BYTES + self.round_max * self.words)
+        rows = max(self.limit_bytes // (PARTITIONS * self.row_bytes), FIRST_LENGTH)
         for _ in range(PARTITIONS):
             parents = reserve_array((rows,), np.uint32)
-            states = reserve_array((rows, self.words), np.uint64)
+            states = reserve_array((rows, self.row_bytes // 8), np.uint64)
             if self.hash_words:
                 table = np.zeros((FIRST_LENGTH, self.hash_words), np.uint64)
-                self.partitions.append(
-                    CompactPartition(states, reserve_array((rows, self.words), np.uint64), parents, table)
-                )
+                self.partitions.append(CompactPartition(states, reserve_array(states.shape, np.uint64), parents, table))
             else:
-                self.partitions.append(Partition(states, parents, np.zeros(FIRST_LENGTH, np.uint64)))
+                table = reserve_array((FIRST_LENGTH,), np.uint64)
+                self.partitions.append(Partition(states, parents, table, pool=self.pool))
+
+    @property
+    def row_bytes(self) -> int:
+        """The memory that a state and its parent take, apart from blocks."""
+        return 8 * (collapse.collapsed_words(self.words) if self.pool else self.words) + 4
+
+    def pool_for_round(self) -> Pool:
+        """The arrays of the pool, with room for the blocks of a round. Raises OutOfMemory."""
+        if self.pool is None:
+            return NO_POOL
+        self.pool.make_room(2 * self.round_max)
+        return self.pool.arrays
 
     @property
     def count(self) -> int:
@@ -180,44 +279,68 @@ class Store:
     @property
     def bytes(self) -> int:
         """The memory that the states, their parents and the hash tables take."""
-        row = 8 * self.words + 4
         held = sum(p.known if not self.hash_words else 2 * (p.end + p.filled) for p in self.partitions)
-        return int(held * row + sum(p.table.nbytes for p in self.partitions))
+        tables = sum(p.table.nbytes for p in self.partitions)
+        return int(held * self.row_bytes + tables + (self.pool.bytes if self.pool else 0))
 
-    def make_room(self, incoming: list[int]) -> list[tuple[Any, int]]:
-        """The partitions that must grow before `incoming` rows are inserted, with their new lengths.
-
-        Raises OutOfMemory.
-        """
-        plan = [(p, p.length_for(n)) for p, n in zip(self.partitions, incoming, strict=True)]
-        growing = [(p, length) for p, length in plan if length > p.table.shape[0]]
-        extra = sum(length * p.table.itemsize * max(self.hash_words, 1) for p, length in growing)
-        arriving = sum(incoming) * (8 * self.words + 4)
+    def make_room(self, incoming: list[int]) -> None:
+        """Raise OutOfMemory unless each partition can grow, and take so many rows."""
+        lengths = [(p.length_for(n), len(p.table)) for p, n in zip(self.partitions, incoming, strict=True)]
+        extra = sum(8 * new * max(self.hash_words, 1) for new, old in lengths if new > old)
+        arriving = sum(incoming) * self.row_bytes
         if self.bytes + extra + arriving > self.limit_bytes or self.count + sum(incoming) >= NO_PARENT:
             raise OutOfMemory
         if not all(p.has_room(n) for p, n in zip(self.partitions, incoming, strict=True)):
             raise OutOfMemory
-        return growing
+
+    def insert(self, number: int, batches: Batches, count: int) -> None:
+        """Insert what is new among `count` rows into a partition, after `make_room`. Other threads may fill others."""
+        partition = self.partitions[number]
+        if (length := partition.length_for(count)) > len(partition.table):
+            partition.grow(length)
+        partition.insert(batches)
+
+    def append(self, number: int, states: Array, parents: Array) -> None:
+        """Add new states to a partition of an exact store. Raises OutOfMemory."""
+        rows = np.empty((len(states), self.words + 2), np.uint64)
+        hash_table.add_hashes(states, rows)
+        rows[:, -1] = parents
+        if self.pool is not None:
+            self.pool.make_room(len(rows))
+            whole, rows = rows, np.empty((len(rows), collapse.collapsed_words(self.words) + 2), np.uint64)
+            collapse.collapse_rows(whole, rows, self.pool.arrays)
+        self.make_room([len(rows) * (k == number) for k in range(PARTITIONS)])
+        self.insert(number, (rows[None, None], np.array([[len(rows)]], np.int64), 1, 0), len(rows))
+
+    def all_states(self) -> Array:
+        """The packed states of an exact store, one partition after the other."""
+        states, count = np.empty((self.count, self.words), np.uint64), 0
+        for piece in (piece for partition in self.partitions for piece in partition.pieces(0, partition.known)):
+            states[count : count + len(piece)] = piece
+            count += len(piece)
+        return states
 
     def release_tables(self) -> None:
         """Free the hash tables. Nothing can be inserted from now on."""
         for partition in self.partitions:
-            partition.table = np.zeros(0, np.uint64)
+            partition.table, partition.calls = np.zeros(0, np.uint64), {}
 
     def release(self) -> None:
         """Forget all states, and free their memory."""
-        self.partitions = []
+        self.partitions, self.pool = [], None
 
     def room_in(self, partition: Partition) -> int:
         """How many more states a partition can take without growing, and within its share of the memory."""
         share = (self.limit_bytes - self.bytes) // (PARTITIONS * (8 * self.words + 4))
+        if self.pool is not None:
+            share = min(share, (self.pool.room - self.round_max) // PARTITIONS)
         return min(min(int(MAX_LOAD * len(partition.table)), len(partition.states)) - partition.known, share)
 
     def check_room(self, sizes: list[tuple[int, int]]) -> None:
         """Raise OutOfMemory unless each partition can hold so many states, and so many of them in one level."""
         rows = [level if self.hash_words else known for known, level in sizes]
         slots = sum(grown_length(FIRST_LENGTH, known) for known, _ in sizes)
-        needed = sum(rows) * (8 * self.words + 4) + slots * 8 * max(self.hash_words, 1)
+        needed = sum(rows) * self.row_bytes + slots * 8 * max(self.hash_words, 1)
         if needed > self.limit_bytes or any(n > len(p.rows()) for p, n in zip(self.partitions, rows, strict=True)):
             raise OutOfMemory
 
@@ -228,7 +351,7 @@ class Store:
     def state(self, number: int) -> tuple[int, ...]:
         """A packed state of an exact store, by its number."""
         partition, position = number % PARTITIONS, number // PARTITIONS
-        return tuple(int(word) for word in self.partitions[partition].states[position])
+        return tuple(self.partitions[partition].read(position, position + 1)[0].tolist())
 
     def parent(self, number: int) -> int:
         """The number of the state from which a state was first found; NO_PARENT for an initial state."""

@@ -32,7 +32,8 @@ def search_thin_levels(
     `limits` are those of the number of levels, of the states of one, and of all states.
     """
     task, partitions = buffers.tasks[0], list(enumerate(store.partitions))
-    expanding = [task.prepare(partition.rows(), control, (number, 0, 0)) for number, partition in partitions]
+    pool = store.pool_for_round()
+    expanding = [task.prepare(p.rows(), control, (number, 0, 0), pool) for number, p in partitions]
     inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
     calls = tuple((some[0].address, np.array([c.words for c in some], np.uint64)) for some in (expanding, inserting))
     places = np.array([(p.begin, p.end, p.known, p.known + store.room_in(p)) for p in store.partitions], np.int64)

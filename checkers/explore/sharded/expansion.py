@@ -106,7 +106,7 @@ class Expander:
 
     def optimise(self) -> None:
         """Use thoroughly optimised code from now on."""
-        self.task.expand = self.task.program.module.thorough("expand")
+        self.task.expand = self.task.program.module.entry("expand", "thorough")
 
     def begin_level(self, control: Array) -> None:
         """Forget what the last level has shown."""

@@ -22,7 +22,7 @@ from logproof.checkers.explore.search.properties import Properties
 from logproof.checkers.explore.search.state_store import NO_PARENT, Array, OutOfMemory, state_id
 from logproof.checkers.explore.search.trace import EnginesDisagree
 from logproof.checkers.explore.sharded.expansion import SHARDS, Buckets, Expander, Findings
-from logproof.checkers.explore.sharded.journal import BLOCK_BYTES, Journal, shard_file
+from logproof.checkers.explore.sharded.journal import Journal, shard_file
 from logproof.checkers.explore.sharded.on_disk import OnDisk
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Unknown, UserError
@@ -125,14 +125,14 @@ class ShardedSearch:
         self.search.store.release_tables()
         self.counters.counts[:] = self.counters.before_level
         for number, partition in enumerate(partitions):
-            journal.append(f"memory-states-{number}", partition.states[: partition.end])
+            for states in partition.pieces(0, partition.end):
+                journal.append(f"memory-states-{number}", states)
             journal.append(f"memory-parents-{number}", partition.parents[: partition.end])
-        size_bytes, step = min(self.search.store.limit_bytes // 4, 32 << 20), max(BLOCK_BYTES // 8 // journal.words, 1)
+        size_bytes = min(self.search.store.limit_bytes // 4, 32 << 20)
         buckets = Buckets(journal.words, size_bytes, lambda shard, states: journal.append(shard_file(shard), states))
-        for level in ([p.states[: p.begin] for p in partitions], [p.states[p.begin : p.end] for p in partitions]):
-            for states in level:
-                for first in range(0, len(states), step):
-                    buckets.add_states(states[first : first + step])
+        for level in ([p.pieces(0, p.begin) for p in partitions], [p.pieces(p.begin, p.end) for p in partitions]):
+            for states in (states for pieces in level for states in pieces):
+                buckets.add_states(states)
             buckets.flush()
             journal.end_level()
         self.commit(self.counters.depth, self.counters.counts)

@@ -10,6 +10,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Sequence
 
+from logproof.checkers.explore.translation.syntax import walk
+
 Known = frozenset[str] | None
 """The locals that certainly have a value at some place. None if no path leads there."""
 Report = Callable[[ast.AST, str], object]
@@ -22,7 +24,7 @@ def check_flow(definition: ast.FunctionDef, report: Report, *, accepting: bool =
     """
     parameters = frozenset(a.arg for a in definition.args.args)
     end = _Flow(names_assigned_in(definition), report).block(definition.body, parameters)
-    returns = [n for n in ast.walk(definition) if isinstance(n, ast.Return)]
+    returns = [n for n in walk(definition) if isinstance(n, ast.Return)]
     if accepting or not any(gives_value(r) for r in returns):
         return
     for node in returns:
@@ -75,7 +77,7 @@ class _Flow:
 
     def check_reads(self, node: ast.AST, known: frozenset[str]) -> None:
         """Report each local that may have no value when this piece of code reads it."""
-        for name in ast.walk(node):
+        for name in walk(node):
             if isinstance(name, ast.Name) and isinstance(name.ctx, ast.Load) and name.id in self.names - known:
                 written = name.id.rstrip("_") or name.id  # a variable of a generator expression may have got a new name
                 self.report(name, f"{written} may have no value here: assign it on every path that leads here")
@@ -83,7 +85,7 @@ class _Flow:
 
 def names_assigned_in(node: ast.AST) -> frozenset[str]:
     """The names that a piece of code assigns."""
-    return frozenset(n.id for n in ast.walk(node) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
+    return frozenset(n.id for n in walk(node) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
 
 
 def is_assert_false(node: ast.stmt) -> bool:

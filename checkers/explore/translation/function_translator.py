@@ -7,7 +7,6 @@ may be negative. Whatever Python computes once is computed once.
 from __future__ import annotations
 
 import ast
-import copy
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import FunctionType, ModuleType
 from typing import Any, Protocol, cast
@@ -23,12 +22,14 @@ from logproof.checkers.explore.translation.syntax import (
     as_int,
     assigned_names,
     constant_of,
+    copy_tree,
     counters_in,
     fold_constants,
     name_expression,
     root_of,
     targets_of,
     unparse,
+    walk,
 )
 from logproof.specs.language import Record, SpecError, enabled
 from logproof.specs.language.instance import action_parameters
@@ -283,9 +284,9 @@ class FunctionTranslator(ast.NodeTransformer):
     def visit_AugAssign(self, node: ast.AugAssign) -> list[ast.stmt]:
         self.refuse_constant(node.target)
         before: list[ast.stmt] = []
-        calls = any(isinstance(n, ast.Call) for n in ast.walk(node))
+        calls = any(isinstance(n, ast.Call) for n in walk(node))
         target = self.with_computed_indexes(node.target, before) if calls else node.target
-        load = copy.deepcopy(target)
+        load = copy_tree(target)
         load.ctx = ast.Load()  # type: ignore[attr-defined]
         value = self.visit(ast.copy_location(ast.BinOp(load, node.op, node.value), node))
         return [*before, self.assignment(target, value)]
@@ -331,7 +332,7 @@ class FunctionTranslator(ast.NodeTransformer):
         for name in sorted(self.locals):
             if name in RESERVED or name.startswith(RESERVED_PREFIXES):
                 self.refuse(None, f"a local can't be called {name}: translated code needs the name")
-        body = copy.deepcopy(list(self.source.body))
+        body = copy_tree(list(self.source.body))
         self.translator.returned_values[self.name] = 0
         try:
             self.translator.returned_values[self.name] = count_returned_values(self, body)
@@ -490,7 +491,7 @@ def fold(writer: FunctionTranslator, name: str, node: ast.Call) -> ast.expr:
     if not isinstance(generator, ast.GeneratorExp) or len(defaults) != len(node.keywords):
         allowed = "" if name == "sum" else ", and default=... where there may be no element"
         raise writer.refusal(node, f"{name} takes one generator expression over ranges{allowed}")
-    if any(isinstance(n, ast.Call) for default in defaults for n in ast.walk(default)):
+    if any(isinstance(n, ast.Call) for default in defaults for n in walk(default)):
         raise writer.refusal(node, "a default is a number or a name here: call functions before")
     if name == "sum":
         body = total(writer, generator)
@@ -567,7 +568,7 @@ def call_of_loops(
 
     The caller must add the values of the further `parameters`, which come last.
     """
-    used = {n.id for statement in body for n in ast.walk(statement) if isinstance(n, ast.Name)}
+    used = {n.id for statement in body for n in walk(statement) if isinstance(n, ast.Name)}
     free = sorted(used & (writer.locals | set(writer.renamed.values())) - {RESULT})
     name = writer.translator.unique_name(f"{writer.name}_{kind}")
     writer.inner.append(writer.function_text(name, [FLAGS, *free, *parameters], body))
@@ -676,7 +677,7 @@ def assign(writer: FunctionTranslator, target: ast.Tuple | ast.List, value: ast.
 
 def count_returned_values(writer: FunctionTranslator, body: list[ast.stmt]) -> int:
     """The number of values that a function returns together. It is 0 for a single value or none."""
-    returns = [node for statement in body for node in ast.walk(statement) if isinstance(node, ast.Return)]
+    returns = [node for statement in body for node in walk(statement) if isinstance(node, ast.Return)]
     counts = [len(node.value.elts) if isinstance(node.value, ast.Tuple) else 0 for node in returns]
     most = max(counts, default=0)
     for node, count in zip(returns, counts, strict=True):

@@ -15,6 +15,7 @@ from types import FunctionType
 from typing import Any
 
 from logproof.checkers.explore.translation.source import Source, source_of
+from logproof.checkers.explore.translation.syntax import walk
 from logproof.specs.language import SpecError, enabled, insert, remove
 
 Parameters = frozenset[str]
@@ -89,7 +90,7 @@ class _Stores:
 
     def __init__(self, effects: Effects, source: Source) -> None:
         self.effects, self.source = effects, source
-        self.nodes = [n for statement in source.body for n in ast.walk(statement)]
+        self.nodes = [n for statement in source.body for n in walk(statement)]
         self.parts: dict[str, Parameters] = {name: frozenset({name}) for name in source.parameters}
         while self.assign():
             pass
@@ -100,7 +101,7 @@ class _Stores:
         for node in self.nodes:
             if isinstance(node, ast.Assign | ast.AnnAssign | ast.NamedExpr) and node.value is not None:
                 targets = node.targets if isinstance(node, ast.Assign) else [node.target]
-                for name in (n for t in targets for n in ast.walk(t) if isinstance(n, ast.Name)):
+                for name in (n for t in targets for n in walk(t) if isinstance(n, ast.Name)):
                     if isinstance(name.ctx, ast.Store):
                         self.parts[name.id] = self.parts.get(name.id, frozenset()) | self.part_of(node.value)
         return self.parts != before
@@ -219,7 +220,7 @@ class _Paths:
 
     def stores(self, node: ast.AST) -> bool:
         """Whether a piece of code may write the state, also in a function that it calls."""
-        return any(True for inner in ast.walk(node) for _ in self.stored_by.stores(inner))
+        return any(True for inner in walk(node) for _ in self.stored_by.stores(inner))
 
 
 def is_true(node: ast.stmt) -> bool:
@@ -237,7 +238,7 @@ def is_true(node: ast.stmt) -> bool:
 def unused_results(source: Source) -> Iterator[tuple[ast.AST, str]]:
     """Each such statement of a function that is in the spec language, with what to write instead."""
     body = ast.Module(list(source.body), [])
-    for node in ast.walk(body):
+    for node in walk(body):
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and only_computes(source, node.value):
             yield node, f"the result of {ast.unparse(node.value)} is not used: {advice(source, node.value)}"
         elif isinstance(node, ast.Assign) and is_new_set(source, node.value):
@@ -249,14 +250,14 @@ def unused_results(source: Source) -> Iterator[tuple[ast.AST, str]]:
 def only_computes(source: Source, call: ast.Call) -> bool:
     """Whether a call has a result, and no store or assertion for which it might be a statement."""
     callee = called_source(source, call)
-    nodes = (n for statement in (callee.body if callee else ()) for n in ast.walk(statement))
+    nodes = (n for statement in (callee.body if callee else ()) for n in walk(statement))
     has_result = any(isinstance(n, ast.Return) and n.value is not None for n in nodes)
     return is_new_set(source, call) or (has_result and not has_effect(source, call))
 
 
 def has_effect(source: Source, code: ast.AST) -> bool:
     """Whether a piece of a function has a store or an assertion, also in a function that it calls."""
-    for node in ast.walk(code):
+    for node in walk(code):
         callee = called_source(source, node) if isinstance(node, ast.Call) else None
         is_store = isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Store)
         if is_store or isinstance(node, ast.Assert) or (callee and any(has_effect(callee, s) for s in callee.body)):
@@ -272,11 +273,11 @@ def is_new_set(source: Source, value: ast.expr) -> bool:
 
 def is_read_later(body: ast.AST, assignment: ast.stmt, name: str) -> bool:
     """Whether a local is read after an assignment, or in another statement of a loop around it."""
-    loops = [n for n in ast.walk(body) if isinstance(n, ast.For) and assignment in ast.walk(n)]
+    loops = [n for n in walk(body) if isinstance(n, ast.For) and assignment in walk(n)]
     start = min((n.lineno, n.col_offset) for n in (assignment, *loops))
-    own = set(ast.walk(assignment))
-    reads = [n for n in ast.walk(body) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Load)]
-    reads += [n.target for n in ast.walk(body) if isinstance(n, ast.AugAssign) and isinstance(n.target, ast.Name)]
+    own = set(walk(assignment))
+    reads = [n for n in walk(body) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Load)]
+    reads += [n.target for n in walk(body) if isinstance(n, ast.AugAssign) and isinstance(n.target, ast.Name)]
     return any(n.id == name and n not in own and (n.lineno, n.col_offset) >= start for n in reads)
 
 

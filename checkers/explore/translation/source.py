@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import ast
 import builtins
-import copy
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -20,7 +19,7 @@ from functools import lru_cache, partial
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final, TypeVar
 
-from logproof.checkers.explore.translation.syntax import targets_of
+from logproof.checkers.explore.translation.syntax import copy_tree, targets_of, walk
 from logproof.specs.language import SpecError
 
 MISSING: Final = object()
@@ -96,7 +95,7 @@ def definitions_in(text: str, file: str) -> tuple[dict[int, list[Definition]], f
     """The functions of a module by the line where their code begins, and the code of each."""
     tree = ast.parse(text, file)
     found: dict[int, list[Definition]] = {}
-    for node in ast.walk(tree):
+    for node in walk(tree):
         if isinstance(node, ast.FunctionDef):
             found.setdefault(min([node.lineno, *(d.lineno for d in node.decorator_list)]), []).append(node)
         elif isinstance(node, ast.Lambda):
@@ -137,7 +136,7 @@ def source_of(function: FunctionType, given: Sequence[str | None] | None = None)
     names, extra = arguments_by_name(function, signature, wanted)
     body: list[ast.stmt] = definition.body if isinstance(definition, ast.FunctionDef) else [ast.Return(definition.body)]
     if signature.vararg is not None or signature.kwarg is not None:
-        body = expand_parameters(copy.deepcopy(body), signature, extra)
+        body = expand_parameters(copy_tree(body), signature, extra)
     return Source(function, names, tuple(body), defaults_of(function, names, signature))
 
 
@@ -197,7 +196,7 @@ def expand_parameters(body: list[ast.stmt], signature: ast.arguments, extra: Seq
     """The statements of a function in which each of its `*parameters` has its own name. `**named` is always empty."""
     rest = signature.vararg.arg if signature.vararg else None
     named = signature.kwarg.arg if signature.kwarg else None
-    for call in (n for statement in body for n in ast.walk(statement) if isinstance(n, ast.Call)):
+    for call in (n for statement in body for n in walk(statement) if isinstance(n, ast.Call)):
         arguments: list[ast.expr] = []
         for argument in call.args:
             star = isinstance(argument, ast.Starred) and is_name(argument.value, rest)
@@ -227,10 +226,10 @@ ValueOf = Callable[[str], object]
 
 def with_module_names(tree: Tree, own: frozenset[str], value_of: ValueOf) -> Tree:
     """The tree of a function whose own names, its parameters and locals, are given; the tree itself stays as it is."""
-    roots = {n.id for n in ast.walk(tree) if isinstance(n, ast.Name)} - own
+    roots = {n.id for n in walk(tree) if isinstance(n, ast.Name)} - own
     if not any(isinstance(value_of(name), NAMESPACES) for name in roots):
         return tree
-    return _ModuleNames(own, value_of).visit(copy.deepcopy(tree))  # type: ignore[no-any-return]
+    return _ModuleNames(own, value_of).visit(copy_tree(tree))  # type: ignore[no-any-return]
 
 
 class _ModuleNames(ast.NodeTransformer):

@@ -72,8 +72,7 @@ class SingleStates:
     def run(self, words: Words) -> Found | None:
         """Where a state leads."""
         task = self.search.tasks[0]
-        self.search.store.partitions[0].states[0] = np.array(words, np.uint64)
-        task.run(self.search.store.partitions[0].states, self.search.control, (0, 0, 1))
+        task.run(np.array([words], np.uint64), self.search.control, (0, 0, 1))
         if task.report[successors.REASON] == FAULT:
             return None
         rows = [task.out[p, n, : len(words)] for p, count in enumerate(task.filled) for n in range(int(count))]

@@ -197,10 +197,10 @@ def test_thoroughly_optimised_code_finds_the_same(tmp_path, monkeypatch):
     plain = search(instance)
     monkeypatch.setattr(breadth_first, "THOROUGH_SECONDS_PER_BYTE", -1)
     engine, result = search(instance)
-    assert (plain[0].tasks[0].expand.is_thorough, engine.tasks[0].expand.is_thorough) == (False, True)
+    assert (plain[0].tasks[0].expand.optimisation, engine.tasks[0].expand.optimisation) == ("usual", "thorough")
     assert (figures(result), levels(engine)) == (figures(plain[1]), levels(plain[0]))
     monkeypatch.setattr(breadth_first, "THOROUGH_SECONDS_PER_BYTE", 1)
-    assert search(instance)[0].tasks[0].expand.is_thorough
+    assert search(instance)[0].tasks[0].expand.optimisation == "thorough"
 
 
 LINE = """

@@ -20,6 +20,7 @@ from logproof.checkers.explore.search import breadth_first as search_module
 from logproof.checkers.explore.search import checkpoint
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.checkpoint import Checkpoint
+from logproof.checkers.explore.search.state_store import Store
 from logproof.checkers.load_spec import load_spec
 from logproof.checkers.machine_code import entry
 from logproof.checkers.machine_code.cache_folder import cache_folder
@@ -37,7 +38,7 @@ from tests.checkers.explore.searches import (
     search,
 )
 
-SAVEZ = np.savez
+WRITE_PARTITION = checkpoint.write_partition
 pytestmark = pytest.mark.usefixtures("saved_often")
 
 
@@ -82,22 +83,21 @@ def at_call(number: int, function: Callable[..., Any]) -> Callable[..., Any]:
     return counted
 
 
-def torn(file: Any, **arrays: Any) -> None:
+def torn(archive: Any, number: int, partition: Any) -> None:
     """Write the first part of a checkpoint only."""
-    if arrays["states1"].shape[0] > 20:
-        file.write(b"PK\x03\x04 and a part of the rest")
-        file.flush()
+    if number == 1 and partition.known > 20:
+        archive.fp.flush()
         die()
-    SAVEZ(file, **arrays)
+    WRITE_PARTITION(archive, number, partition)
 
 
 KILLED: dict[str, tuple[Any, str, Any]] = {
     "in its third round": (Search, "expand_round", at_call(3, Search.expand_round)),
     "in its fortieth round": (Search, "expand_round", at_call(40, Search.expand_round)),
     "between two saves": (Checkpoint, "save", at_call(9, Checkpoint.save)),
-    "while it writes": (np, "savez", torn),
+    "while it writes": (checkpoint, "write_partition", torn),
     "before the new file takes its place": (Path, "replace", at_call(7, Path.replace)),
-    "in the middle of a store": (Search, "fill_partition", at_call(300, Search.fill_partition)),
+    "in the middle of a store": (Store, "insert", at_call(300, Store.insert)),
 }
 
 
