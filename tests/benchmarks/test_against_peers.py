@@ -14,6 +14,7 @@ import re
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -85,7 +86,7 @@ def build(folder, program, *arguments):
 @cache
 def explorer_command(shape, folder, *options):
     """The command, after it has run once and has filled the cache."""
-    command = [*PROGRAM, *SPECS[shape], "--no-symmetry", *options]
+    command = [*PROGRAM, *SPECS[shape], "--no-symmetry", "--workers", "2", *options]
     measure(command, DISTINCT, folder)
     return command
 
@@ -167,6 +168,53 @@ def test_beside_a_peer(benchmark, folder, shape, peer):
     ratios = f"{theirs.wall / ours.wall:.2f} times our time, {theirs.cpu / ours.cpu:.2f} times our CPU time"
     benchmark.extra_info |= {"logproof": str(ours), peer.__name__: str(theirs), "ratios": ratios}
     print(f"\n{shape}: {peer.__name__} {theirs}; logproof {ours}; {ratios}")
+
+
+@pytest.mark.parametrize("shape", SPECS)
+def test_two_threads_beside_two_searches(benchmark, folder, shape):
+    """Two searches that share nothing show what a second core can give on this machine."""
+    alone, places = one_thread(shape, folder), [folder / f"{shape}-{number}" for number in range(2)]
+    command = explorer_command(shape, folder, "--workers", "1")
+    for place in places:
+        place.mkdir()
+    with ThreadPoolExecutor(2) as pool:
+        both = list(pool.map(lambda place: measure(command, DISTINCT, place), places))
+    ours = benchmark.pedantic(explorer, (shape, folder))
+    assert {run.states for run in (alone, ours, *both)} == {STATES[shape]}
+    gain, most = alone.wall / ours.wall, 2 * alone.wall / max(run.wall for run in both)
+    benchmark.extra_info |= {"one thread": str(alone), "two threads": str(ours), "gain": gain, "of two searches": most}
+    print(f"\n{shape}: one thread {alone}; two {ours}; {gain:.2f} times as fast, two searches {most:.2f} times")
+
+
+SERIAL = """
+import sys, time
+from logproof.checkers.explore.search.state_store import Partition
+from logproof.checkers.machine_code.entry import Call
+from logproof.cli.main import main
+
+shared = 0
+
+def timed(function):
+    def call(*arguments):
+        global shared
+        started, result = time.thread_time(), function(*arguments)
+        shared += time.thread_time() - started
+        return result
+    return call
+
+Call.__call__, Partition.grow = timed(Call.__call__), timed(Partition.grow)
+main(sys.argv[1:])
+print(f"{round(1000 * (1 - shared / time.thread_time()))} serial")
+"""
+
+
+@pytest.mark.parametrize("shape", SPECS)
+def test_the_serial_share(benchmark, folder, shape):
+    """The CPU time of one thread outside the machine code that threads share, with the start of the process."""
+    arguments = explorer_command(shape, folder, "--workers", "1")[len(PROGRAM) - 1 :]
+    run = benchmark.pedantic(measure, ([sys.executable, "-c", SERIAL, *arguments], r"(\d+) serial", folder))
+    benchmark.extra_info["serial share"] = run.states / 1000
+    print(f"\n{shape}: {run.states / 10} % of {run.cpu:.2f} s of CPU is serial")
 
 
 def test_on_disk_beside_in_memory(benchmark, folder):
