@@ -54,6 +54,7 @@ class QuorumNetwork:
         event = self.pick(
             *[events.Append(leader)] * 4, *[events.AddVoter(leader, other)] * 2, events.RemoveVoter(leader, other),
             events.TakeSnapshot(anyone), events.TakeSnapshot(leader), *self.delivered[-12::4],
+            events.LearnEpoch(leader, nodes[anyone].epoch),
             self.pick(events.Resign(leader), events.Restart(leader, 2)), events.Restart(anyone, self.pick(0, 1)),
         )  # fmt: skip
         if not any(it.has_lost_disk for it in nodes.values()) and self.choices.happens("a lost disk", once_in=120):

@@ -51,8 +51,8 @@ class QuorumWalk:
         self.settings = self.network.settings
         self.quorum = Quorum(self.settings, Observer(), self.network.effects)
         self.nodes, self.terms, self.lost, self.committed = self.quorum.nodes, {}, Counter(), {}
-        self.fetched, self.refused = set(), set()
-        """The followers that hear from their leaders, and those whose fetch was refused, which they may never hear."""
+        self.states, self.fetched, self.refused = {}, set(), set()
+        """The values of each state, the followers that hear from their leaders, and those whose fetch was refused."""
         self.network.collect()
 
     def walk(self):
@@ -314,3 +314,5 @@ class QuorumWalk:
         assert node.applied == node.high_watermark, "QUO-6: what is committed is applied"
         for offset, entry in enumerate(log.entries[: node.applied - log.start_offset], log.start_offset):
             assert self.committed.setdefault(offset, entry) == entry, "QUO-2: committed entries never change"
+        values = [it.value for offset, it in self.committed.items() if offset < node.applied and it.value >= 0]
+        assert self.states.setdefault(node.state, values) == values, "QUO-5: a state stands for its entries"

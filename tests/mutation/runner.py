@@ -43,6 +43,18 @@ def counts(item):
     return not is_control and item.path.name != "test_catalogue.py"
 
 
+def kind_of(item):
+    """Tests of one kind find much the same. The written cases of a folder are one kind."""
+    if item.path.parent.name != "guarantees":
+        return item.path.parent
+    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    return (
+        item.originalname,
+        *(id(parameters.get(it)) for it in ("kind", "machine", "check")),
+        parameters.get("profile"),
+    )
+
+
 def is_crash(error):
     """Whether the model has raised an exception, and no check has objected."""
     if not error.errisinstance(AssertionError | pytest.fail.Exception):
@@ -100,9 +112,9 @@ class MutationRunner:
         place = mutant if mutant in self.compared else (mutant.file, mutant.line)
         hits, spent, turns = self.tests_at.get(place, {}), Counter(), {}
         costs = {item: self.seconds[item] / math.log(1 + count) for item, count in hits.items()}
+        kinds = {item: kind_of(item) for item in costs}
         for item in sorted(costs, key=costs.get):
-            kind = item.path, item.originalname, getattr(item, "callspec", None) and item.callspec.params.get("profile")
-            turns[item] = spent[kind] = spent[kind] + costs[item]
+            turns[item] = spent[kinds[item]] = spent[kinds[item]] + costs[item]
         items = sorted(turns, key=turns.get)
         before = accumulate(map(self.seconds.get, items), initial=0)
         return [item for item, seconds in zip(items, before, strict=False) if seconds < self.seconds_max]

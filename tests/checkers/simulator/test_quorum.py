@@ -50,7 +50,7 @@ def test_two_thousand_seeds_are_right() -> None:
 def test_every_bug_is_evidence_for_a_guarantee() -> None:
     rare = {
         "observer_refuses_pre_votes",  # one run in 6,000; see tests/guarantees/parts/quorum/test_voters.py
-        "truncation_below_high_watermark",  # only with another bug; see tests/guarantees/parts/quorum/test_replication.py
+        "truncation_below_high_watermark",  # only with another bug; see tests/guarantees/parts/quorum
     }
     caught = {name for mutants in CATCHES.values() for name in mutants}
     assert {switch.name for switch in fields(Switches)} - rare == caught

@@ -63,7 +63,9 @@ class Network:
     def elect(self, number: int) -> Node:
         """Let a node become the leader: all others are cut off from each other until it is."""
         node = self.quorum.nodes[number]
+        start = self.now
         while not node.leads:
+            assert self.now < start + 60_000, "it is never elected"
             node.timer = self.now
             self.perform(events.Poll(number, 0))
             self.run(10)

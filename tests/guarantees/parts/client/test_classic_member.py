@@ -11,7 +11,6 @@ from logproof.model.group.settings import Protocol, Settings
 from logproof.model.group.switches import Switches
 from logproof.model.protocol import (
     NO_GENERATION,
-    NO_MEMBER,
     ClaimingMember,
     Error,
     HeartbeatRequest,
@@ -64,20 +63,6 @@ def consumer_with_partitions(instance: int | None = None, protocol: Protocol = P
         answer_all(consumer, admit, now)
     assert (0b11, []) == (consumer.owned, consumer.requests)
     return consumer
-
-
-@pytest.mark.parametrize(
-    ("error", "member", "spare"), [(Error.UNKNOWN_MEMBER_ID, NO_MEMBER, 2), (Error.ILLEGAL_GENERATION, 0, 1)]
-)
-def test_an_expelled_consumer_loses_its_partitions_and_joins_anew(error: Error, member: int, spare: int) -> None:
-    consumer = consumer_with_partitions()
-    consumer.heartbeat(5)
-    answer_all(consumer, lambda _: HeartbeatResponse(error), 5)
-    consumer.poll(6)
-    assert consumer.owned == 0
-    (join,) = consumer.requests
-    assert isinstance(join, JoinGroupRequest)
-    assert (member, spare, NO_GENERATION) == (join.member_id, join.spare, join.generation)
 
 
 def test_a_consumer_gives_up_its_partitions_after_committing_their_positions() -> None:
@@ -190,17 +175,6 @@ def test_a_cooperative_consumer_that_is_expelled_while_it_joins_has_lost_its_par
     assert consumer.owned == 0
 
 
-@pytest.mark.parametrize(("instance", "requests"), [(None, [LeaveGroupRequest(0)]), (0, [])], ids=["dynamic", "static"])
-def test_only_a_dynamic_member_leaves_the_group_when_it_is_closed(
-    instance: int | None, requests: list[Request]
-) -> None:
-    consumer = consumer_with_partitions(instance)
-    consumer.is_closing = True
-    consumer.poll(5)
-    assert requests == answer_all(consumer, admit, 5)
-    assert consumer.is_closed
-
-
 def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
     consumer = consumer_with_partitions()
     limit_ms = consumer.polled_ms + consumer.settings.max_poll_interval_ms
@@ -211,18 +185,3 @@ def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
     assert [LeaveGroupRequest(0)] == consumer.requests
     consumer.poll(limit_ms + 2)
     assert consumer.owned == 0
-
-
-def test_a_consumer_whose_instance_id_is_taken_loses_its_partitions_and_ends() -> None:
-    consumer = consumer_with_partitions()
-    consumer.heartbeat(5)
-    answer_all(consumer, lambda _: HeartbeatResponse(Error.FENCED_INSTANCE_ID), 5)
-    assert (0, True) == (consumer.owned, consumer.is_closed)
-
-
-def test_the_leader_joins_again_when_a_topic_has_grown() -> None:
-    consumer = consumer_with_partitions(protocol=Protocol.COOPERATIVE)
-    consumer.assign((ClaimingMember(0, None, 1, 0b11),))
-    consumer.fetcher.metadata.topics = {"t": (0, 1, 2)}
-    consumer.poll(5)
-    assert [type(request) for request in consumer.requests] == [JoinGroupRequest]

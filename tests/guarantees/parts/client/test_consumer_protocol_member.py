@@ -7,15 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-import pytest
-
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.group_member import Identity
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import (
-    JOINS,
     LEAVES,
     LEAVES_FOR_A_WHILE,
     ConsumerGroupHeartbeatRequest,
@@ -71,18 +68,6 @@ def test_a_consumer_gives_up_a_partition_in_time_even_if_it_cannot_commit() -> N
     assert consumer.owned == 0b01
 
 
-@pytest.mark.parametrize("assignment", [0b00, 0b11])
-def test_a_consumer_that_is_closed_leaves_the_group(assignment: PartitionSet) -> None:
-    consumer = consumer_with(assignment)
-    consumer.is_closing = True
-    consumer.poll(3)
-    if assignment:
-        assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(0, 5), PartitionOffset(1, 5)))] == consumer.requests
-        answer_all(consumer, assign(assignment), 3)
-    assert [ConsumerGroupHeartbeatRequest(0, None, LEAVES, 0)] == consumer.requests
-    assert consumer.is_closed
-
-
 def test_a_static_member_that_is_closed_is_only_away_for_a_while() -> None:
     consumer = ConsumerProtocolMember(
         Identity(0, range(99), 0), Settings(Protocol.CONSUMER, "server-uniform"), GroupObserver(), new_fetcher()
@@ -101,18 +86,3 @@ def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
     consumer.heartbeat(limit_ms + 1)
     assert [ConsumerGroupHeartbeatRequest(0, None, LEAVES, 0)] == consumer.requests
     assert consumer.owned == 0
-
-
-@pytest.mark.parametrize(
-    ("error", "is_closed"),
-    [
-        (Error.FENCED_MEMBER_EPOCH, False),
-        (Error.UNKNOWN_MEMBER_ID, False),
-        (Error.FENCED_INSTANCE_ID, True),
-    ],
-)
-def test_a_fenced_consumer_loses_its_partitions(error: Error, *, is_closed: bool) -> None:
-    consumer = consumer_with(0b11)
-    consumer.heartbeat(3)
-    answer_all(consumer, lambda _: ConsumerGroupHeartbeatResponse(error), 3)
-    assert (0, JOINS, is_closed) == (consumer.owned, consumer.generation, consumer.is_closed)

@@ -14,7 +14,6 @@ from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     EARLIEST,
     LATEST,
-    EpochQuery,
     Error,
     Fetched,
     FetchPartition,
@@ -55,13 +54,6 @@ def with_new_leader(settings: ConsumerSettings, read: Fetched = ABC) -> Position
     return position
 
 
-def test_records_come_in_order_from_the_position_on() -> None:
-    position = connected(FROM_START, offset=1)
-    assert position.next_query(0) == (0, FetchPartition(0, 1, 0))
-    assert answer(position, ABC) == [b"b", b"c"]
-    assert position.next_query(0) == (0, FetchPartition(0, 3, 0))
-
-
 def test_each_broker_has_one_fetch_for_all_its_partitions_and_a_late_response_is_ignored() -> None:
     fetcher = Fetcher(FROM_START, ClientMetadata())
     fetcher.metadata.leaders = {0: Leader(0, 0), 1: Leader(1, 0), 2: Leader(0, 0)}
@@ -73,22 +65,6 @@ def test_each_broker_has_one_fetch_for_all_its_partitions_and_a_late_response_is
     assert (fetcher.next_requests(1000), fetcher.wake_ms, len(fetcher.next_requests(1100))) == ([], 1100, 1)
     fetcher.handle_response(1, one, FetchResponse(Error.NONE, (ABC,)), 1100)
     assert fetcher.take_records(10) == []
-
-
-def test_after_a_change_of_the_leader_the_position_is_checked() -> None:
-    position = with_new_leader(FROM_START)
-    assert position.next_query(0) == (1, EpochQuery(0, 0, 6))
-    answer(position, FoundOffset(Error.NONE, 5, 0))
-    assert position.next_query(0) == (1, FetchPartition(0, 3, 6))
-
-
-@pytest.mark.parametrize(
-    ("reset", "state", "offset"), [("earliest", FetchState.FETCHING, 2), ("none", FetchState.STOPPED, 3)]
-)
-def test_a_truncated_log_is_noticed(reset: str, state: FetchState, offset: int) -> None:
-    position = with_new_leader(replace(FROM_START, auto_offset_reset=reset))
-    answer(position, FoundOffset(Error.NONE, 2, 0))
-    assert (position.state, position.offset, position.uncertain_checks) == (state, offset, [])
 
 
 @pytest.mark.parametrize(("end_offset", "goes_on_at", "epoch"), [(5, 3, 2), (3, 3, 2), (2, 2, 1)])

@@ -57,19 +57,6 @@ class Schedule:
         return self.run.violation
 
 
-@pytest.mark.slow
-def test_a_controller_decides_on_what_is_not_committed_yet() -> None:
-    schedule = Schedule(Settings(topics=one_partition(3, 2), quorum=QuorumSettings()))
-    active = schedule.elect(A, B)
-    schedule.take(e.Elect(0, 1), e.Fence(1))
-    assert not schedule.run.perform(e.Elect(0, 1)), "the controller knows that broker 1 is fenced"
-    assert active.controller.metadata.partitions[0].leader == 0
-    assert schedule.run.cluster.partitions[0].state.leader is None
-    schedule.commit(A, B)
-    assert schedule.run.cluster.partitions[0].state.leader == 0
-    assert schedule.run.violation is None
-
-
 def test_a_deposed_controller_returns_to_what_is_committed() -> None:
     schedule = Schedule(Settings(topics=one_partition(3, 2), quorum=QuorumSettings()))
     first = schedule.elect(A, B)

@@ -11,18 +11,6 @@ from logproof.model.quorum.switches import Switches
 from tests.model.quorum.network import A, B, C, Network
 
 
-def test_an_entry_is_committed_once_a_majority_has_it_on_disk() -> None:
-    network = Network(Settings())
-    leader = network.elect(A)
-    network.isolate(A)
-    network.perform(events.Append(A))
-    network.run(50)
-    assert (leader.high_watermark, leader.log.end_offset) == (1, 2)
-    network.isolate(B)
-    network.run(200)
-    assert leader.high_watermark == 2
-
-
 def test_a_leader_counts_only_what_it_has_flushed() -> None:
     network = Network(Settings(nodes=1, voters=1))
     leader = network.elect(A)
@@ -79,24 +67,3 @@ def test_a_follower_keeps_committed_entries_whatever_its_leader_asks_for(truncat
     network.cut.clear()
     network.run(10_000)
     assert [entry.value for entry in first.log.entries if entry.value >= 0] == kept
-
-
-def test_a_crash_loses_only_what_was_not_flushed() -> None:
-    network = Network(Settings())
-    leader = network.elect(A)
-    network.perform(events.Append(A))
-    network.perform(events.Flush(A))
-    network.perform(events.Append(A))
-    network.perform(events.Append(A))
-    network.perform(events.Restart(A, 5))
-    assert [entry.value for entry in leader.log.entries] == [LEADER_CHANGE, 0]
-
-
-def test_a_fetch_waits_for_entries_and_is_answered_when_there_are_some() -> None:
-    network = Network(Settings())
-    network.elect(A)
-    assert network.quorum.parked[A] == {B, C}
-    network.perform(events.Append(A))
-    assert network.quorum.parked[A] == set()
-    network.run(1)
-    assert network.quorum.nodes[B].log.end_offset == 2

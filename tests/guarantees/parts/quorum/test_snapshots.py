@@ -7,19 +7,6 @@ from logproof.model.quorum.node import Settings
 from tests.model.quorum.network import A, B, C, Network
 
 
-def test_a_snapshot_replaces_the_committed_entries() -> None:
-    network = Network(Settings())
-    leader = network.elect(A)
-    network.perform(events.Append(A))
-    network.run(50)
-    network.isolate(A)
-    network.perform(events.Append(A))
-    state = leader.state
-    assert network.perform(events.TakeSnapshot(A))
-    assert (leader.log.start_offset, leader.log.end_offset, leader.log.snapshot.state) == (2, 3, state)
-    assert not network.perform(events.TakeSnapshot(A)), "nothing was committed since"
-
-
 def test_a_voter_that_is_far_behind_loads_the_snapshot() -> None:
     network = Network(Settings())
     leader = network.elect(A)

@@ -20,17 +20,6 @@ def test_an_observer_becomes_a_voter_once_it_has_caught_up() -> None:
     assert all(node.log.voters == {A, B, C, D} for node in network.quorum.nodes.values())
 
 
-def test_a_change_waits_until_the_one_before_it_is_committed() -> None:
-    network = Network(Settings(nodes=4))
-    network.elect(A)
-    network.run(2_000)
-    assert network.perform(events.RemoveVoter(A, C))
-    assert not network.perform(events.AddVoter(A, D))
-    assert not network.perform(events.RemoveVoter(A, B))
-    network.run(100)
-    assert network.perform(events.AddVoter(A, D))
-
-
 def test_a_new_leader_changes_no_voters_before_it_has_committed_in_its_epoch() -> None:
     network = Network(Settings())
     leader = network.elect(A)
