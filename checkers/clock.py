@@ -13,3 +13,8 @@ def epoch_ms() -> int:
 def now() -> float:
     """Seconds since an arbitrary moment. Only differences are meaningful."""
     return time.perf_counter()
+
+
+def thread_seconds() -> float:
+    """The CPU time of this thread. Unlike `now`, it does not count the time that other programs take."""
+    return time.thread_time()

@@ -30,7 +30,7 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.clock import now
+from logproof.checkers.clock import now, thread_seconds
 from logproof.checkers.explore.compiler import successors
 from logproof.checkers.explore.compiler.compile import CompiledSpec
 from logproof.checkers.explore.compiler.renaming import symmetry_of
@@ -55,7 +55,7 @@ THIN_DEPTH_MIN = 64
 THIN_LEVELS_MAX = 1 << 16
 """After so many of those levels, the search reports its progress and saves its checkpoint."""
 THOROUGH_SECONDS_PER_BYTE = 1.5e-4
-"""A search that has run so long for each byte of its generated text compiles it again, thoroughly.
+"""A search whose first thread has run so long for each byte of its generated text compiles it again, thoroughly.
 
 That takes about half as long, and makes the expansion about a third faster.
 """
@@ -137,7 +137,7 @@ class Search:
         self.can_move = False
         """Whether the search has stopped at a level from which it can continue elsewhere."""
         self.seconds_before_thorough = THOROUGH_SECONDS_PER_BYTE * len(compiled.text)
-        self.thorough_at = now()
+        self.thorough_at = thread_seconds()
         """When the search will have run long enough to afford faster code."""
 
     @property
@@ -170,7 +170,7 @@ class Search:
 
         Returns a violation, the reason why there is no verdict, or None if all properties hold.
         """
-        self.thorough_at = now() + self.seconds_before_thorough
+        self.thorough_at = thread_seconds() + self.seconds_before_thorough
         with ThreadPoolExecutor(max(self.options.workers - 1, 1)) as pool:
             self.pool = pool
             try:
@@ -260,7 +260,7 @@ class Search:
 
     def optimise_in_time(self) -> None:
         """Switch to thoroughly optimised code once that pays. It gives the same results."""
-        if now() > self.thorough_at:
+        if thread_seconds() > self.thorough_at:
             self.thorough_at, expand = float("inf"), self.compiled.module.entry("expand", "thorough")
             for task in (*self.tasks, *self.spare.tasks):
                 task.expand = expand

@@ -15,7 +15,7 @@ from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.search import initial_states
-from logproof.checkers.explore.symmetry.scalarsets import errors_in
+from logproof.checkers.explore.symmetry.scalarsets import errors_in, examine
 from logproof.checkers.prove.induction.bounded import SafetyProperties, k_induction
 from logproof.checkers.state_changes import describe_changes
 from logproof.checkers.verdict import Violated
@@ -59,6 +59,20 @@ def test_the_prover_and_symmetry_agree_with_plain_python(tmp_path, seed):
     states = some_states(instance)
     assert agreement(instance, states, numbers=("integers", "bit-vectors")[seed // 2 % 2]).difference is None
     assert compiled_differences(instance, states) == []
+
+
+@pytest.mark.parametrize(
+    ("test", "is_symmetric"),
+    [
+        ("s.inbox[k] != NONE and s.inbox[k].sender == n", True),
+        ("s.inbox[k].sender == n", False),
+        ("s.inbox[n] != NONE and s.inbox[k].sender == n", False),
+        ("s.inbox[k] == NONE and s.inbox[k].sender == n", False),
+    ],
+)
+def test_a_loop_that_may_read_a_field_of_none_depends_on_the_order_of_ids(tmp_path, test, is_symmetric):
+    instance = spec_of([[(f"any({test} for k in range(2))", "")]], tmp_path / "loop.py")
+    assert bool(examine(instance).symmetry.kinds) == is_symmetric
 
 
 class Code(IntEnum):

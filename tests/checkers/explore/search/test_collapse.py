@@ -88,6 +88,23 @@ def test_thin_levels_the_graph_and_the_disk_get_whole_states(monkeypatch, tmp_pa
     assert result.verdict.trace.depth == TOP * len(PLACES)
 
 
+@action(k=Int(0, 5))
+def up_in_one_block(s, k):
+    if s.words[k] == 7:
+        return False
+    s.words[k] += 1
+    return True
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("workers", [2, 8])
+def test_threads_that_add_the_same_blocks_at_once_count_each_state_once(workers):
+    spec = Spec("racing", "Each state has a new block.", Wide, lambda _: None, (up_in_one_block,))
+    for _ in range(3):
+        engine, result = search(at(spec), workers=workers, memory_bytes=1 << 30)
+        assert (engine.works_ahead, result.distinct_states, result.transitions) == (True, 8**6, 6 * 7 * 8**5)
+
+
 def test_the_address_of_an_array_is_that_of_numpy():
     arrays = [np.zeros(3, np.uint8)[1:], np.zeros((2, 2), [("a", "i2", (3,))]), np.zeros(0)]
     assert [data_address(array) for array in arrays] == [array.ctypes.data for array in arrays]
