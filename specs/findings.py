@@ -49,6 +49,10 @@ class Finding:
     """Settings of brokers, topics or clients without which it can't happen."""
     spec: tuple[str, str] | None = None
     """The spec that shows it, and the ablation or variant that is the system's rule."""
+    scripts: Mapping[str, str] = field(default_factory=dict)
+    """For another broker: the steps of `logproof verify --start` for the `bug`, its `control` and its `remedy`."""
+    violates: str | None = None
+    """The property that the script of the bug violates."""
 
     @property
     def affected(self) -> str:

@@ -20,6 +20,7 @@ from logproof.checkers.printable import printable
 from logproof.checkers.verdict import UserError
 from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.connection import connection_settings
+from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.terminal import print_command
 from logproof.reports import broker_verdicts as told
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
@@ -65,7 +66,7 @@ def running(arguments: Namespace, nodes: int = 1) -> Iterator[Runner]:
     if not runner.is_started:
         tell(f"all topics, groups and ids begin with {runner.prefix}; the topics and groups are removed afterwards")
     try:
-        with runner:
+        with interrupt_on_sigterm(), runner:
             yield runner
     finally:
         if runner.left and not runner.is_started:
@@ -117,7 +118,7 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
 
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
-    """Returns 1 if something is violated or out of date, and 2 if something is not checked without an excuse."""
+    """Returns 1 if something is violated or out of date, and 2 if a verdict lacks without an excuse, or all do."""
     if arguments.executor is not None or arguments.workers is not None:
         raise UserError("--workers and --executor don't apply to a broker: one process plays all scripts")
     checked = check_broker(arguments, ids)
@@ -144,7 +145,8 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
 
         write_atomically(arguments.html, guarantees_page(covered, results).encode())
     codes = {result.outcome.exit_code for result in results}
-    return next((code for code in (1, 2) if code in codes), 0)
+    is_empty = all(verdict.is_excused for verdict, _ in pairs)
+    return next((code for code in (1, 2) if code in codes), 2 if is_empty else 0)
 
 
 def status_of(verdict: Verdict) -> dict[str, object]:

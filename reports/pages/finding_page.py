@@ -66,7 +66,13 @@ def finding_page(finding: Finding, facts: Mapping[str, str]) -> str:
 
 
 def recording_of(finding: Finding) -> Recorded:
-    """The recording of a finding, with what the checkers find in it."""
+    """The recording of a finding, with what the checkers find in it. For another broker, it is its script."""
+    if finding.scripts:
+        steps = [step.split() for step in finding.scripts["bug"].split(";")]
+        rows = ((str(n), it[0], " ".join(it[1:]), n == len(steps)) for n, it in enumerate(steps, 1))
+        return Recorded(
+            "The script that shows it, step by step.", tuple(rows), 0, (f"This violates {finding.violates}.",)
+        )
     name = finding.name.replace("-", "_")
     index = json.loads((RECORDED / "index.json").read_text(encoding="utf-8"))
     entry = index[f"finding_{name}"]

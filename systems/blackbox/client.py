@@ -13,7 +13,7 @@ import select
 import socket
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from threading import Event
 from typing import Any, Final
 
@@ -39,6 +39,7 @@ HIGHEST: Final = {
 """The last versions that are used. Later ones name topics by their ids, or mean version 2 of transactions."""
 RETRIABLE: Final = frozenset((3, 5, 6, 7, 8, 9, 13, 14, 15, 16, 19, 20, 41, 51, 56, 72, 74, 75, 78, 89, 100))
 BACKOFF_SECONDS, BACKOFF_SECONDS_MAX = 0.02, 1.0
+TIME_IS_UP: Final = "the time is up"
 
 
 class Stuck(Exception):
@@ -69,6 +70,10 @@ class Cluster:
         offered = self.versions.get(api, range(0))
         return bool(offered) and offered[-1] >= version and offered[0] <= max(version, HIGHEST.get(api, 0))
 
+    def for_cleanup(self) -> Cluster:
+        """The same with little patience, and beyond the deadline."""
+        return replace(self, patience=self.patience / 3, deadline=now() + self.patience)
+
     def attempts(self, seconds: float | None = None) -> Iterator[None]:
         """Yield with growing pauses until the patience is over. Raises Stuck at the deadline of the whole run."""
         end, pause = now() + (self.patience if seconds is None else seconds), BACKOFF_SECONDS
@@ -79,7 +84,7 @@ class Cluster:
                 return
             Event().wait(max(min(pause, end - now()), 0))
             pause = min(1.5 * pause, BACKOFF_SECONDS_MAX)
-        raise Stuck("the time is up")
+        raise Stuck(TIME_IS_UP)
 
 
 def error_of(response: Any) -> int:
@@ -151,7 +156,7 @@ class Client:
     ) -> Fields:
         """The first response that has no error, or one that is `final` or not retriable."""
         version, copies = self.version(api) if version is None else version, 0
-        if fault:
+        if callable(fault) or (fault and self.locate(route) != self.cluster.avoided):
             response, copies = self._ask_with_fault(route, (api, version, fields), fault), 1
             if response is not None and (error_of(response) not in RETRIABLE or error_of(response) in final):
                 self.copies = 1 + (fault == "delay-response")
@@ -203,7 +208,7 @@ class Client:
         while not poll.poll(1000 * min(BACKOFF_SECONDS_MAX, self.cluster.patience)):
             if now() > min(end, self.cluster.deadline):
                 self.close()
-                raise Stuck(f"{api} gets no response in {self.cluster.patience:.0f} s")
+                raise Stuck(f"{api} gets no response in {self.cluster.patience:.0f} s" if now() > end else TIME_IS_UP)
             if address == self.cluster.avoided and route[0] in ("leader", "coordinator"):
                 del self.routes[route]
                 if self.locate(route) != address:

@@ -34,12 +34,12 @@ GROUP: Final = Place(group="g")
 
 @dataclass(slots=True)
 class Member:
-    """`generation` is also the member epoch of KIP-848. It is 0 while the member has to join."""
+    """`generation` is also the member epoch of KIP-848. It is None while the member has to join."""
 
     name: str
     client: Client
     id: str = ""
-    generation: int = 0
+    generation: int | None = None
     owned: frozenset[int] = frozenset()
     assigned: frozenset[int] = frozenset()
     """With KIP-848, what the coordinator has told it last."""
@@ -51,7 +51,7 @@ class Member:
     def fields(self, group: str) -> Fields:
         """What names it in any request."""
         instance = self.name if self.name.startswith("static") else None
-        generations = dict.fromkeys(("generation_id", "generation_id_or_member_epoch"), self.generation)
+        generations = dict.fromkeys(("generation_id", "generation_id_or_member_epoch"), self.generation or 0)
         return {"group_id": group, "member_id": self.id, "group_instance_id": instance, **generations}
 
 
@@ -66,8 +66,12 @@ class Group:
         self.protocol: ClassicProtocol | ConsumerProtocol | None = None
 
     def ask(self, member: Member, api: str, fields: Fields) -> Fields:
-        """Send a request of a member."""
-        route = self.stage.coordinator()
+        """Send a request of a member. A coordinator that is cut off would keep it in a group that has gone on."""
+        route, cluster = self.stage.coordinator(), self.stage.cluster
+        for _ in cluster.attempts():
+            if member.client.locate(route) != cluster.avoided:
+                break
+            del member.client.routes[route]
         return member.client.ask(route, api, member.fields(route[1]) | fields)
 
     def _protocol_of(self, name: str) -> ClassicProtocol | ConsumerProtocol:
@@ -110,7 +114,7 @@ class Group:
         for other, (owned, fields) in before.items():
             kept = self.members[other].owned if other in self.members and other != name else frozenset()
             self.former.pop(other, None)
-            if lost := (owned - kept) & {0, 1}:
+            if lost := owned - kept:
                 self.former[other] = min(lost), fields
         return "; ".join(f"{it.name} has {sorted(it.owned)}" for it in self.members.values()) or "the group is empty"
 
@@ -214,8 +218,8 @@ class ClassicProtocol:
 
     def _is_stable(self) -> bool:
         members = self.group.members.values()
-        generations = {it.generation for it in members}
-        return len(generations) == 1 and len(self._listed.get(max(generations), ())) == len(members)
+        first, *others = (it.generation for it in members)
+        return first is not None and set(others) <= {first} and len(self._listed.get(first, ())) == len(members)
 
     def _run(self, member: Member, began: float) -> None:
         cluster = self.group.stage.cluster
@@ -223,10 +227,10 @@ class ClassicProtocol:
             for _ in cluster.attempts(seconds := REBALANCE_MS / 1000 + 2 * cluster.patience):
                 if self._has_failed or self._is_stable():
                     return
-                if member.generation and self.beat(member):
+                if member.generation is not None and self.beat(member):
                     Event().wait(REVOCATION_SECONDS)
-                    member.generation, member.owned = 0, frozenset()
-                if not member.generation:
+                    member.generation, member.owned = None, frozenset()
+                if member.generation is None:
                     self._join(member, began)
             raise Violated("never_stable", f"the members have no common generation after {seconds:.0f} s", GROUP)
         except BaseException:
@@ -247,6 +251,8 @@ class ClassicProtocol:
         plan = self._assign(member, joined, began) if is_leader else []
         synced = self.group.ask(member, "SyncGroup", {"generation_id": generation, "assignments": plan})
         if error_of(synced):
+            if is_leader:  # a generation that nobody was assigned anything in may come again
+                self._listed.pop(generation, None)
             return
         data = synced["assignment"][len(self._topic) + 4 : -4]
         owned = frozenset(int.from_bytes(data[at : at + 4]) for at in range(0, len(data), 4))
@@ -264,7 +270,7 @@ class ClassicProtocol:
             found = f"generation {generation} begins after {max(self._listed)}, with other members"
             raise Violated("generation_reused", found, GROUP)
         for it in self.group.members.values():
-            if it.owned and now() - began < 0.9 * REBALANCE_MS / 1000 and it.generation < generation:
+            if it.generation not in (None, generation) and now() - began < 0.9 * REBALANCE_MS / 1000:
                 found = f"{leader.name} begins generation {generation} while {it.name} has {sorted(it.owned)}"
                 raise Violated("assigned_before_revoked", found, GROUP)
         self.leader, names = leader.id, {it.id: it.name for it in self.group.members.values()}
@@ -280,7 +286,8 @@ class ConsumerProtocol:
     """KIP-848. A member gives up a partition only after the others have sent another heartbeat."""
 
     def __init__(self, group: Group) -> None:
-        self.group = group
+        self.group, self.is_lossy = group, False
+        """Whether the members miss each response that has a new epoch."""
 
     def _send(self, member: Member, epoch: int) -> Fields:
         stage = self.group.stage
@@ -288,12 +295,18 @@ class ConsumerProtocol:
             member.id = uuid4().hex
         owned = [{"topic_id": stage.described["topic_id"], "partitions": sorted(member.owned)}] * bool(member.owned)
         fields = {"member_epoch": epoch, "rebalance_timeout": SESSION_MS, "subscribed_topic_names": [stage.topic]}
-        unset = dict.fromkeys(("instance_id", "rack_id", "subscribed_topic_regex", "server_assignor"))
+        unset = dict.fromkeys(("instance_id", "rack_id", "server_assignor")) | {"subscribed_topic_regex": ""}
         return self.group.ask(member, "ConsumerGroupHeartbeat", fields | unset | {"topic_partitions": owned})
 
     def beat(self, member: Member) -> int:
         """The error of a heartbeat. The member takes what it is assigned at once."""
-        if error := error_of(response := self._send(member, member.generation)):
+        error = error_of(response := self._send(member, member.generation or 0))
+        if not error and self.is_lossy and member.generation not in (None, response["member_epoch"]):
+            error = error_of(response := self._send(member, member.generation or 0))
+            if error == ErrorCode.fenced_member_epoch and not self.group.stage.oracle.faults:
+                found = f"{member.name} is fenced because it has missed the response with its next epoch"
+                raise Violated("lost_response_fences", found, GROUP)
+        if error:
             return error
         member.id, member.generation = response["member_id"] or member.id, response["member_epoch"]
         if response["assignment"] is not None:
@@ -313,6 +326,7 @@ class ConsumerProtocol:
     def settle(self) -> None:
         """Send heartbeats in turn, until each partition has an owner and each member a partition."""
         stage, members = self.group.stage, list(self.group.members.values())
+        self.is_lossy = stage.fault == "lose-response"
         for _ in stage.cluster.attempts(seconds := REBALANCE_MS / 1000 + stage.settle):
             for member in (*members, *members):
                 if error := self.beat(member):

@@ -9,15 +9,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final, NamedTuple
 
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
-from logproof.systems.blackbox.client import ANY, Route, Stuck, error_name, error_of, first
+from logproof.systems.blackbox.client import ANY, Client, Route, Stuck, error_name, error_of, first
 from logproof.systems.blackbox.oracle import Transaction, Violated, Write
-from logproof.systems.blackbox.readers import COMMITTED, Reader
+from logproof.systems.blackbox.readers import COMMITTED, UNCOMMITTED, Reader
 from logproof.systems.blackbox.stage import TRANSACTION, Skipped, Stage
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -25,7 +27,9 @@ VERSION_2: Final = {"Produce": 12, "EndTxn": 5, "TxnOffsetCommit": 5}
 """The versions of requests that mean version 2 of transactions."""
 TIMEOUTS_MS: Final = 300_000, 60_000
 """That of a transaction, and the one for a broker that refuses it."""
-SHORT_TIMEOUT_MS: Final = 3000
+SHORT_SECONDS_MAX: Final = 10
+"""A transaction that is to time out gets a third of the patience, or this."""
+RACE_PRODUCERS, RACE_BATCHES = 5, 30
 FORGOTTEN: Final = ErrorCode.out_of_order_sequence_number, ErrorCode.unknown_producer_id
 
 
@@ -71,17 +75,16 @@ class Producer:
         whole = batch.Batch(0, [it.record for it in writes], producer=stamp, compression=batch.Compression(codec))
         return Sent(writes, batch.encode(replace(whole, is_transactional=self.transactional_id is not None)))
 
-    def produce(self, sent: Sent) -> tuple[int, int]:
-        """The error and the offset."""
-        stage, partition = self.stage, sent.writes[0].partition
+    def produce(self, sent: Sent, other: Client | None = None) -> tuple[int, int]:
+        """The error and the offset. An `other` client, of another thread, meets no fault."""
+        stage, partition, client = self.stage, sent.writes[0].partition, other or self.stage.client
         topic = {"name": stage.topic, "partition_data": [{"index": partition, "records": sent.data}]}
         fields = {"transactional_id": self.transactional_id, "acks": -1, "timeout": 3000, "topic_data": [topic]}
         version = VERSION_2["Produce"] if self.kind == "txn2" else None
-        response = stage.client.ask(
-            stage.leader(partition), "Produce", fields, version=version, fault=stage.take_fault()
-        )
+        fault = "" if other else stage.take_fault()
+        response = client.ask(stage.leader(partition), "Produce", fields, version=version, fault=fault)
         for write in sent.writes:
-            write.copies += stage.client.copies - 1
+            write.copies += client.copies - 1
         if (error := error_of(response)) == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1:
             return 0, -1
         return error, -1 if error else first(response, "responses", "partition_responses")["base_offset"]
@@ -118,6 +121,35 @@ class Producer:
     def compress(self, codec: int) -> str:
         """The same with gzip, snappy, lz4 or zstd."""
         return self.deliver(None, self.build(None, 1, codec=codec))
+
+    def race(self) -> str:
+        """Several producers write to t-0 at once, while a consumer follows the end of the log."""
+        stage, reader = self.stage, Reader(self.stage)
+        start = position = stage.eventually(partial(reader.look, 0)).start
+        shares = [[self.build(None, 0) for _ in range(RACE_BATCHES)] for _ in range(RACE_PRODUCERS)]
+        given = set[int]()
+        with ThreadPoolExecutor(RACE_PRODUCERS) as pool:
+            runs = [pool.submit(self._write_all, share) for share in shares]
+            while not all(run.done() for run in runs):
+                given |= {it.offset for it in reader.fetch(0, position, UNCOMMITTED).records}
+                position = max(given, default=start - 1) + 1
+        for offset, sent in sorted((pair for run in runs for pair in run.result()), key=lambda pair: pair[0]):
+            stage.oracle.acknowledge(sent.writes, offset)
+            if offset < position and offset not in given and not stage.oracle.cleanup:
+                raise Violated("poll_skip", f"the consumer gets offset {position - 1}, but not {sent} at {offset}")
+        return f"{RACE_PRODUCERS} producers write {RACE_BATCHES} records each, and a consumer follows"
+
+    def _write_all(self, batches: list[Sent]) -> list[tuple[int, Sent]]:
+        acknowledged, client = list[tuple[int, Sent]](), Client(self.stage.cluster)
+        with closing(client):
+            for sent in batches:
+                error, offset = self.produce(sent, client)
+                if error:
+                    raise Stuck(f"Produce is refused with {error_name(error)}", error)
+                if acknowledged and offset <= acknowledged[-1][0]:
+                    raise Violated("nonmonotonic_send", f"{sent} gets offset {offset} after {acknowledged[-1][0]}")
+                acknowledged.append((offset, sent))
+        return acknowledged
 
     def corrupt(self) -> str:
         """Send a batch in which a bit of the last header has flipped."""
@@ -303,12 +335,13 @@ class TransactionalProducer:
 
     def abandon(self, partition: int) -> str:
         """A new instance writes a batch and hangs until the broker has aborted its transaction."""
-        session = self._start((SHORT_TIMEOUT_MS,))
+        seconds = min(self.stage.cluster.patience / 3, SHORT_SECONDS_MAX)
+        session = self._start((round(1000 * seconds),))
         told = self.send(partition)
         if self.session is session and session.transaction is not None:
             self.stage.oracle.end(session.transaction, "aborted")
             self.zombie, self.session = session, None
-            self._await_marker(partition, SHORT_TIMEOUT_MS / 1000 + 2 * self.stage.cluster.patience, "never_timed_out")
+            self._await_marker(partition, seconds + 2 * self.stage.cluster.patience, "never_timed_out")
         return f"{told}, which times out"
 
     def _interrupted(self) -> Session:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import json
 import re
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -42,7 +42,6 @@ EMPTY_NAME: Final = re.compile(r'"(name|group_id|transactional_id)": ""|"groups_
 TRANSIENT: Final = frozenset((5, 6, 14, 15, 16, 41, 51))
 LATE_PATIENCE: Final = 0.03
 """A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
-SEQUENCES_AT_ONCE: Final = 24
 
 
 class Difference(NamedTuple):
@@ -68,7 +67,10 @@ class Replay:
 
     def __init__(self, runner: Runner) -> None:
         self.runner, self.prefix = runner, f"{runner.prefix}{next(runner.numbers)}-"
-        self.client, self.members = Client(runner.cluster), {"first", "other"}
+        self.client, self.members = (
+            Client(replace(runner.cluster, patience=runner.cluster.patience / 2)),
+            {"first", "other"},
+        )
         self.problem = ""
 
     def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> list[tuple[str, list[str]]]:
@@ -175,6 +177,7 @@ class Replay:
             requests += [("ConsumerGroupHeartbeat", own | unset)] * ("ConsumerGroupHeartbeat" in apis)
         init = {"transactional_id": f"{self.prefix}x", "transaction_timeout": 10_000, "producer_epoch": -1}
         requests += [("InitProducerId", init)] * any(map(OF_TRANSACTIONS.search, apis))
+        self.client.cluster = self.runner.cluster.for_cleanup()
         with suppress(Stuck):
             for api, fields in () if self.runner.is_started else requests:
                 self.client.ask(self._route(api, fields), api, fields)
@@ -188,9 +191,8 @@ def compare_protocol(runner: Runner) -> Comparison:
     if problem := runner.make_ready():
         return Comparison(stored, 0, [], problem)
     replays = [Replay(runner) for _ in sequences]
-    with ThreadPoolExecutor(SEQUENCES_AT_ONCE) as pool:
-        runs = [pool.submit(replay.play, *sequence) for replay, sequence in zip(replays, sequences, strict=True)]
-    compared = [step for run in runs for step in run.result()]
+    runs = runner.at_once([partial(it.play, *sequence) for it, sequence in zip(replays, sequences, strict=True)])
+    compared = [step for run in runs for step in run]
     for api, lines in compared:
         named = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
         for name, line in named.items():

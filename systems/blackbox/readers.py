@@ -21,7 +21,7 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 
 EARLIEST, LATEST = -2, -1
 UNCOMMITTED, COMMITTED = 0, 1
-FETCHES_MAX: Final = 500
+FETCHES_MAX, SHOWN = 500, 12
 ABORT_MARKER: Final = bytes(4)
 CLEANUP_PATIENCES: Final = 2.5
 """Brokers clean logs now and then, so they get so many times the usual patience."""
@@ -38,7 +38,8 @@ class Reader:
         shown = []
         for partition in (0, 1):
             fetched = self.stage.eventually(partial(self.look, partition))
-            shown += [f"t-{partition}: {' '.join(map(name_of, fetched.records))}"] * bool(fetched.records)
+            names = [*map(name_of, fetched.records[:SHOWN]), *["..."] * (len(fetched.records) > SHOWN)]
+            shown += [f"t-{partition}: {' '.join(names)}"] * bool(fetched.records)
         return "; ".join(shown) or "nothing"
 
     def seek(self, number: int) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import atexit
 import math
 import os
+import resource
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -17,7 +18,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
 from threading import Barrier, Event
-from typing import Any, Final, NamedTuple, Self
+from typing import Any, Final, NamedTuple, Self, TypeVar
 
 from logproof.checkers.clock import now
 from logproof.checkers.verdict import UserError
@@ -31,11 +32,15 @@ from logproof.systems.blackbox.stage import GROUP, Skipped, Stage
 from logproof.systems.blackbox.steps import BROKER_FAULTS, Script, Step, faults_of
 from logproof.systems.blackbox.targets import Target
 
+T = TypeVar("T")
 PATIENCE_SECONDS: Final = 15.0
 """The default, to which twice the time of the broker's first start is added."""
-START_PATIENCES: Final = 8
+START_PATIENCES, RUN_PATIENCES = 8, 3
+"""How long a start may take, and the steps of a script between two faults."""
 PAUSE_SECONDS: Final = 1.0
 SCRIPTS_AT_ONCE: Final = 100
+OPEN_FILES: Final = 4096
+"""So many connections they may need. macOS allows 256, unless a program asks for more."""
 TOLD: Final = {
     "kill": "SIGKILL, and a restart",
     "stop": "SIGTERM, and a restart",
@@ -135,6 +140,7 @@ class Performance:
     def __init__(self, stage: Stage, script: Script, faults: Faults) -> None:
         self.stage, self.faults, self.played, self.group = stage, faults, Played(script), Group(stage)
         self._clients: dict[str, Any] = {}
+        self._began = now()
 
     def run(self) -> Played:
         """Play the steps, up to one that violates a property or is stuck."""
@@ -142,6 +148,9 @@ class Performance:
         try:
             self.stage.create_topic()
             for step in played.script:
+                if now() > self._began + RUN_PATIENCES * self.stage.cluster.patience:
+                    played.skipped = played.skipped or f"`{step}`: the steps before it have taken too long"
+                    break
                 played.story.append(self._take(step))
         except Violated as violated:
             played.story.append(violated.violation.found)
@@ -157,6 +166,9 @@ class Performance:
         return played
 
     def _close(self) -> None:
+        self.stage.cluster = self.stage.cluster.for_cleanup()
+        for client in (self.stage.client, *(it.client for it in self.group.members.values())):
+            client.cluster = self.stage.cluster
         producers = (it for it in self._clients.values() if isinstance(it, TransactionalProducer))
         for close in (self.group.close, *(it.close for it in producers)):
             with suppress(Stuck):
@@ -197,6 +209,7 @@ class Performance:
             routes = [stage.leader(0), *([stage.coordinator()] if ("group", GROUP) in stage.keys else [])]
             roles = [stage.client.locate(route) for route in routes]
         faults.wait(Arrival(stage.topic, roles[0] if roles else None, send))
+        self._began = now()
         stage.client.close()
         if faults.problem:
             raise Stuck(faults.problem)
@@ -224,6 +237,9 @@ class Runner:
     def __enter__(self) -> Self:
         """Raises UserError if the brokers don't answer."""
         atexit.register(self.close)
+        with suppress(ValueError, OSError):
+            allowed, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+            resource.setrlimit(resource.RLIMIT_NOFILE, (max(allowed, OPEN_FILES), most))
         try:
             self.cluster.bootstrap, began = self.target.start(), now()
             self._await_brokers()
@@ -316,15 +332,23 @@ class Runner:
         self.topics.update(names)
         for stage in stages:
             stage.groups = self.groups
-        with ThreadPoolExecutor(len(scripts)) as pool:
-            runs = [pool.submit(Performance(*pair, faults).run) for pair in zip(stages, scripts, strict=True)]
-        results = [run.result() for run in runs]
+        results = self.at_once([Performance(*pair, faults).run for pair in zip(stages, scripts, strict=True)])
         if failure := self.target.failure():
             for played in results:
                 played.stuck = played.stuck and failure
         elif not self.is_started or self.target.nodes > 1:
             self.remove()
         return results
+
+    def at_once(self, functions: Sequence[Callable[[], T]]) -> list[T]:
+        """Call each in a thread. An error or Ctrl-C ends all, since their time is up."""
+        with ThreadPoolExecutor(len(functions)) as pool:
+            runs = list(map(pool.submit, functions))
+            try:
+                return [run.result() for run in runs]
+            except BaseException:
+                self.cluster.deadline = 0
+                raise
 
     def make_ready(self) -> str:
         """End the faults that earlier scripts have left. Returns why no more can run, or nothing."""

@@ -24,6 +24,7 @@ SEND_5: Final = "; ".join(["idempotent send 0"] * 5)
 WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("LOG-1 LOG-2", "plain send 0; plain send 1; reader read; plain send 0; plain send 1; reader read; reader seek 3"),
     ("LOG-1", "plain send 0 @lose-response; plain send 0 @delay-response; plain send 0; reader read"),
+    ("LOG-1 LOG-2", "plain race; reader read"),
     ("LOG-1 LOG-2", "plain send 0; plain send 0 @pause; plain send 0; pause; reader read"),
     ("LOG-4 REP-1 REP-2", "plain send 1; reader read; kill; plain send 0; reader read; kill; reader read"),
     ("LOG-4 REP-1", "plain send 0; stop; plain send 0; plain send 1; kill; plain send 1; reader read"),
@@ -45,6 +46,8 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("GRP-1 GRP-2 GRP-5", "M-a join; M-b join; M-a leave; M-a join; M-b leave"),
     ("GRP-3", "classic-a join; static-b join; static-b restart; static-b commit; reader offsets"),
     ("GRP-4", "M-a join; M-b join; F; M-a heartbeat; M-a leave"),
+    ("GRP-4", "admin commit 0; consumer-a join; kill; consumer-a heartbeat; kill; consumer-a heartbeat"),
+    ("GRP-5", "consumer-a join; consumer-b join @lose-response; consumer-a leave @lose-response"),
     ("GRP-4", "classic-a join; static-b join; static-b restart; kill; static-b heartbeat"),
     ("OFF-1", "admin commit 0; admin commit 1; reader offsets; admin commit 0 @lose-response; reader offsets"),
     ("OFF-1 GRP-1", "M-a join; M-a commit; M-b join; M-a stale-commit; M-b commit; reader offsets"),
@@ -76,7 +79,7 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("TXN-4", "M-a join; M-b join; T-a stale-offsets; reader offsets"),
     ("TXN-4", "T-a send 0; T-a offsets 0; F; T-a commit; reader offsets; kill; reader offsets"),
     ("TXN-5", "T-a send 0; T-a abort; T-a late-send 0; plain send 0; reader read"),
-    ("TXN-6 TXN-2", "T-a abandon 0; T-a zombie-send 0; T-a zombie-commit; plain send 0; reader read"),
+    ("TXN-6 TXN-2", "T-a abandon 0; T-a zombie-send 0; T-a zombie-send 1; T-a zombie-commit; reader read"),
 )
 # fmt: on
 SEQUENCES: Final = ("kill", "kill"), ("stop", "kill"), ("pause", "pause"), ("isolate", "heal")
@@ -108,7 +111,7 @@ APIS: Final[Mapping[str, Mapping[str, int]]] = {
 }
 """The least versions that a kind of client, an action or a step needs."""
 WEIGHTS: Final = {"send": 6, "commit": 3, "join": 4, "abort": 2, "offsets": 2, "retry": 2}
-RARE: Final = {"abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup"}
+RARE: Final = {"abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup", "race"}
 """Only written scripts have these: they wait long, or depend on nothing before them."""
 CASTS: Final = (
     ("plain", "idempotent-a", "idempotent-b", "admin"),

@@ -62,11 +62,13 @@ class Player:
 
     def _learn(self, api: str, fields: Fields, response: Fields) -> None:
         known, errors = self.known, set(errors_in(response))
-        if api == "JoinGroup" and errors <= {79}:
+        if "connection" in response:
+            pass
+        elif api == "JoinGroup" and errors <= {79}:
             known["$member"], known["$generation"] = response["member_id"], response["generation_id"]
         elif api == "JoinGroup" and errors == {25} and fields["member_id"] == known["$member"]:
             known["$member"] = ""
-        elif errors or "connection" in response:
+        elif errors:
             pass
         elif api == "ConsumerGroupHeartbeat" and fields["member_id"] == known["$member"]:
             known["$generation"] = max(response["member_epoch"], 0)

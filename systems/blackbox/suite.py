@@ -21,7 +21,7 @@ VISIBLE: Final = tuple(name for name in GUARANTEES if any(it.guarantee == name f
 """The guarantees that clients can see."""
 RANDOM_SCRIPTS: Final = {"quick": 0, "default": 24, "deep": 100}
 """For each sequence of faults, and for none."""
-SHRINK_PATIENCES: Final = 3
+SHRINK_PATIENCES: Final = 2
 SHRINK_SETTLE: Final = 0.15
 """While shrinking, a broker gets only this part of the patience for what it does late. The result gets all of it."""
 REPEATS: Final = 3
@@ -144,4 +144,9 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script], fa
     faults = dict.fromkeys(step.fault for it in played for step in it.script if step.fault not in ("", "heal"))
     reason = quantity(len(played), "script") + (f" with {', '.join(faults)}" if faults else "")
     lacks = dict.fromkeys(text.removeprefix("the broker lacks ") for kind, text in obstacles if kind == "not supported")
-    return Verdict(name, "holds", reason + (f"; not supported: {', '.join(lacks)}" if lacks else ""))
+    wanted = {fault for it in scripts if not isinstance(it, Played) for fault in faults_of(it)}
+    untried = [it for it in runner.target.excuses if it in wanted - {"heal", "isolate" * (runner.target.nodes < 3)}]
+    notes = (
+        f"; {what}: {', '.join(names)}" for what, names in (("not tried", untried), ("not supported", lacks)) if names
+    )
+    return Verdict(name, "holds", reason + "".join(notes))

@@ -6,6 +6,7 @@ from argparse import Namespace
 from collections.abc import Iterator, Mapping, Sequence
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
+from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.cli.interruption import interrupt_on_sigterm
@@ -25,6 +26,8 @@ def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
     case: Case = "control" if arguments.control else "remedy" if arguments.remedy else "bug"
     request = Request(arguments.kafka, arguments.rounds, case, arguments.out)
     kind = finding.name if case == "bug" else f"{finding.name}, {case}"
+    if finding.scripts:
+        return show_script(finding, request, kind)
     subject, playing = prepare(finding.name, request)
     print(f"{kind}: {subject}")
     rounds = []
@@ -37,6 +40,26 @@ def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
     counts = f"seen in {seen} of {quantity(len(rounds), 'round')}; clean: {clean}"
     print(f"{kind}: {counts}; without a verdict: {unknown}")
     return exit_code(rounds, expects_clean=case != "bug")
+
+
+def show_script(finding: Finding, request: Request, kind: str) -> int:
+    """The same for a finding in another broker."""
+    from logproof.reports.broker_verdicts import story_lines  # noqa: PLC0415 - they need the extra `wire`
+    from logproof.reproductions.other_brokers import play_finding  # noqa: PLC0415
+
+    if request.out is not None:
+        raise UserError(f"--out: {finding.name} is a script of requests, and has no history")
+    with interrupt_on_sigterm():
+        rounds = list(play_finding(finding, request.case, request.rounds))
+    seen = [it for it in rounds if it.violation and it.violation.property == finding.violates]
+    unknown = [it for it in rounds if not it.violation and (it.stuck or it.skipped)]
+    clean, shown = sum(not it.violation for it in rounds) - len(unknown), (seen or unknown or rounds)[0]
+    lines = *story_lines(shown.script, shown.story), shown.violation or shown.stuck or shown.skipped
+    print("\n".join(printable(line) for line in (f"{kind}: {finding.system}, one broker", *lines) if line))
+    counts = f"seen in {len(seen)} of {quantity(len(rounds), 'round')}; clean: {clean}"
+    print(f"{kind}: {counts}; without a verdict: {len(unknown)}")
+    is_as_expected = bool(seen) if request.case == "bug" else clean == len(rounds)
+    return 0 if is_as_expected else 2 if unknown and not any(it.violation for it in rounds) else 1
 
 
 def prepare(name: str, request: Request) -> tuple[str, Iterator[Round]]:

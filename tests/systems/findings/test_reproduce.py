@@ -29,12 +29,13 @@ VERSION = "4.4.0"
 
 
 def test_every_finding_can_be_reproduced() -> None:
-    assert {finding.name for finding in FINDINGS} == {*REPRODUCTIONS, *STORIES}
+    assert {finding.name for finding in FINDINGS if not finding.scripts} == {*REPRODUCTIONS, *STORIES}
 
 
 def test_the_remedies_of_all_findings_that_lose_records_were_tried_and_can_be_played():
     losing = [finding for finding in FINDINGS if finding.loses_records]
     playable = {*STORIES, *(name for name, one in REPRODUCTIONS.items() if one.remedy_leaves is not None)}
+    playable |= {finding.name for finding in FINDINGS if "remedy" in finding.scripts}
     assert [one.name for one in losing if not one.with_remedy or one.name not in playable] == []
 
 

@@ -1,0 +1,110 @@
+"""Scripts, their files, the file of expected failures, and the options that name a broker."""
+
+import json
+
+import pytest
+
+from logproof.checkers.files.json_input import parse_json
+from logproof.checkers.simulation.choices import choices_from_seed
+from logproof.checkers.verdict import UserError
+from logproof.specs.findings import FINDINGS
+from logproof.systems.blackbox.client import HIGHEST, Cluster
+from logproof.systems.blackbox.expected import read_expected
+from logproof.systems.blackbox.oracle import PROPERTIES
+from logproof.systems.blackbox.scripts import SEQUENCES, lacking, random_script, written_scripts
+from logproof.systems.blackbox.steps import SavedScript, faults_of, parse_script, read_script
+from logproof.systems.blackbox.suite import VISIBLE
+from tests.command_line import logproof
+
+
+def cluster_without(*apis):
+    versions = {api: range(20) for api in HIGHEST if api not in apis}
+    return Cluster([], None, 1, versions=versions, features={"transaction.version": 2})
+
+
+def test_every_visible_guarantee_has_written_scripts_whose_faults_a_default_run_has():
+    assert {name for names, _ in written_scripts() for name in names} == set(VISIBLE)
+    beginnings = {sequence[:size] for sequence in SEQUENCES for size in range(3)}
+    assert {faults_of(script) for _, script in written_scripts()} <= beginnings
+
+
+@pytest.mark.parametrize("faults", [(), *SEQUENCES])
+def test_random_scripts_repeat_by_seed_use_only_what_is_offered_and_can_be_saved(faults):
+    cluster = cluster_without("EndTxn", "DeleteRecords")
+    first, again = ([random_script(choices_from_seed(n), cluster, faults) for n in range(20)] for _ in range(2))
+    assert first == again
+    assert len(set(first)) == 20
+    for script in first:
+        assert (faults_of(script), lacking(cluster, script)) == (faults, "")
+        saved = SavedScript(script, "TXN-1", "duplicate", 3)
+        assert read_script(parse_json(saved.as_bytes(), "f")) == saved
+
+
+def test_the_scripts_of_findings_are_short_and_name_their_property():
+    for finding in filter(lambda it: it.scripts, FINDINGS):
+        assert {"bug", "control"} <= set(finding.scripts)
+        assert max(len(parse_script(text)) for text in finding.scripts.values()) <= 10
+        assert finding.violates in PROPERTIES
+
+
+@pytest.mark.parametrize(
+    ("change", "complaint"),
+    [
+        ({"start": "rm -r ~"}, "unknown field"),
+        ({"steps": ["txn-a fly"]}, 'steps[0] = "txn-a fly": the actions of txn-a are send, '),
+        ({"steps": ["kill", "plain send 7"]}, 'steps[1] = "plain send 7": send takes a number from 0 to 1'),
+        ({"steps": ["plain send"]}, "send takes a number"),
+        ({"steps": ["plain send 0 @isolate"]}, "the faults at a request are kill, stop, pause"),
+        ({"steps": ["admin __init__"]}, "must be one of kill, stop"),
+        ({"steps": []}, "must have 1 to 200 steps"),
+        ({"version": 2}, "version = 2: must be 1"),
+        ({"kind": "cluster"}, "is no script that `verify --start` has saved"),
+    ],
+)
+def test_a_wrong_script_is_refused_before_anything_is_started(tmp_path, capsys, change, complaint):
+    (file := tmp_path / "s.json").write_text(json.dumps({"kind": "broker", "version": 1, "steps": ["kill"]} | change))
+    assert logproof("replay", file, "--start", f"touch {tmp_path}/started # {{port}}") == (2, [])
+    assert complaint in capsys.readouterr().err
+    assert not (tmp_path / "started").exists()
+
+
+@pytest.mark.parametrize(
+    ("options", "complaint"),
+    [
+        (["--start", "broker"], "must have {port}"),
+        (["--start", "broker {port} {dir}"], "{dir} is no placeholder for --nodes 1; there are {directory}, {node}"),
+        (["--start", "broker {port} {port_3}", "--nodes", "3"], "{port_3} is no placeholder for --nodes 3"),
+        (["--start", "broker {port}", "--nodes", "0"], "--nodes 0: must be from 1 to 9"),
+        (["--start", "broker {port}", "--patience", "nan"], "--patience nan: must be a number"),
+        (["--start", "broker {port}", "--bootstrap", "127.0.0.1:1"], "either --start COMMAND or --bootstrap"),
+        (["--start", "broker {port}", "QUO"], "clients can't see QUO-1"),
+        (["--bootstrap", "127.0.0.1"], "must be HOST:PORT"),
+        (["--bootstrap", "127.0.0.1:1", "--in-memory"], "--nodes and --in-memory need --start"),
+        (["--seed", "0"], "--seed needs --start COMMAND or --bootstrap HOST:PORT"),
+    ],
+)
+def test_wrong_options_are_named(capsys, options, complaint):
+    assert logproof("verify", *options) == (2, [])
+    assert complaint in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_expected_failures_are_read_as_people_write_them(tmp_path, encoding):
+    text = "# ours\r\n\r\n  txn-3:\taborted_read  # café\r\nTXN-4\r\nLOG-6  Not checked\r\nprotocol"
+    (file := tmp_path / "expected").write_bytes(text.encode(encoding))
+    assert read_expected(file) == {
+        ("TXN-3", "aborted_read"): f"{file}, line 3",
+        ("TXN-4", ""): f"{file}, line 4",
+        ("LOG-6", "not checked"): f"{file}, line 5",
+        ("protocol", ""): f"{file}, line 6",
+    }
+
+
+@pytest.mark.parametrize(
+    ("line", "complaint"),
+    [("QUO-1", "'QUO-1' must begin with one of LOG-1, "), ("TXN-3 duplicate", "'duplicate': after TXN-3 comes")],
+)
+def test_a_wrong_expected_failure_is_named(tmp_path, line, complaint):
+    (file := tmp_path / "expected").write_text(f"TXN-1\n{line}\n")
+    with pytest.raises(UserError, match=f"expected, line 2: {complaint}"):
+        read_expected(file)

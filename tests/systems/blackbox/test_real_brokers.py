@@ -1,0 +1,53 @@
+"""Whole runs on Apache Kafka, kfake and Tansu, which must show their findings and nothing else."""
+
+from pathlib import Path
+
+import pytest
+
+from logproof.checkers.verdict import UserError
+from logproof.reproductions.other_brokers import options_of
+from logproof.specs.findings import FINDINGS
+from logproof.systems.brokers.kafka_install import installed_jars, java
+from tests.command_line import logproof, logproof_json
+
+pytestmark = pytest.mark.real
+OF_APACHE_KAFKA = {"retry_not_recognized", "successor_fenced"}
+"""The findings suspended-producer and fenced-successor."""
+WITH_SCRIPTS = {finding.name: finding for finding in FINDINGS if finding.scripts}
+
+
+def or_skip(function, *arguments):
+    try:
+        return function(*arguments)
+    except UserError as error:
+        pytest.skip(str(error))
+
+
+def violations(tmp_path, *options):
+    found = logproof_json("verify", "--scripts", tmp_path, *options)[1]
+    checks = (check for it in found["guarantees"] for evidence in it["evidence"] for check in evidence["checks"])
+    return {it["property"]: it["script"] for check in checks for it in check["violations"]}
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_apache_kafka_shows_only_its_known_findings(tmp_path, nodes):
+    jars, voters = or_skip(installed_jars), ",".join(f"{n}@node-{n}:{{controller_port_{n}}}" for n in range(nodes))
+    or_skip(java)
+    places = "{node} {port} {directory} {peer_port} {controller_port} {hosts}"
+    command = f"{Path(__file__).with_name('kafka.sh')} {jars} {places} {voters}"
+    assert {"successor_fenced"} <= set(violations(tmp_path, "--start", command, "--nodes", nodes)) <= OF_APACHE_KAFKA
+
+
+@pytest.mark.parametrize("system", sorted({it.system for it in WITH_SCRIPTS.values()}))
+def test_a_default_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system):
+    options = or_skip(options_of, system)
+    found = violations(tmp_path, "--start", options.start, *["--in-memory"] * options.in_memory)
+    assert {it.violates for it in WITH_SCRIPTS.values() if it.system == system} <= set(found)
+    assert max(map(len, found.values())) <= 10
+
+
+@pytest.mark.parametrize(("name", "case"), [(name, case) for name, it in WITH_SCRIPTS.items() for case in it.scripts])
+def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(name, case):
+    or_skip(options_of, WITH_SCRIPTS[name].system)
+    code, lines = logproof("findings", name, "--reproduce", *[f"--{case}"] * (case != "bug"))
+    assert code == 0, "\n".join(lines)
