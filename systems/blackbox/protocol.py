@@ -39,7 +39,9 @@ BY_SETTINGS: Final = re.compile(
     re.DOTALL,
 )
 EMPTY_NAME: Final = re.compile(r'"(name|group_id|transactional_id)": ""|"groups_names": \[[^]]*""')
-TRANSIENT: Final = frozenset((5, 6, 14, 15, 16, 41, 51))
+TWO_GROUPS: Final = re.compile(r'"groups_names": \[("[^"]*"), (?!\1)')
+"""They may have different coordinators."""
+TRANSIENT: Final = frozenset((5, 6, 14, 15, 16, 19, 41, 51))
 LATE_PATIENCE: Final = 0.03
 """A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
 
@@ -77,12 +79,13 @@ class Replay:
         """For each response that is compared, its API and its differences."""
         found: list[tuple[str, list[str]]] = []
         try:
-            player = Player(self.prefix, self._create())
+            player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
             for (api, version, template), there in zip(sequence, responses, strict=False):
                 is_foreign = not self.runner.is_started and EMPTY_NAME.search(json.dumps(template))
                 is_offered = version in self.runner.cluster.versions.get(api, ())
                 if ABOUT_THE_CLUSTER.search(api) or (is_foreign and error_of(there)):
                     continue
+                is_offered &= len(self.runner.cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
                 if is_offered and not is_foreign and there.get("connection") != "silent":
                     found.append((api, lines := self._compare(player, (api, version, template), there)))
                     if not any(re.match(r"[^:]*error_code: |: ", line) for line in lines):
@@ -95,17 +98,19 @@ class Replay:
             self._clean_up({api for api, _ in found})
         return found
 
-    def _create(self) -> Any:
+    def _create(self, *, has_records: bool) -> Any:
+        """The id of a new $t. The records are of 1970, so retention would remove them."""
         self.runner.topics |= {self.prefix + it for it in ("t", "u", "n", "a b")}
         self.runner.groups |= {self.prefix + it for it in "gn"}
-        stage = Stage(self.runner.cluster, (), f"{self.prefix}t", None, 0)
+        stage, is_created = Stage(self.runner.cluster, (), f"{self.prefix}t", None, 0), False
         stage.client = self.client
-        if len(stage.cluster.brokers) > 1 and stage.cluster.offers("CreateTopics", 2):
-            placed = [{"partition_index": index, "broker_ids": [min(stage.cluster.brokers)]} for index in (0, 1)]
-            topic = {"name": stage.topic, "num_partitions": -1, "replication_factor": -1, "assignments": placed}
+        placed = [{"partition_index": index, "broker_ids": [min(stage.cluster.brokers)]} for index in (0, 1)]
+        topic: Fields = {"name": stage.topic, "configs": [{"name": "retention.ms", "value": "-1"}] * has_records}
+        topic |= {"num_partitions": 2, "replication_factor": 1}
+        if len(stage.cluster.brokers) > 1:
+            topic |= {"num_partitions": -1, "replication_factor": -1, "assignments": placed}
+        if stage.cluster.offers("CreateTopics", 2):
             is_created = not error_of(self.client.ask(CONTROLLER, "CreateTopics", {"topics": [topic]}))
-        else:
-            is_created = False
         stage.create_topic(is_created=is_created)
         for partition in (0, 1):
             asked = [{"name": stage.topic, "partitions": [{"partition_index": partition, "timestamp": -1}]}]
