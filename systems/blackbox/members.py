@@ -9,7 +9,9 @@ Source: KIP-62, KIP-345, KIP-394, KIP-848; ConsumerProtocolSubscription and Cons
 from __future__ import annotations
 
 import struct
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from threading import Event
 from typing import Final
@@ -99,6 +101,24 @@ class Group:
         if any(errors):
             raise Stuck(f"a heartbeat in a stable group is answered with {error_name(max(errors))}")
         return "the group is as it was"
+
+    @contextmanager
+    def kept_alive(self) -> Iterator[None]:
+        """Send heartbeats while the script waits for a fault. The next step judges what has become of the members."""
+        is_over = Event()
+
+        def beat() -> None:
+            while self.protocol is not None and not is_over.wait(SILENCE_SECONDS / 6):
+                for member in self.members.values():
+                    with suppress(Stuck, Violated):
+                        member.heard = member.heard if self.protocol.beat(member) else now()
+
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(beat)
+            try:
+                yield
+            finally:
+                is_over.set()
 
     def _change(self, name: str, member: Member | None) -> str:
         """Add, replace or remove a member, and wait until the group is stable."""

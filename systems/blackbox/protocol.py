@@ -39,7 +39,7 @@ BY_SETTINGS: Final = re.compile(
     re.DOTALL,
 )
 EMPTY_NAME: Final = re.compile(r'"(name|group_id|transactional_id)": ""|"groups_names": \[[^]]*""')
-TWO_GROUPS: Final = re.compile(r'"groups_names": \[("[^"]*"), (?!\1)')
+TWO_GROUPS: Final = re.compile(r'"groups_names": \[("[^"]*"), (?!\1)|"groups": \[""')
 """They may have different coordinators."""
 TRANSIENT: Final = frozenset((5, 6, 14, 15, 16, 19, 41, 51))
 LATE_PATIENCE: Final = 0.03

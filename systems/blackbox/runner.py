@@ -208,7 +208,8 @@ class Performance:
             stage.client.routes.pop(stage.leader(0), None)
             routes = [stage.leader(0), *([stage.coordinator()] if ("group", GROUP) in stage.keys else [])]
             roles = [stage.client.locate(route) for route in routes]
-        faults.wait(Arrival(stage.topic, roles[0] if roles else None, send))
+        with self.group.kept_alive():
+            faults.wait(Arrival(stage.topic, roles[0] if roles else None, send))
         self._began = now()
         stage.client.close()
         if faults.problem:
