@@ -28,12 +28,12 @@ OF_TRANSACTIONS = re.compile("ToTxn|EndTxn|InitProducerId|Transactions")
 OF_THE_CONTROLLER = re.compile("Create|DeleteTopics|AlterConfigs")
 LOCAL = {"host", "port", "cluster_id", "controller_id", "node_id", "log_dir", "total_bytes", "usable_bytes"}
 """The fields that have other values on each cluster."""
-FOREIGN = re.compile(r"'(s\d+-\w|barrier|x|__\w+)'")
+FOREIGN = re.compile(r"'(s\d+-\w+|barrier|x|__\w+)'")
 """The names of other sequences, and of the cluster's own."""
 PLACED = {"replica_nodes", "isr_nodes"}
 IDENTIFYING = (
     *("name", "topic", "group_id", "transactional_id", "resource_name", "resource_type", "key", "member_id"),
-    *("broker_id", "index", "partition", "partition_index"),
+    *("broker_id", "index", "partition", "partition_index", "user"),
 )
 
 

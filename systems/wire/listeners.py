@@ -34,7 +34,7 @@ from logproof.systems.wire.codec import (
     offset_commit_of_version_2,
     read_header,
 )
-from logproof.systems.wire.security import Login, checked_users, new_certificate
+from logproof.systems.wire.security import Login, credentials_of, new_certificate
 
 CHUNK_BYTES: Final = 1 << 18
 SMALL_BYTES: Final = 1 << 16
@@ -78,7 +78,8 @@ class Listeners:
 
     def require_login(self, users: Mapping[str, str]) -> None:
         """Let clients log in by SASL as one of these users, each with its password. Raises UserError."""
-        self._users = checked_users(users)
+        self.site.registry.credentials |= credentials_of(users)
+        self._users = dict(users)
 
     def require_tls(self, *hosts: str) -> bytes:
         """Let clients speak TLS to this machine or these hosts. Returns the certificate that they must trust."""
@@ -89,6 +90,7 @@ class Listeners:
         """Listen on a port and the next ones, or on any that are free. Raises UserError."""
         if not 0 <= port <= PORT_MAX:
             raise UserError(f"port {port}: must be 1 to {PORT_MAX}, or 0 for any that are free")
+        self.site.security_protocol = "SASL_" * bool(self._users) + ("SSL" if self._tls else "PLAINTEXT")
         for broker in self.site.cluster.brokers:
             address, family = (host, port and port + broker), socket.AF_INET6 if ":" in host else socket.AF_INET
             try:
@@ -135,7 +137,7 @@ class Listeners:
         try:
             with suppress(OSError, Disconnect):
                 await self._secure(writer)
-                login, frames, rest = Login(self._users), deque[bytes](), bytearray()
+                login, frames, rest = Login(self._users, self.site.registry.credentials), deque[bytes](), bytearray()
                 while not login.failure:
                     frames += () if frames else await self._read_frames(reader, rest)
                     writer.write(await self._answer(broker, login, frames))

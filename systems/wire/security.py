@@ -6,16 +6,39 @@ Left out: certificates of clients, logins that expire, and authorization: every 
 
 from __future__ import annotations
 
+import hashlib
 import hmac
 import ssl
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from importlib import import_module
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from logproof.checkers.verdict import UserError
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 MECHANISMS: Final = "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"
+"""The requests about credentials name those of SCRAM by their places here."""
+
+
+class Credential(NamedTuple):
+    """What a broker keeps of a password for SCRAM."""
+
+    salt: bytes
+    stored_key: bytes
+    server_key: bytes
+    iterations: int
+
+    @staticmethod
+    def of(mechanism: str, salt: bytes, salted_password: bytes, iterations: int) -> Credential:
+        """That of a password which a client has salted."""
+        digest = f"sha{mechanism[-3:]}"
+        client_key, server_key = (hmac.digest(salted_password, it, digest) for it in (b"Client Key", b"Server Key"))
+        return Credential(salt, hashlib.new(digest, client_key).digest(), server_key, iterations)
+
+
+Credentials = dict[str, dict[str, Credential]]
+"""By user and mechanism."""
 
 
 def library(name: str) -> Any:
@@ -36,20 +59,23 @@ def new_certificate(hosts: Iterable[str]) -> tuple[ssl.SSLContext, bytes]:
     return context, authority.cert_pem.bytes()
 
 
-def checked_users(users: Mapping[str, str]) -> dict[str, str]:
-    """The password of each user. Raises UserError if a login can't work."""
+def credentials_of(users: Mapping[str, str]) -> Credentials:
+    """Those of users with passwords, for both kinds of SCRAM. Raises UserError if a login can't work."""
+    found = Credentials()
     for name, password in users.items():
         if not (isinstance(name, str) and isinstance(password, str) and name and password):  # type: ignore[redundant-expr]
             raise UserError(f"user {name!r} needs a name and a password, both as text")
-        library("scramp")
-    return dict(users)
+        scramp, own = library("scramp"), found.setdefault(name, {})
+        with suppress(scramp.ScramException):  # SCRAM does not allow some characters that PLAIN does
+            own.update((it, Credential(*scramp.ScramMechanism(it).make_auth_info(password))) for it in MECHANISMS[1:])
+    return found
 
 
 class Login:
     """That of one connection. Without users, none is needed."""
 
-    def __init__(self, users: Mapping[str, str]) -> None:
-        self.users, self.is_done = users, not users
+    def __init__(self, users: Mapping[str, str], credentials: Credentials) -> None:
+        self.users, self.credentials, self.is_done = users, credentials, not users
         self.mechanism = ""
         self.is_raw = False
         """Whether the next frame is a token without a header, as after version 0 of the handshake."""
@@ -89,7 +115,7 @@ class Login:
     def _continue_scram(self, message: str) -> str:
         if self._scram is None:
             mechanism = library("scramp").ScramMechanism(self.mechanism)
-            self._scram = mechanism.make_server(lambda name: mechanism.make_auth_info(self.users[str(name)]))
+            self._scram = mechanism.make_server(lambda name: self.credentials[str(name)][self.mechanism])
             self._scram.set_client_first(message)
             return str(self._scram.get_server_first())
         self._scram.set_client_final(message)

@@ -1,9 +1,13 @@
 """How soon the reference cluster serves, beside Apache Kafka, what it costs, and how long a search takes.
 
 pytest -o addopts= --benchmark-only -s tests/benchmarks/test_wire.py
+
+LOGPROOF_PEER names another server to measure: a command that prints `bootstrap.servers=...`, creates topics with eight
+partitions when they are used, and ends on Ctrl-C.
 """
 
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -33,9 +37,9 @@ def seconds_of(function):
         return now() - started
 
 
-def serve(stack, *options):
+def serve(stack, *options, command=SERVE):
     """The process id and the address of a server."""
-    process = subprocess.Popen([*SERVE, *options], stdout=subprocess.PIPE, text=True, preexec_fn=heed_ctrl_c)  # noqa: S603, PLW1509
+    process = subprocess.Popen([*command, *options], stdout=subprocess.PIPE, text=True, preexec_fn=heed_ctrl_c)  # noqa: S603, PLW1509
     stack.enter_context(process)
     stack.callback(process.send_signal, signal.SIGINT)
     return process.pid, process.stdout.readline().strip().split("bootstrap.servers=")[1]
@@ -49,15 +53,19 @@ def usage_of(pid):
     ) / 1e6
 
 
-@pytest.mark.parametrize(("records", "in_a_batch"), [(400_000, 5_000), (8_000, 1)])
-def test_records_for_each_cpu_second(benchmark, records, in_a_batch):
+SERVERS = {"logproof": (*SERVE, "--topic", "t:8"), "peer": shlex.split(os.environ.get("LOGPROOF_PEER", ""))}
+
+
+@pytest.mark.parametrize("server", [name for name, command in SERVERS.items() if command])
+@pytest.mark.parametrize(("records", "in_a_batch"), [(1_000_000, 5_000), (10_000, 1)])
+def test_records_for_each_cpu_second(benchmark, records, in_a_batch, server):
     def write(count):
         for _ in range(count):
             producer.produce("t", bytes(100))
         assert producer.flush(300) == 0
 
     with ExitStack() as stack:
-        pid, servers = serve(stack, "--topic", "t:8")
+        pid, servers = serve(stack, command=SERVERS[server])
         own = {
             "log_level": 0,
             "batch.num.messages": in_a_batch,
@@ -70,7 +78,8 @@ def test_records_for_each_cpu_second(benchmark, records, in_a_batch):
         before, _ = usage_of(pid)
         benchmark.pedantic(write, (records,), rounds=1)
         pause(2)  # the specs judge once a second
-        print(f"\n{records / (usage_of(pid)[0] - before):,.0f} records for each CPU second, {in_a_batch} in a batch")
+        rate = records / (usage_of(pid)[0] - before)
+        print(f"\n{server}: {rate:,.0f} records for each CPU second, {in_a_batch} in a batch")
 
 
 def test_idle_partitions(benchmark):

@@ -31,11 +31,12 @@ from logproof.model.protocol import (
 )
 from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.live_cluster import LiveCluster
-from logproof.systems.wire.security import Login
+from logproof.systems.wire.security import Credentials, Login
 from logproof.systems.wire.settings import BrokerSettings
 
 T = TypeVar("T", bound=Hashable)
 CLUSTER_ID: Final = "bG9ncHJvb2YtY2x1c3RlcQ"
+LOG_DIR: Final = "/memory"
 FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
 """The id of a topic is this, plus the number of its first partition."""
 VERSION_2_SINCE: Final = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
@@ -125,6 +126,9 @@ class Registry:
     heard: dict[int, LastHeartbeat] = field(default_factory=lambda: defaultdict(LastHeartbeat))
     protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
     """The last generation of each classic group, with the type and the name of its protocol."""
+    credentials: Credentials = field(default_factory=dict)
+    configs: dict[tuple[int, str], dict[str, str]] = field(default_factory=dict)
+    """What clients have set for brokers and groups, by the type and the name of the resource."""
 
     def member(self, member_id: str | None) -> int:
         """The number of a member id."""
@@ -157,6 +161,7 @@ class Site:
     members: set[tuple[str, int]] = field(default_factory=set)
     """The groups that these clients have joined, with the numbers of their member ids."""
     transactional_ids: set[str] = field(default_factory=set)
+    security_protocol: str = "PLAINTEXT"
     fetch_bytes_max: int = 1 << 30
     """So much of a partition a fetch gets at most, but always one batch."""
 
@@ -173,6 +178,11 @@ class RequestedPartition(NamedTuple):
     def unknown(self) -> Error:
         """The error if the broker does not know it."""
         return Error.UNKNOWN_TOPIC_OR_PARTITION if self.topic["name"] else Error.UNKNOWN_TOPIC_ID
+
+    def told(self, error: Error) -> Error:
+        """An error of the broker, as the client gets it. One that has named a topic does not hear of its id."""
+        is_named = error is Error.UNKNOWN_TOPIC_ID and self.topic["topic_id"] is None
+        return Error.UNKNOWN_TOPIC_OR_PARTITION if is_named else error
 
 
 @dataclass(slots=True)

@@ -1,4 +1,4 @@
-"""DescribeCluster, DescribeQuorum, DescribeLogDirs, ElectLeaders, and the requests about reassignments.
+"""DescribeCluster, DescribeQuorum, ElectLeaders, and the requests about log directories and reassignments.
 
 Source: KafkaApis and ReplicationControlManager of Apache Kafka; KIP-113, KIP-455, KIP-460, KIP-836, KIP-919,
 KIP-1073.
@@ -9,9 +9,19 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.model.cluster import events
+from logproof.model.cluster.controller import Controller
 from logproof.model.events import CONTROLLER
 from logproof.model.protocol import AlterPartitionReassignmentsRequest, Error
-from logproof.systems.wire.apis.call import CLUSTER_ID, Call, RequestedPartition, by_topic, failure, outcome_of, require
+from logproof.systems.wire.apis.call import (
+    CLUSTER_ID,
+    LOG_DIR,
+    Call,
+    RequestedPartition,
+    by_topic,
+    failure,
+    outcome_of,
+    require,
+)
 from logproof.systems.wire.apis.topics import CLUSTER_OPERATIONS
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -68,7 +78,20 @@ async def describe_log_dirs(call: Call) -> Fields:
         for one in {it.partition: it for it in asked_or_all(call, call.body["topics"])}.values()
         if (replica := call.replica(one.partition)) is not None
     ]
-    return {"results": [{"log_dir": "memory", "topics": by_topic(sizes)}]}
+    return {"results": [{"log_dir": LOG_DIR, "topics": by_topic(sizes)}]}
+
+
+async def alter_replica_log_dirs(call: Call) -> Fields:
+    """Replicas can only be moved to where they are."""
+
+    def error_of(path: str, one: RequestedPartition) -> int:
+        if path != LOG_DIR:
+            return ErrorCode.log_dir_not_found
+        return ErrorCode.replica_not_available if call.replica(one.partition) is None else Error.NONE
+
+    named = ((it["path"], one) for it in call.body["dirs"] for one in call.partitions(it["topics"], "partitions"))
+    topics = by_topic((one, {"error_code": error_of(path, one)}) for path, one in named)
+    return {"results": [it | {"topic_name": it["name"]} for it in topics]}
 
 
 async def elect_leaders(call: Call) -> Fields:
@@ -107,6 +130,9 @@ async def alter_partition_reassignments(call: Call) -> Fields:
         require(partition in call.metadata.partitions, Error.UNKNOWN_TOPIC_OR_PARTITION)
         assert partition is not None
         state = call.metadata.partitions[partition]
+        require(
+            replicas is None or Controller(call.metadata).are_brokers(tuple(replicas)), Error.INVALID_REPLICA_ASSIGNMENT
+        )
         is_allowed = may_resize or replicas is None or len(replicas) == len(state.replicas) - len(state.adding)
         require(is_allowed, Error.INVALID_REPLICATION_FACTOR, "The request does not allow another number of replicas.")
         target = None if replicas is None else tuple(replicas)

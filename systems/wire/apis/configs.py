@@ -1,7 +1,7 @@
 """DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources.
 
 Source: ConfigHelper and ConfigurationControlManager of Apache Kafka; KIP-133, KIP-226, KIP-339, KIP-1142.
-Left out: changes of the settings of brokers and groups.
+Left out: any effect of what is set for brokers and groups while they run. It is stored, described and warned of.
 """
 
 from __future__ import annotations
@@ -13,12 +13,13 @@ from typing import Final
 
 from logproof.model.cluster.controller import TOPIC_NAME
 from logproof.model.protocol import AlterConfigsRequest
-from logproof.systems.wire.apis.call import Call, Refusal, outcome_of, require
+from logproof.systems.wire.apis.call import LOG_DIR, Call, Refusal, outcome_of, require
 from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import (
     LIST,
     OF_BROKERS,
     OF_TOPICS,
+    STRING,
     Setting,
     complaint_about,
     topic_of,
@@ -29,6 +30,8 @@ from logproof.systems.wire.settings import (
 TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP = RESOURCES = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = OPERATIONS = range(4)
 OF_THE_TOPIC, OF_THE_BROKER, DEFAULT = 1, 4, 5
+OF_ONE_BROKER, OF_ALL_BROKERS, OF_THE_GROUP = 2, 3, 8
+"""The sources of what was set while the brokers run."""
 OF_GROUPS: Final = {name.removeprefix("group."): it for name, it in OF_BROKERS.items() if "group.consumer." in name}
 
 
@@ -54,10 +57,31 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
     if kind == TOPIC:
         call.require_topic(name)
         return entries_of_topic(call, call.config_of(name))
+    entries = {key: entry_of(call, key, it, None, f"group.{key}") for key, it in OF_GROUPS.items() if kind == GROUP}
+    layers = [(name, OF_THE_GROUP if kind == GROUP else OF_ALL_BROKERS)]
     if kind == BROKER and name:
         require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
-        return [entry_of(call, key, it, None, key) | {"read_only": True} for key, it in OF_BROKERS.items()]
-    return [entry_of(call, key, it, None, f"group.{key}") for key, it in OF_GROUPS.items() if kind == GROUP]
+        listener = "{}://{host}:{port}".format(call.site.security_protocol, **call.address(call.broker))
+        own = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
+        fixed = (
+            *(entry_of(call, key, it, None, key) for key, it in OF_BROKERS.items()),
+            *plain_entries(own, OF_THE_BROKER),
+        )
+        entries, layers = (
+            {it["name"]: it | {"read_only": True} for it in fixed},
+            [("", OF_ALL_BROKERS), (name, OF_ONE_BROKER)],
+        )
+    for resource, source in layers:
+        entries |= {it["name"]: it for it in plain_entries(call.registry.configs.get((kind, resource), {}), source)}
+    return list(entries.values())
+
+
+def plain_entries(config: Mapping[str, str], source: int) -> list[Fields]:
+    """Settings of which only the values are known."""
+    return [
+        {"name": name, "value": value, "config_source": source, "config_type": STRING, "documentation": None}
+        for name, value in config.items()
+    ]
 
 
 async def describe_configs(call: Call) -> Fields:
@@ -83,13 +107,15 @@ async def list_config_resources(call: Call) -> Fields:
 
 
 async def alter_configs(call: Call) -> Fields:
-    """Change settings of topics. AlterConfigs replaces all that a topic has."""
+    """Change settings. AlterConfigs replaces all that a resource has."""
     resources = call.body["resources"]
     counts = Counter((it["resource_type"], it["resource_name"]) for it in resources)
 
     async def alter(kind: int, name: str, changes: list[Fields]) -> None:
         require(counts[kind, name] == 1, ErrorCode.invalid_request, "Each resource must appear at most once.")
-        require(kind == TOPIC, ErrorCode.invalid_request, "Here, only the settings of topics can be changed.")
+        if kind != TOPIC:
+            alter_without_effect(call, kind, name, changes)
+            return
         old = call.config_of(name)
         own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes)
         new = call.settings.of_topics | own
@@ -103,6 +129,27 @@ async def alter_configs(call: Call) -> Fields:
 
     asked = ((it, alter(it["resource_type"], it["resource_name"], it["configs"])) for it in resources)
     return {"responses": [it | await outcome_of(work) for it, work in asked]}
+
+
+def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]) -> None:
+    """Store settings of a group, a broker, or ("") all brokers. Raises Refusal for one that would have an effect."""
+    is_known = name in ("", *map(str, call.site.cluster.brokers)) if kind == BROKER else kind == GROUP and name
+    require(
+        is_known, ErrorCode.invalid_request, "Here, only the settings of topics, brokers and groups can be changed."
+    )
+    old = call.registry.configs.get((kind, name), {})
+    new = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes)
+    fixed = ", ".join(it for it in new if kind == BROKER and it in OF_BROKERS)
+    require(not fixed, ErrorCode.invalid_request, f"Here, {fixed} can only be set when the brokers start.")
+    for key, value in new.items() if kind == GROUP else ():
+        if complaint := key in OF_GROUPS and OF_GROUPS[key].complaint(key, value):
+            raise Refusal(ErrorCode.invalid_config, complaint)
+    if not call.body["validate_only"]:
+        call.registry.configs[kind, name] = new
+        who = f"group {name}" if kind == GROUP else f"broker {name}" if name else "all brokers"
+        call.site.cluster.warn_of(
+            f"{who}: {key}={it} has no effect here" for key, it in new.items() if old.get(key) != it
+        )
 
 
 def applied(old: Mapping[str, str], changes: list[Fields]) -> dict[str, str]:

@@ -39,7 +39,6 @@ from logproof.model.protocol import (
     SyncGroupRequest,
 )
 from logproof.systems.wire.apis.call import Call, Offer, failure
-from logproof.systems.wire.apis.topics import is_internal
 from logproof.systems.wire.codec import Cursor, ErrorCode, Fields
 
 ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
@@ -306,4 +305,4 @@ def hear(call: Call, member: int) -> tuple[str, ...]:
         named = call.partitions(body["topic_partitions"], "partitions")
         heard.owned = set_of(one.partition for one in named if one.partition is not None)
     matches = (name for name in call.metadata.topics if heard.pattern and re.fullmatch(heard.pattern, name))
-    return tuple(sorted({*heard.topics, *(name for name in matches if not is_internal(name))}))
+    return tuple(sorted({*heard.topics, *matches}))

@@ -68,6 +68,7 @@ MAX_TIMESTAMP, EARLIEST_LOCAL = -3, -4
 SINCE_VERSION: Final = {LATEST: 0, EARLIEST: 0, MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, -5: 9, -6: 11}
 """The first version of ListOffsets that has each special time."""
 ZSTD_SINCE: Final = 7
+NO_KEY: Final = "A compacted topic takes no record without a key."
 FETCH_WAIT_MAX_MS: Final = 30_000
 CONCURRENT_RETRIES, CONCURRENT_BACKOFF_SECONDS = 5, 0.02
 """With transactions of version 2, the broker itself waits a little for the end of the last transaction."""
@@ -196,11 +197,22 @@ def has_timely_records(call: Call, one: RequestedPartition, data: bytes) -> bool
     """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
     (first, last), now = time_limits_of(call.metadata.topic(one.topic["name"]).configs), call.site.cluster.now
     if (first < now or timestamps_of(data)[1] > now + last) and leads(call, one):
-        with suppress(CorruptBatch):
-            return all(
-                now - first <= it.timestamp <= now + last for it in records(data) if it.timestamp != NO_TIMESTAMP
-            )
+        return all(text is NO_KEY for _, text in wrong_records(call, one))
     return True
+
+
+def wrong_records(call: Call, one: RequestedPartition) -> Iterator[tuple[int, str]]:
+    """The places of the records that a topic does not take, with the reasons (KIP-467)."""
+    if one.partition not in call.metadata.partitions:
+        return
+    topic, now, data = call.metadata.topic(one.topic["name"]), call.site.cluster.now, one.fields["records"] or b""
+    first, last = time_limits_of(topic.configs)
+    with suppress(CorruptBatch):
+        for place, record in enumerate(records(data) if read_header(data).size_bytes == len(data) else ()):
+            if topic.is_compacted and record.key is None:
+                yield place, NO_KEY
+            elif record.timestamp != NO_TIMESTAMP and not now - first <= record.timestamp <= now + last:
+                yield place, f"Timestamp {record.timestamp} is not from {now - first} to {now + last}."
 
 
 def leads(call: Call, one: RequestedPartition) -> bool:
@@ -211,7 +223,13 @@ def leads(call: Call, one: RequestedPartition) -> bool:
 def produced(call: Call, one: RequestedPartition, result: Produced) -> Fields:
     """What became of a batch."""
     if result.error:
-        return failure(result.error) | {"base_offset": NO_OFFSET}
+        is_of_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
+        errors = (
+            [{"batch_index": at, "batch_index_error_message": text} for at, text in wrong_records(call, one)]
+            if is_of_records
+            else []
+        )
+        return failure(result.error) | {"base_offset": NO_OFFSET, "record_errors": errors}
     replica = call.replica(one.partition)
     start_offset = replica.log.start_offset if replica else NO_OFFSET
     return {
@@ -300,7 +318,7 @@ def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:
 def fetched(call: Call, one: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
     if result.error:
-        refused = {"error_code": result.error, "high_watermark": NO_OFFSET, "records": b""}
+        refused = {"error_code": one.told(result.error), "high_watermark": NO_OFFSET, "records": b""}
         return refused | {"aborted_transactions": () if one.partition is None else None}
     aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {

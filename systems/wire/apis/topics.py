@@ -42,17 +42,17 @@ def is_internal(name: str) -> bool:
 
 
 async def metadata(call: Call) -> Fields:
-    """Tell of brokers and topics. Topics that are missing are created, if the client and the brokers allow that."""
+    """Tell of brokers and topics. Topics that are missing are then created, if client and brokers allow that."""
     body, asked = call.body, call.body["topics"]
     if asked is None or (not asked and call.version == 0):
         asked = [{"name": name} for name in call.metadata.topics]
     if call.version < 12 and any(it.get("topic_id") or it["name"] is None for it in asked):
         return {"topics": [it | {"error_code": ErrorCode.invalid_request} for it in asked]}
-    if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
-        for name in [it["name"] for it in asked if it["name"] and it["name"] not in call.metadata.topics]:
-            await outcome_of(create(call, name))
     brokers = (await call.ask(MetadataRequest())).brokers
     topics = {call.topic_name(it) or it.get("topic_id"): described(call, it) for it in asked}.values()
+    if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
+        for name in [it["name"] for it in topics if it.get("error_code") == Error.UNKNOWN_TOPIC_OR_PARTITION]:
+            await outcome_of(create(call, name))
     for topic in topics if body.get("include_topic_authorized_operations") else ():
         if topic["name"] is not None:
             topic["topic_authorized_operations"] = TOPIC_OPERATIONS

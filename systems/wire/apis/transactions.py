@@ -45,15 +45,15 @@ def known_error(call: Call, error: int, fenced_since: int = 2) -> int:
 async def init_producer_id(call: Call) -> Fields:
     """Give a producer its id and epoch."""
     name, refused = call.body["transactional_id"], {"producer_id": NO_PRODUCER_ID, "producer_epoch": NO_EPOCH}
+    producer, timeout_ms = producer_in(call.body), call.body["transaction_timeout"]
+    if (producer[0] == NO_PRODUCER_ID) != (producer[1] == NO_EPOCH):
+        return refused | {"error_code": ErrorCode.invalid_request}
     if name is not None:
-        if not name or not 0 < call.body["transaction_timeout"] <= call.settings.number("transaction.max.timeout.ms"):
+        if not name or not 0 < timeout_ms <= call.settings.number("transaction.max.timeout.ms"):
             return refused | {
                 "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
             }
         call.site.transactional_ids.add(name)
-    producer, timeout_ms = producer_in(call.body), call.body["transaction_timeout"]
-    if (producer[0] == NO_PRODUCER_ID) != (producer[1] == NO_EPOCH):
-        return refused | {"error_code": ErrorCode.invalid_request}
     response = await call.ask(
         InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
     )
@@ -68,6 +68,7 @@ async def add_partitions_to_txn(call: Call) -> Fields:
     named, error = call.partitions(body["topics"], "partitions"), 0
     if any(one.partition is None for one in named):
         error = ErrorCode.operation_not_attempted
+        named = list({(one.topic["name"], one.number): one for one in named}.values())
     for partition in (one.partition for one in named if one.partition is not None):
         request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
         error = error or known_error(call, (await call.ask(request)).error)
@@ -86,6 +87,8 @@ async def add_offsets_to_txn(call: Call) -> Fields:
 async def txn_offset_commit(call: Call) -> Fields:
     """Stage offsets."""
     body, named = call.body, call.partitions(call.body["topics"], "partitions")
+    if all(one.partition is None for one in named):
+        return committed(call, named, Error.NONE)
     request = TxnOffsetCommitRequest(
         *identity(call, body),
         body.get("generation_id", NO_GENERATION),

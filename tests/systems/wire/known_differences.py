@@ -11,12 +11,19 @@ class Known(NamedTuple):
     reason: str
     diverges: bool = False
     after: str = ""
-    """A pattern for an earlier API and one of Apache Kafka's error codes, without which it is not this difference."""
+    """A pattern for an earlier API and its error code at Apache Kafka, without which it is not this difference."""
+    sent: str = ""
+    """A pattern for a part of the request."""
     versions: range = range(99)
 
-    def matches(self, line, version, earlier):
+    def matches(self, line, step, earlier):
         is_after = not self.after or any(re.fullmatch(self.after, it) for it in earlier)
-        return is_after and version in self.versions and re.fullmatch(self.pattern, line)
+        return (
+            is_after
+            and step[1] in self.versions
+            and re.fullmatch(self.pattern, line)
+            and re.search(self.sent, str(step))
+        )
 
 
 KNOWN = (
@@ -36,14 +43,84 @@ KNOWN = (
     Known(r'.*\[min.cleanable.dirty.ratio\].*value: "(\d).0" there, "\1" here', "a value is told as it was set"),
     Known(r'CreateTopics .topics.topic_id: "[\w ]+" there, null here', "a topic that is only validated gets no id"),
     Known(
-        r'(DescribeProducers|OffsetFetch) .*topics: \[\{[^{}]*"partitions": \[\]\}\] there, \[\] here',
+        r'(DescribeProducers|\w*Offset\w+) .*topics: \[\{[^{}]*"partitions": \[\]\}\] there, \[\] here',
         "a topic that is named without partitions is left out of the response",
     ),
     Known(
-        r"Fetch .*records: \[(.*)\] there, \[\1, \[\d+, 1, 48, .*",
-        "a fetch ends with its segment there, and a marker begins a new one after records of 1970",
+        r"Fetch .*records: \[(.*)\] there, \[\1, \[\d+, (1, 48|\d+, (8|9|10|11|12|24|25|26|27|28)), .*",
+        "a fetch ends with its segment there, and a marker or the log's time begins a new one after records of 1970",
+    ),
+    Known(
+        r"DescribeLogDirs .*partition_size: \d+ there, \d+ here",
+        "deleted records stay in their segment there",
+        after="DeleteRecords 0",
+    ),
+    Known(
+        r"DescribeTopicPartitions .topics.partitions.eligible_leader_replicas: \[[\d, ]+\] there, \[\] here",
+        "a broker that a reassignment has removed becomes an eligible leader there, if the ISR is below the minimum",
+        after="AlterPartitionReassignments 0",
+    ),
+    Known(
+        r"Fetch .responses.partitions.error_code: 1 there, 0 here",
+        "the cleaner removes records of 1970 there, at some time after `compact,delete` is set",
+        diverges=True,
+        after="IncrementalAlterConfigs 0",
+    ),
+    Known(
+        r'ListGroups .groups: \[\] there, .*"\$g".*',
+        "a new group is listed only after the coordinator's next write there",
+        after="JoinGroup 0",
+    ),
+    Known(r"Produce .*error_code: (2|87) there, 21 here", "wrong acks are refused before a wrong batch here"),
+    # faults of Apache Kafka
+    Known(
+        r"ListOffsets .topics.partitions.(offset|timestamp|leader_epoch): .*",
+        "the record with the highest timestamp may be a deleted one there",
+        after="DeleteRecords 0",
+        sent="'timestamp': -3",
+    ),
+    Known(
+        r'AlterConfigs : \{"connection": "silent"\} there, .*"error_code": 42.*',
+        "a request that names a resource twice gets no response there",
+        diverges=True,
+    ),
+    Known(
+        r"JoinGroup .error_code: -1 there, 25 here",
+        "an id that was handed out to a dynamic member causes an internal error there if a static one uses it",
+        diverges=True,
+        after="JoinGroup 79",
     ),
     # the model lacks it
+    Known(
+        r'DescribeGroups .groups.members.member_assignment: "\w+" there, "" here',
+        "a member keeps its assignment there until the rebalance is complete",
+        after="SyncGroup 0",
+    ),
+    Known(
+        r"(OffsetDelete|DeleteGroups) .*error_code: 0 there, 69 here",
+        "a group that never had members ends with its last offset here, and at the next check of expiry there",
+        diverges=True,
+        after="OffsetDelete 0",
+    ),
+    Known(
+        r"InitProducerId .error_code: 51 there, (47|90) here",
+        "a producer with a wrong epoch aborts the open transaction there, before it is refused",
+        diverges=True,
+        sent=r"epoch[+-]1",
+    ),
+    Known(
+        r"ConsumerGroupHeartbeat .member_epoch: \d+ there, \d+ here",
+        "a member that joins with no topics begins no new epoch there",
+        diverges=True,
+        sent=r"'subscribed_topic_names': \[\]",
+    ),
+    Known(
+        r"EndTxn .error_code: 0 there, 90 here",
+        "the abort of a fenced producer counts as the retry of the one that has fenced it there",
+        diverges=True,
+        after="InitProducerId 51",
+        versions=range(5, 6),
+    ),
     Known(
         r"Produce .responses.partition_responses.error_code: 45 there, 0 here",
         "the first batch of a producer may have any sequence, also in a transaction of version 2",
@@ -51,15 +128,12 @@ KNOWN = (
         versions=range(12, 14),
     ),
     Known(
-        r"(DeleteGroups|OffsetDelete|OffsetCommit) .*error_code: (0|25) there, (69|22) here|ListGroups .groups: .*"
+        r"(DeleteGroups|OffsetDelete|OffsetCommit) .*error_code: (0|25) there, (69|22) here|ListGroups .groups.*"
         r"|JoinGroup .error_code: 23 there, 25 here"
         r'|DescribeGroups .groups.(group_state: .*"Dead".*|error_code: (0|69) there, (0|69) here)',
         "a JoinGroup that is refused creates a group there, which shows only after the coordinator's next write",
         diverges=True,
         after="JoinGroup (23|79)",
     ),
-    Known(
-        r"Produce .*(log_start_offset: 0 there, -1|record_errors: .* there, \[\]) here",
-        "a refusal tells neither the start of the log nor the record",
-    ),
+    Known(r"Produce .*log_start_offset: \d+ there, -1 here", "a refusal does not tell the start of the log"),
 )

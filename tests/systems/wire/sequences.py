@@ -13,21 +13,30 @@ from logproof.systems.wire.settings import OF_TOPICS
 VERSIONS = {api.name: range(api.highest, api.lowest - 1, -1) for api in APIS.values()}
 
 
+def is_constant(template):
+    parts = template.values() if isinstance(template, dict) else template if isinstance(template, list) else ()
+    return not isinstance(template, st.SearchStrategy) and all(map(is_constant, parts))
+
+
 def strategy_of(template):
+    """Only what varies is drawn."""
+    if is_constant(template):
+        return st.just(template)
     if isinstance(template, dict):
-        return st.fixed_dictionaries({name: strategy_of(it) for name, it in template.items()})
-    if isinstance(template, list):
-        return st.tuples(*map(strategy_of, template)).map(list)
-    return template if isinstance(template, st.SearchStrategy) else st.just(template)
+        drawn = {name: strategy_of(it) for name, it in template.items() if not is_constant(it)}
+        return st.tuples(*drawn.values()).map(lambda values: template | dict(zip(drawn, values, strict=True)))
+    return st.tuples(*map(strategy_of, template)).map(list) if isinstance(template, list) else template
 
 
 def any_of(*templates):
+    if all(map(is_constant, templates)):
+        return st.sampled_from(templates)
     return st.sampled_from([*map(strategy_of, templates)]).flatmap(lambda it: it)
 
 
 def mostly(usual, *others):
     """The usual value in seven of eight cases."""
-    return any_of(*[usual] * 7 * len(others), *others)
+    return any_of(*[usual if is_constant(usual) else strategy_of(usual)] * 7 * len(others), *others)
 
 
 def some(template):
@@ -73,6 +82,13 @@ CONFIG = any_of(
         "value": any_of("1", "0", "-1", "-2", "true", "false", "2000000"),
     },
 )
+OF_LOGS = any_of(
+    {"name": "message.timestamp.type", "value": "LogAppendTime"},
+    {"name": "cleanup.policy", "value": any_of("compact", "compact,delete")},
+    {"name": "min.insync.replicas", "value": any_of("1", "3")},
+)
+PLACED = any_of([1], [2], [1, 1], [7], [], [2, 0])
+CREDENTIAL = strategy_of({"name": mostly("$u", ""), "mechanism": mostly(any_of(1, 2), 0, 3)})
 RESOURCE = {"resource_type": mostly(2, 0), "resource_name": NAME}
 FETCHED = [topic(partition_indexes=some(INDEX))]
 READING = {
@@ -105,6 +121,7 @@ READING = {
         ],
     },
     "DescribeProducers": {"topics": FETCHED},
+    "DeleteRecords": {"topics": [topic(partitions=some(partition(offset=any_of(1, 1, 2, -1, 0, 99, -2))))]},
 }
 OF_OFFSETS = {
     "OffsetFetch": {
@@ -134,6 +151,10 @@ THEMES = {
         "OffsetForLeaderEpoch": {
             "replica_id": -1,
             "topics": [topic(partitions=[partition(leader_epoch=mostly(0, -1, 1), current_leader_epoch=EPOCH)])],
+        },
+        "IncrementalAlterConfigs": {
+            "resources": [{"resource_type": 2, "resource_name": "$t", "configs": [OF_LOGS]}],
+            "validate_only": 0,
         },
         "DescribeLogDirs": {"topics": [topic(partitions=some(INDEX))]},
     },
@@ -197,7 +218,9 @@ THEMES = {
                 | {"num_partitions": mostly(-1, 2, 0, -2), "replication_factor": mostly(-1, 1, 0, 4)}
                 | {
                     "assignments": mostly(
-                        [], [{"partition_index": mostly(0, 1), "broker_ids": any_of([1], [1, 1], [7], [])}]
+                        [],
+                        [{"partition_index": mostly(0, 1), "broker_ids": PLACED}],
+                        [{"partition_index": index, "broker_ids": PLACED} for index in (0, 1)],
                     )
                 }
             ),
@@ -216,7 +239,7 @@ THEMES = {
         "AlterConfigs": {"resources": some(RESOURCE | {"configs": some(CONFIG)}), "validate_only": mostly(0, 1)},
         "CreatePartitions": {
             "topics": some(
-                {"name": NAME, "count": mostly(3, 1, 0), "assignments": mostly(None, [{"broker_ids": [7]}])}
+                {"name": NAME, "count": mostly(3, 1, 0), "assignments": any_of(None, [{"broker_ids": PLACED}])}
             ),
             "validate_only": mostly(0, 1),
         },
@@ -240,6 +263,23 @@ THEMES = {
             "topics": some(any_of({"name": NAME}, {"name": None, "topic_id": any_of("$id$u", "$id$n", None)})),
         },
         "ElectLeaders": {"election_type": any_of(0, 1), "topic_partitions": [topic(partitions=[INDEX])]},
+        "AlterPartitionReassignments": {
+            "topics": [topic(partitions=[partition(replicas=mostly(PLACED, None))])],
+            "allow_replication_factor_change": mostly(1, 0),
+        },
+        "AlterUserScramCredentials": {
+            "deletions": mostly([], [CREDENTIAL]),
+            "upsertions": some(
+                st.builds(
+                    dict,
+                    CREDENTIAL,
+                    iterations=mostly(4096, 1, 99_999),
+                    salt=st.just("$bytes"),
+                    salted_password=st.just("$bytes"),
+                )
+            ),
+        },
+        "DescribeUserScramCredentials": {"users": mostly([{"name": "$u"}], [{"name": "$u"}] * 2, [{"name": "$n"}])},
         "ListPartitionReassignments": {"topics": mostly(None, FETCHED)},
         "DescribeCluster": {"include_cluster_authorized_operations": BOOL, "endpoint_type": mostly(1, 2, 3)},
         "FindCoordinator": {"key": GROUP, "key_type": mostly(0, 1, 1), "coordinator_keys": some(GROUP)},

@@ -1,18 +1,19 @@
 """Sequences of requests get the same responses here and on Apache Kafka, but for `known_differences`.
 
 `-m real` draws 100 sequences of each theme, or LOGPROOF_SEQUENCES, and shrinks each new difference. It leaves in its
-temporary folder those that show something new, with Apache Kafka's responses, to replace `apache_kafka_sequences`.
+temporary folder those that show something new, with Apache Kafka's responses, to replace `FURTHER`.
 """
 
 import json
 import os
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 import zstandard
 from hypothesis import HealthCheck, given, settings
 
-from logproof.systems.blackbox.sequences import RECORDED, differences, recorded_sequences
+from logproof.systems.blackbox.sequences import differences, recorded_sequences
 from logproof.systems.brokers.kafka_cluster import KafkaCluster as ApacheKafka
 from logproof.systems.kafka_client.requests import errors_in
 from logproof.systems.wire.control import Control
@@ -21,6 +22,8 @@ from tests.systems.wire.known_differences import KNOWN
 from tests.systems.wire.player import Cluster
 from tests.systems.wire.sequences import THEMES, sequences_of
 
+FURTHER = Path(__file__).with_name("further_sequences.jsonl.zst")
+"""Beside those that `logproof verify` sends."""
 SHARED = {
     "auto.create.topics.enable": "false",
     "default.replication.factor": "3",
@@ -34,9 +37,11 @@ OF_APACHE_KAFKA = {
     "group.consumer.assignment.interval.ms": "0",
     "group.consumer.assignor.offload.enable": "false",
     "log.initial.task.delay.ms": "3600000",
+    "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",
     "transaction.state.log.num.partitions": "1",
+    "transactional.id.expiration.ms": "120000",
 }
-"""With these, its responses do not depend on the time."""
+"""With these, its responses do not depend on the time, and it forgets the ids of earlier sequences."""
 
 
 @contextmanager
@@ -54,15 +59,16 @@ def served(folder):
 def compare(sequence, there, here):
     """The differences that are not known, and what the steps show as far as they can be compared."""
     unknown, shown, earlier = [], set(), []
-    for number, ((api, version, _), theirs, ours) in enumerate(zip(sequence, there, here, strict=False)):
+    for number, (step, theirs, ours) in enumerate(zip(sequence, there, here, strict=False)):
+        api, version, _ = step
         errors, diverges = [f"{api} {error}" for error in errors_in(theirs)], False
         for line in (f"{api} {it}" for it in differences(theirs, ours)):
-            known = next((it for it in KNOWN if it.matches(line, version, earlier)), None)
+            known = next((it for it in KNOWN if it.matches(line, step, earlier)), None)
             unknown += [] if known else [f"step {number}, version {version}: {line}"]
             shown.add(known)
             diverges |= known is None or known.diverges
         shown |= {*errors, (api, version, bool(errors))}
-        earlier += errors
+        earlier += errors or [f"{api} 0"]
         if diverges:
             break
     return unknown, shown
@@ -79,7 +85,7 @@ def save_what_is_new(runs, path):
 
 @pytest.mark.slow
 def test_the_recorded_sequences_show_only_known_differences(tmp_path):
-    runs = recorded_sequences()
+    runs = recorded_sequences() + list(map(json.loads, zstandard.decompress(FURTHER.read_bytes()).splitlines()))
     with served(tmp_path) as cluster:
         results = [compare(sequence, there, cluster.play(sequence)) for sequence, there in runs]
     assert {number: unknown for number, (unknown, _) in enumerate(results) if unknown} == {}
@@ -109,4 +115,4 @@ def test_random_sequences_show_only_known_differences(tmp_path):
     ):
         for theme in THEMES:
             search(theme, there, here, runs, count)
-    save_what_is_new(runs, tmp_path / RECORDED.name)
+    save_what_is_new(runs, tmp_path / FURTHER.name)

@@ -1,5 +1,6 @@
 """Real clients log in by SASL, and speak TLS."""
 
+import hashlib
 import socket
 
 import kafka
@@ -89,3 +90,18 @@ def test_after_a_handshake_of_version_0_the_token_has_no_header(kafka_cluster):
         connection.sendall(b"\0\0\0\x0e\0alice\0sec=ret")
         assert connection.recv(4) == bytes(4)
         assert len(exchange(connection, "Metadata", 1, {})["brokers"]) == 3
+
+
+@pytest.mark.kafka_cluster(users=USERS)
+def test_a_new_user_logs_in_by_scram(kafka_cluster):
+    salt = bytes(16)
+    salted = {"salt": salt, "salted_password": hashlib.pbkdf2_hmac("sha256", b"new", salt, 4096), "iterations": 4096}
+    with socket.create_connection(address_of(kafka_cluster), SECONDS) as connection:
+        exchange(connection, "SaslHandshake", 1, {"mechanism": "PLAIN"})
+        exchange(connection, "SaslAuthenticate", 1, {"auth_bytes": b"\0alice\0sec=ret"})
+        change = {"upsertions": [{"name": "bob", "mechanism": 1} | salted]}
+        assert not exchange(connection, "AlterUserScramCredentials", 0, change)["results"][0]["error_code"]
+    own = {"bootstrap.servers": kafka_cluster.bootstrap_servers, "security.protocol": "SASL_PLAINTEXT"}
+    producer = Producer(own | login("SCRAM-SHA-256", "bob", "new"))
+    producer.produce("t", b"a")
+    assert producer.flush(SECONDS) == 0

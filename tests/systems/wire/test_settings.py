@@ -87,7 +87,7 @@ FUTURE = encode(Batch(0, [Record(0, 1 << 42, None, b"")]))
     ],
 )
 def test_a_setting_of_brokers_has_its_effect(name, value, asked, errors):
-    found = (responses(given, asked)[0][0] for given in ({}, {name: value}))
+    found = (responses(given, *[asked] * (1 + (asked[0] == "Metadata")))[0][-1] for given in ({}, {name: value}))
     assert tuple(next(errors_in(it), 0) for it in found) == errors
 
 
@@ -109,8 +109,34 @@ def test_a_later_change_of_a_topic_has_its_effect(name, value, asked, errors):
 
 
 def test_a_topic_gets_the_default_number_of_replicas():
-    (found,), _ = responses({"default.replication.factor": 2}, ("Metadata", 9, {"topics": [{"name": "u"}]}))
+    (first, found), _ = responses(
+        {"default.replication.factor": 2}, *[("Metadata", 9, {"topics": [{"name": "u"}]})] * 2
+    )
+    assert list(errors_in(first)) == [3]
     assert len(found["topics"][0]["partitions"][0]["replica_nodes"]) == 2
+
+
+@pytest.mark.parametrize(
+    ("kind", "resource", "name", "error", "warnings"),
+    [
+        (4, "", "num.io.threads", 0, ["all brokers: num.io.threads=9 has no effect here"]),
+        (32, "g", "consumer.session.timeout.ms", 0, ["group g: consumer.session.timeout.ms=9 has no effect here"]),
+        (4, "", "message.max.bytes", 42, []),
+        (4, "7", "num.io.threads", 42, []),
+    ],
+)
+def test_a_later_setting_of_a_broker_or_a_group_is_refused_or_warned_of(kind, resource, name, error, warnings):
+    named = {"resource_type": kind, "resource_name": resource, "configuration_keys": [name]}
+    change = "IncrementalAlterConfigs", 1, {"resources": [named | {"configs": [{"name": name, "value": "9"}]}]}
+    (changed, described), told = responses({}, change, ("DescribeConfigs", 4, {"resources": [named]}))
+    values = [it["value"] for it in described["results"][0].get("configs", ())]
+    assert (next(errors_in(changed), 0), told, values) == (error, warnings, [] if error else ["9"])
+
+
+def test_a_refusal_names_the_records_without_a_key():
+    data = encode(Batch(0, [Record(n, 0, key, b"") for n, key in enumerate((b"k", None, b"k", None))]))
+    (found,), _ = responses({"log.cleanup.policy": "compact"}, write(data))
+    assert [it["batch_index"] for it in found["responses"][0]["partition_responses"][0]["record_errors"]] == [1, 3]
 
 
 def test_a_topic_falls_back_to_the_setting_of_the_brokers():

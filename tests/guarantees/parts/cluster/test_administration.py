@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from logproof.checkers.simulator.disks import storage_of
 from logproof.model import protocol
@@ -11,7 +12,7 @@ from logproof.model.cluster.messages import ParkedFetch
 from logproof.model.cluster.settings import DiskSettings
 from logproof.model.events import CONTROLLER
 from logproof.model.log.records.batch import Producer, TimestampType, records
-from logproof.model.protocol import LATEST, NO_OFFSET, Error, Topic
+from logproof.model.protocol import LATEST, NO_OFFSET, OFFSETS_TOPIC, Error, Topic
 from tests.model.brokers import LONG_MS, Brokers
 
 TOPIC = Topic(replicas=(0, 1, 2))
@@ -110,14 +111,22 @@ def test_a_topic_that_is_only_compacted_keeps_its_start(retention_ms, error):
     assert (told(brokers.ask(deletion(2)))[0], logs(brokers)[0]) == (error, (0 if error else 2, 4))
 
 
+def test_an_internal_topic_keeps_its_start():
+    brokers = cluster_of()
+    leader = brokers.cluster.brokers[0].replicas[0]
+    leader.state = structs.replace(leader.state, topic=replace(TOPIC, name=OFFSETS_TOPIC))
+    assert (told(brokers.ask(deletion(2)))[0], logs(brokers)[0]) == (Error.INVALID_TOPIC_EXCEPTION, (0, 4))
+
+
 def test_a_deletion_that_is_not_stored_is_not_confirmed():
     brokers = cluster_of(Topic(replication_factor=1, replicas=(0,)), DISK)
     brokers.happen(events.FailDisk(0, 1))
     assert told(brokers.ask(deletion(2)))[0] is Error.KAFKA_STORAGE_ERROR
 
 
-def test_a_retry_is_recognised_after_its_batch_is_deleted_and_its_leader_has_crashed():
-    brokers = cluster_of(Topic(replication_factor=1, replicas=(0,)))
+@pytest.mark.parametrize("disk", [None, DISK], ids=["memory", "disk"])
+def test_a_retry_is_recognised_after_its_batch_is_deleted_and_its_leader_has_crashed(disk):
+    brokers = cluster_of(Topic(replication_factor=1, replicas=(0,)), disk)
     assert brokers.produce(producer=Producer(7, 0, 0)).base_offset == 4
     brokers.ask(deletion(LATEST))
     for event in (events.Fence(0), events.Restart(0, 0), events.ElectUncleanly(0, 0)):
@@ -168,6 +177,29 @@ def test_replicas_stay_while_too_few_others_are_in_sync():
     assert state_of(brokers) == ((1, 0, 2), {0, 2}, set(), {2}, 0, 0)
     assert move(brokers, None) is Error.NONE
     assert state_of(brokers) == ((1, 0, 2), {0, 2}, set(), set(), 0, 0)
+
+
+@pytest.mark.parametrize("replicas", [(1, 0), (3, 1)])
+def test_a_lower_min_insync_replicas_completes_a_reassignment(replicas):
+    brokers = cluster_of()
+    brokers.cut((1, CONTROLLER))
+    brokers.happen(events.Fence(1))
+    assert (move(brokers, replicas), state_of(brokers)[3]) == (Error.NONE, {0, 2} - set(replicas))
+    configure(brokers, min_insync_replicas=1)
+    brokers.wait(brokers.cluster.settings.broker_session_timeout_ms)
+    assert state_of(brokers)[:4] == (replicas, set(replicas) - {1}, set(), set())
+
+
+@pytest.mark.parametrize("disk", [None, DISK], ids=["memory", "disk"])
+def test_a_replica_that_comes_back_begins_empty(disk):
+    brokers = cluster_of(disk=disk)
+    assert move(brokers, (0, 1)) is Error.NONE
+    assert brokers.cluster.partitions[0].replicas[2].log.end_offset == 0
+    brokers.cut((0, 2))
+    assert (move(brokers, (0, 1, 2)), logs(brokers)[2]) == (Error.NONE, (0, 0))
+    brokers.cut()
+    brokers.wait(300)
+    assert (logs(brokers)[2], state_of(brokers)[1]) == ((0, 4), {0, 1, 2})
 
 
 def test_an_election_completes_a_reassignment():
@@ -257,12 +289,42 @@ def test_logs_are_cleaned_by_their_present_settings(fields, left, disk):
     assert [it.offset for batch in log.batches for it in records(batch.data)] == left
 
 
+def test_files_are_cleaned_by_the_present_settings_after_a_restart():
+    brokers = cluster_of(disk=DiskSettings(1 << 20))
+    configure(brokers, retention_ms=10)
+    for event in (events.Fence(1), events.Restart(1)):
+        assert brokers.scheduler.perform(event)
+    brokers.wait(300)
+    brokers.scheduler.perform(events.CleanLog(1, 0))
+    assert logs(brokers)[1] == (4, 4)
+
+
+def test_a_topic_that_does_not_exist_is_not_changed():
+    assert change(cluster_of(), protocol.AlterConfigsRequest((Topic("u"),))) is Error.UNKNOWN_TOPIC_OR_PARTITION
+
+
+@pytest.mark.parametrize(("room", "error"), [(0, Error.NONE), (-1, Error.MESSAGE_TOO_LARGE)])
+def test_a_batch_may_be_as_large_as_its_topic_says(room, error):
+    brokers = cluster_of()
+    configure(brokers, configs=(("max.message.bytes", str(len(brokers.batch()) + room)),))
+    assert (brokers.produce().error, logs(brokers)[0]) == (error, (0, 4 if error else 5))
+
+
+@pytest.mark.parametrize(("room", "count"), [(0, 2), (-1, 1), (-100, 1)])
+def test_a_fetch_gets_as_many_batches_as_fit_and_at_least_one(room, count):
+    brokers = cluster_of()
+    size = len(brokers.batch(2))
+    response = brokers.ask(protocol.FetchRequest((protocol.FetchPartition(0, 0, 0, 2 * size + room),), 0))
+    assert len(response.partitions[0].records) == count * size
+
+
 def test_a_lower_min_insync_replicas_lets_writes_go_on_and_voids_the_elr():
     brokers = cluster_of()
     brokers.cut((1, CONTROLLER), (2, CONTROLLER))
     brokers.happen(events.Fence(1))
     brokers.happen(events.Fence(2))
     assert (brokers.produce().error, brokers.cluster.metadata.partitions[0].elr) == (Error.NOT_ENOUGH_REPLICAS, {2})
+    assert brokers.ask(protocol.ProduceRequest(1, LONG_MS, ((0, brokers.batch()),))).partitions[0].error is Error.NONE
     configure(brokers, min_insync_replicas=1)
     assert (brokers.produce().error, brokers.cluster.metadata.partitions[0].elr) == (Error.NONE, set())
     configure(brokers, min_insync_replicas=9)

@@ -1,0 +1,56 @@
+"""DescribeUserScramCredentials and AlterUserScramCredentials.
+
+Source: ScramControlManager and ScramImage of Apache Kafka; KIP-554; RFC 5802.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import Final
+
+from logproof.systems.wire.apis.call import Call, failure, outcome_of, require
+from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.wire.security import MECHANISMS, Credential
+
+ITERATIONS: Final = range(4096, 16384 + 1)
+
+
+async def describe_credentials(call: Call) -> Fields:
+    """Tell the mechanisms of users, and their iterations."""
+    known = call.registry.credentials
+    counts = Counter([it["name"] for it in call.body["users"] or ()] or [user for user, own in known.items() if own])
+
+    def described(user: str) -> Fields:
+        if counts[user] > 1 or not known.get(user):
+            return failure(ErrorCode.duplicate_resource if counts[user] > 1 else ErrorCode.resource_not_found)
+        infos = ({"mechanism": MECHANISMS.index(name), "iterations": it.iterations} for name, it in known[user].items())
+        return {"credential_infos": sorted(infos, key=lambda it: it["mechanism"])}
+
+    return {"results": [{"user": user} | described(user) for user in counts]}
+
+
+async def alter_credentials(call: Call) -> Fields:
+    """Delete or set one credential of each of some users."""
+    known, asked = call.registry.credentials, defaultdict[str, list[Fields]](list)
+    for change in (*call.body["deletions"], *call.body["upsertions"]):
+        asked[change["name"]].append(change)
+
+    async def alter(user: str, change: Fields, *others: Fields) -> None:
+        require(user, ErrorCode.unacceptable_credential, "The name of a user can't be empty.")
+        require(0 < change["mechanism"] < len(MECHANISMS), ErrorCode.unsupported_sasl_mechanism)
+        mechanism, iterations = MECHANISMS[change["mechanism"]], change.get("iterations")
+        require(iterations is not None or mechanism in known.get(user, ()), ErrorCode.resource_not_found)
+        require(
+            iterations is None or iterations in ITERATIONS,
+            ErrorCode.unacceptable_credential,
+            "There must be 4,096 to 16,384 iterations.",
+        )
+        require(not others, ErrorCode.duplicate_resource, "A request can change only one credential of a user.")
+        if iterations is None:
+            del known[user][mechanism]
+        else:
+            known.setdefault(user, {})[mechanism] = Credential.of(
+                mechanism, change["salt"], change["salted_password"], iterations
+            )
+
+    return {"results": [{"user": user} | await outcome_of(alter(user, *changes)) for user, changes in asked.items()]}
