@@ -283,27 +283,32 @@ def write(node: Any, value: Any, condition: z3.BoolRef | None = None) -> None:
         return
     cells, copies = list(cells_of(node)), copy_value(value)
     is_record = isinstance(copies, list)
-    if isinstance(node, SymbolicMaybe) and not (is_record and len(copies) == len(cells)):
+    if isinstance(node, SymbolicMaybe) and not isinstance(copies, MaybeValues):
         if not is_record and copies != NONE:
             raise OutOfRange(f"{copies} is stored where a record or NONE belongs")
         slot, blank = node.values["items"].elements
         write(slot, copies if is_record else blank, condition)
         write(node.values["count"], int(is_record), condition)
         return
-    if len(copies) > len(cells):  # the count and the slots of a Maybe, whose record is meant
+    if isinstance(copies, MaybeValues) and not isinstance(node, SymbolicMaybe):
         check_index(0, copies[0])
-        copies = copies[1 : 1 + len(cells)]
+        copies = copies[1 : 1 + len(copies) // 3]
     for cell, one in zip(cells, copies, strict=True):
         write(cell, one, condition)
+
+
+class MaybeValues(list[Any]):
+    """The values in a `Maybe`: its count, and then those of three records, of which the first is its own."""
 
 
 def copy_value(value: Any) -> Any:
     """The values in a record or an array, or the scalar itself."""
     if isinstance(value, SymbolicRecord | SymbolicArray):
-        return [cell.value for cell in cells_of(value)]
+        return (MaybeValues if isinstance(value, SymbolicMaybe) else list)(cell.value for cell in cells_of(value))
     if isinstance(value, View):
         lists = [(c, copy_value(r)) for c, r in value._alternatives]
-        return [merge_alternatives([(c, values[k]) for c, values in lists]) for k in range(len(lists[0][1]))]
+        first = lists[0][1]
+        return type(first)(merge_alternatives([(c, values[k]) for c, values in lists]) for k in range(len(first)))
     return value
 
 
