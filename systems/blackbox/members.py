@@ -133,7 +133,6 @@ class Group:
             it.heard, it.faults = now(), len(self.stage.oracle.faults)
         for other, (owned, fields) in before.items():
             kept = self.members[other].owned if other in self.members and other != name else frozenset()
-            self.former.pop(other, None)
             if lost := owned - kept:
                 self.former[other] = min(lost), fields
         return "; ".join(f"{it.name} has {sorted(it.owned)}" for it in self.members.values()) or "the group is empty"

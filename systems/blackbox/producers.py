@@ -8,7 +8,7 @@ Source: TransactionManager of Apache Kafka's producer; KIP-98, KIP-360, KIP-447,
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, field, replace
@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
-from logproof.systems.blackbox.client import ANY, Client, Route, Stuck, error_name, error_of, first
+from logproof.systems.blackbox.client import ANY, RETRIABLE, Client, Route, Stuck, error_name, error_of, first
 from logproof.systems.blackbox.oracle import Transaction, Violated, Write
 from logproof.systems.blackbox.readers import COMMITTED, UNCOMMITTED, Reader
 from logproof.systems.blackbox.stage import TRANSACTION, Skipped, Stage
@@ -75,14 +75,14 @@ class Producer:
         whole = batch.Batch(0, [it.record for it in writes], producer=stamp, compression=batch.Compression(codec))
         return Sent(writes, batch.encode(replace(whole, is_transactional=self.transactional_id is not None)))
 
-    def produce(self, sent: Sent, other: Client | None = None) -> tuple[int, int]:
+    def produce(self, sent: Sent, other: Client | None = None, final: Collection[int] = ()) -> tuple[int, int]:
         """The error and the offset. An `other` client, of another thread, meets no fault."""
         stage, partition, client = self.stage, sent.writes[0].partition, other or self.stage.client
         topic = {"name": stage.topic, "partition_data": [{"index": partition, "records": sent.data}]}
         fields = {"transactional_id": self.transactional_id, "acks": -1, "timeout": 3000, "topic_data": [topic]}
         version = VERSION_2["Produce"] if self.kind == "txn2" else None
         fault = "" if other else stage.take_fault()
-        response = client.ask(stage.leader(partition), "Produce", fields, version=version, fault=fault)
+        response = client.ask(stage.leader(partition), "Produce", fields, version=version, fault=fault, final=final)
         for write in sent.writes:
             write.copies += client.copies - 1
         if (error := error_of(response)) == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1:
@@ -117,6 +117,13 @@ class Producer:
             response = self.stage.client.require(ANY, "InitProducerId", fields)
             self.session = Session(response["producer_id"], response["producer_epoch"])
         return self.deliver(self.session, self.build(self.session, partition))
+
+    def attempt(self) -> str:
+        """Send a batch to t-0 without retries. A leader that is cut off then has a record that no other one gets."""
+        error, offset = self.produce(sent := self.build(None, 0), final=RETRIABLE)
+        if not error:
+            self.stage.oracle.acknowledge(sent.writes, offset)
+        return f"{sent} is given up after {error_name(error)}" if error else f"{sent} at offset {offset} of t-0"
 
     def compress(self, codec: int) -> str:
         """The same with gzip, snappy, lz4 or zstd."""

@@ -30,6 +30,8 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("LOG-4 REP-1", "plain send 0; stop; plain send 0; plain send 1; kill; plain send 1; reader read"),
     ("LOG-4 REP-1", "plain send 0; plain send 0 @kill; kill; plain send 0; reader read"),
     ("REP-1 REP-2", "plain send 0; isolate; reader read; plain send 0; reader read; heal; plain send 0; reader read"),
+    ("REP-1 REP-2", "plain send 0; isolate; plain attempt; plain send 0; plain send 0; heal; pause; reader read"),
+    ("REP-1 REP-2", "isolate; plain attempt; plain send 0; reader read; heal; plain send 0; pause; reader read"),
     ("REP-5", "plain send 0; F; plain send 0; reader stale-fetch"),
     ("REP-8", "plain send 0; F; plain send 0; reader replicas"),
     ("REP-8", "plain send 0; isolate; plain send 0; heal; reader replicas"),
@@ -52,6 +54,7 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("OFF-1", "admin commit 0; admin commit 1; reader offsets; admin commit 0 @lose-response; reader offsets"),
     ("OFF-1 GRP-1", "M-a join; M-a commit; M-b join; M-a stale-commit; M-b commit; reader offsets"),
     ("OFF-1 GRP-1", "M-a join; M-a commit; M-a leave; M-a stale-commit; reader offsets"),
+    ("OFF-1", "M-a join; M-b join; M-b leave; M-a stale-commit"),
     ("OFF-1", "admin commit 0; admin commit 1; F; reader offsets; admin commit 0 @kill; reader offsets"),
     ("OFF-1", "admin commit 0; isolate; admin commit 0; reader offsets; heal; reader offsets"),
     ("OFF-5", "admin commit 0; reader offsets; admin recreate; reader offsets"),
@@ -82,7 +85,7 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("TXN-6 TXN-2", "T-a abandon 0; T-a zombie-send 0; T-a zombie-send 1; T-a zombie-commit; reader read"),
 )
 # fmt: on
-SEQUENCES: Final = ("kill", "kill"), ("stop", "kill"), ("pause", "pause"), ("isolate", "heal")
+SEQUENCES: Final = ("kill", "kill"), ("stop", "kill"), ("pause", "pause"), ("isolate", "heal", "pause")
 """The faults of a default run. Those of every written script begin one of these."""
 MORE_SEQUENCES: Final = ("stop", "stop"), ("kill", "stop", "kill"), ("pause", "kill"), ("isolate", "heal") * 2
 
@@ -111,7 +114,18 @@ APIS: Final[Mapping[str, Mapping[str, int]]] = {
 }
 """The least versions that a kind of client, an action or a step needs."""
 WEIGHTS: Final = {"send": 6, "commit": 3, "join": 4, "abort": 2, "offsets": 2, "retry": 2}
-RARE: Final = {"abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup", "race"}
+RARE: Final = {
+    "abandon",
+    "compact",
+    "expire",
+    "recreate",
+    "replicas",
+    "stale-fetch",
+    "corrupt",
+    "lookup",
+    "race",
+    "attempt",
+}
 """Only written scripts have these: they wait long, or depend on nothing before them."""
 CASTS: Final = (
     ("plain", "idempotent-a", "idempotent-b", "admin"),

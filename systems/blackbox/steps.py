@@ -29,7 +29,7 @@ TRANSACTIONS: Final = {
 }
 MEMBERS: Final = dict.fromkeys(("join", "leave", "heartbeat", "commit", "stale-commit"), NONE)
 ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
-    "plain": {"send": PARTITION, "compress": range(1, 5), "corrupt": NONE, "race": NONE},
+    "plain": {"send": PARTITION, "compress": range(1, 5), **dict.fromkeys(("corrupt", "race", "attempt"), NONE)},
     "idempotent": {"send": PARTITION, "skip": PARTITION, "retry": range(1, 6)},
     "txn": TRANSACTIONS,
     "txn2": TRANSACTIONS,

@@ -24,7 +24,7 @@ def cluster_without(*apis):
 
 def test_every_visible_guarantee_has_written_scripts_whose_faults_a_default_run_has():
     assert {name for names, _ in written_scripts() for name in names} == set(VISIBLE)
-    beginnings = {sequence[:size] for sequence in SEQUENCES for size in range(3)}
+    beginnings = {sequence[:size] for sequence in SEQUENCES for size in range(4)}
     assert {faults_of(script) for _, script in written_scripts()} <= beginnings
 
 

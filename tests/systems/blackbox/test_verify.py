@@ -20,7 +20,23 @@ from tests.command_line import logproof, logproof_json
 from tests.systems.blackbox.served import ServedNodes, served_cluster
 
 SERVE = f"cd {Path(__file__).parents[3]} && exec {sys.executable} -m tests.systems.blackbox.served {{port}}"
-CAUGHT = {}
+CAUGHT = {
+    "one_batch_remembered": "TXN-1",
+    "aborted_list_missing": "TXN-3",
+    "unverified_transaction": "TXN-5",
+    "timeout_keeps_epoch": "TXN-2",
+    "any_epoch_fences": "TXN-2",
+    "old_epoch_ends_transaction": "TXN-2",
+    "generation_not_checked": "TXN-4",
+    "unstable_offset_fetched": "TXN-4",
+    "former_coordinator_stays": "GRP-4",
+    "answered_before_commit": "OFF-1",
+    "unfenced_commit": "OFF-1",
+    "replacement_not_logged": "GRP-4",
+    "revocation_forgotten": "GRP-1",
+    "previous_epoch_refused": "GRP-5",
+    "assignment_epoch_ignored": "OFF-1",
+}
 """The known bugs of brokers that the written scripts show, each with the guarantee that fails."""
 
 
@@ -169,6 +185,6 @@ def test_the_served_cluster_is_clean_under_faults(tmp_path):
 @pytest.mark.deep
 @pytest.mark.parametrize("bug", CAUGHT)
 def test_a_known_bug_fails_its_guarantee(tmp_path, bug):
-    with Runner(ServedNodes(tmp_path, bug), patience=8) as runner:
+    with Runner(ServedNodes(tmp_path, bug)) as runner:
         verdicts, _ = verify(runner, [CAUGHT[bug]], "quick", 0, print)
     assert {it.guarantee: it.status for it in verdicts}[CAUGHT[bug]] == "violated"
