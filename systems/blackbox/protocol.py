@@ -11,6 +11,7 @@ import re
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import product
 from typing import Any, Final, NamedTuple
 
 from logproof.model.log.records.batch import CorruptBatch
@@ -175,10 +176,10 @@ class Replay:
     def _clean_up(self, apis: set[str]) -> None:
         """Leave no member and no open transaction in a cluster that stays."""
         group, requests = f"{self.prefix}g", list[tuple[str, Fields]]()
-        for member in sorted(self.members):
-            own: Fields = {"group_id": group, "member_id": member, "member_epoch": -1, "group_instance_id": None}
+        for member, instance in product(sorted(self.members), (None, "i")):
+            own: Fields = {"group_id": group, "member_id": member, "member_epoch": -1, "group_instance_id": instance}
             requests += [("LeaveGroup", own | {"members": [own]})] * ("JoinGroup" in apis)
-            unset = dict.fromkeys(("instance_id", "rack_id", "subscribed_topic_regex", "server_assignor"))
+            unset = dict.fromkeys(("rack_id", "subscribed_topic_regex", "server_assignor")) | {"instance_id": instance}
             requests += [("ConsumerGroupHeartbeat", own | unset)] * ("ConsumerGroupHeartbeat" in apis)
         init = {"transactional_id": f"{self.prefix}x", "transaction_timeout": 10_000, "producer_epoch": -1}
         requests += [("InitProducerId", init)] * any(map(OF_TRANSACTIONS.search, apis))

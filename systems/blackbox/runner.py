@@ -258,8 +258,9 @@ class Runner:
     def close(self) -> None:
         """Stop all clients, remove what they have created in a cluster that stays, and close the target."""
         atexit.unregister(self.close)
-        self.cluster.deadline = 0
+        was_interrupted, self.cluster.deadline = now() > self.cluster.deadline, 0
         if not self.is_started:
+            Event().wait(PAUSE_SECONDS * was_interrupted)  # a request that was given up may still create a group
             self.remove()
         self.target.close()
 
