@@ -257,7 +257,7 @@ def change(partition: PartitionId, state: PartitionState, isr: frozenset[int], *
     """
     elr = frozenset[int]() if len(isr) >= state.min_isr else (state.elr | state.isr) - isr
     new_isr, new_elr = None if isr == state.isr else isr, None if elr == state.elr else elr
-    return PartitionChange(partition, new_isr, new_elr, bool(leader), *leader)
+    return PartitionChange(partition, new_isr, new_elr, bool(leader), *leader)  # type: ignore[arg-type]
 
 
 def is_complete(state: PartitionState, moving: Assignment) -> bool:

@@ -56,7 +56,7 @@ def next_number(data: Any, cursor: Any, bytes_max: int) -> int:
         cursor[0] += 1
         value |= (byte & 0x7F) << (7 * place)
         if byte < 0x80:
-            return (value >> 1) ^ -(value & 1)
+            return (value >> 1) ^ -(value & 1)  # type: ignore[no-any-return]
     return UNUSUAL
 
 

@@ -54,7 +54,7 @@ def changes_of(request: TopicsRequest) -> list[Change]:
         pairs = zip_longest(request.topics, request.assignments)
         return [Change(it.name, it.partitions, it, replicas=given or ()) for it, given in pairs]
     if isinstance(request, protocol.CreatePartitionsRequest):
-        return [Change(*it, replicas=given or ()) for it, given in zip_longest(request.topics, request.assignments)]
+        return [Change(*it, replicas=given or ()) for it, given in zip_longest(request.topics, request.assignments)]  # type: ignore[misc]
     if isinstance(request, protocol.AlterConfigsRequest):
         return [Change(it.name, config=config_of(it)) for it in request.topics]
     if isinstance(request, protocol.AlterPartitionReassignmentsRequest):
@@ -185,7 +185,7 @@ class TopicRules:
         is_due = everyone == home == set(target) or (set(target) - home <= isr and is_enough)
         moving = (everyone, everyone - home, everyone - set(target))
         right = (set(target), set[int](), set[int]()) if is_due else moving
-        if not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != right:
+        if not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != right:  # type: ignore[comparison-overlap]
             self.complain(
                 "PART-4", "replicas_move_when_in_sync", f"a partition with {old} and ISR {set(isr)} gets {new}"
             )

@@ -104,7 +104,7 @@ class Waits(Check):
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request that may wait."""
-        if type(request) in MAY_WAIT and getattr(request, "acks", 1):
+        if type(request) in MAY_WAIT and getattr(request, "acks", 1):  # type: ignore[arg-type]
             self.calls[broker, request_id] = request, now
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:

@@ -112,7 +112,10 @@ async def consumer_group_describe(call: Call) -> Fields:
             | {"subscribed_topic_names": heard[number].topics, "subscribed_topic_regex": heard[number].pattern}
             | {
                 name: {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
-                for name, partitions in (("assignment", member.assigned), ("target_assignment", group.target[number]))
+                for name, partitions in (
+                    ("assignment", member.assigned | member.pending_revocation),
+                    ("target_assignment", group.target[number]),
+                )
             }
             for number, member in group.members.items()
         ]

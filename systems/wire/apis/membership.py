@@ -169,7 +169,7 @@ def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
 
 def identity(call: Call, fields: Fields) -> tuple[int, int | None]:
     """The numbers of the member id and the instance id. A member that names an unknown instance is a stranger."""
-    instance_id = fields.get("group_instance_id", fields.get("instance_id"))
+    instance_id = fields.get("group_instance_id")
     member, instance = call.registry.member(fields.get("member_id")), call.registry.instance(instance_id)
     group = None if instance is None else classic_group(call, call.body["group_id"])
     is_stranger = group and instance is not None and member != NO_MEMBER and group.member_of(instance) is None
@@ -231,7 +231,7 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
         return failure(ErrorCode.invalid_request, complaint)
     if body["server_assignor"] not in (None, *ASSIGNORS):
         return failure(ErrorCode.unsupported_assignor, f"The assignors are: {', '.join(ASSIGNORS)}")
-    member, instance = identity(call, body)
+    member, instance = registry.member(body["member_id"]), registry.instance(body["instance_id"])
     member = registry.new_member(call.client_id) if member == NO_MEMBER else member
     try:
         topics = hear(call, member)

@@ -61,17 +61,33 @@ KNOWN = (
         after="AlterPartitionReassignments 0",
     ),
     Known(
-        r"Fetch .responses.partitions.error_code: 1 there, 0 here",
+        r"Fetch .responses.partitions.error_code: 1 there, 0 here|DescribeLogDirs .*partition_size: .*",
         "the cleaner removes records of 1970 there, at some time after `compact,delete` is set",
         diverges=True,
         after="IncrementalAlterConfigs 0",
     ),
     Known(
-        r'ListGroups .groups: \[\] there, .*"\$g".*',
-        "a new group is listed only after the coordinator's next write there",
+        r'ListGroups .groups: \[\] there, .*"\$g".*'
+        r'|DescribeGroups .groups.(group_state: "Dead"|protocol_type: ""|members: \[\]|error_code: 69) there.*',
+        "a new group shows only after the coordinator's next write there",
         after="JoinGroup 0",
     ),
     Known(r"Produce .*error_code: (2|87) there, 21 here", "wrong acks are refused before a wrong batch here"),
+    Known(
+        r'Produce .*log_append_time: -1 there, "now" here',
+        "a log may learn of a changed setting later than the broker describes it there",
+        diverges=True,
+        after="IncrementalAlterConfigs 0",
+    ),
+    Known(
+        r'DeleteTopics .responses: \[\{"name": null, "topic_id": null.*', "a topic without name and id is refused once"
+    ),
+    Known(
+        r"Metadata .topics: \[(.*)\] there, \[\1, .*",
+        "if any topic is asked for by its id, those with only a name are left out there",
+        sent=r"'topic_id': '\$id",
+        versions=range(12, 99),
+    ),
     # faults of Apache Kafka
     Known(
         r"ListOffsets .topics.partitions.(offset|timestamp|leader_epoch): .*",
@@ -91,6 +107,28 @@ KNOWN = (
         after="JoinGroup 79",
     ),
     # the model lacks it
+    Known(
+        r"LeaveGroup .members.error_code: 0 there, 25 here",
+        "an id that was only handed out may leave with any instance id there",
+        diverges=True,
+        after="JoinGroup 79",
+    ),
+    Known(
+        r"ConsumerGroupDescribe .groups.assignment_epoch: 3 there, 2 here",
+        "the assignment of a group gets a new epoch there when the last member leaves",
+    ),
+    Known(
+        r"OffsetCommit .topics.partitions.error_code: 0 there, 113 here",
+        "a member of KIP-848 with the present epoch may also commit partitions that it does not have there",
+        diverges=True,
+        after="ConsumerGroupHeartbeat 0",
+    ),
+    Known(
+        r"InitProducerId .error_code: 0 there, (47|90) here",
+        "the request of a fenced producer counts as the retry of the one that has fenced it there",
+        diverges=True,
+        after="InitProducerId 51",
+    ),
     Known(
         r'DescribeGroups .groups.members.member_assignment: "\w+" there, "" here',
         "a member keeps its assignment there until the rebalance is complete",
@@ -115,8 +153,8 @@ KNOWN = (
         sent=r"'subscribed_topic_names': \[\]",
     ),
     Known(
-        r"EndTxn .error_code: 0 there, 90 here",
-        "the abort of a fenced producer counts as the retry of the one that has fenced it there",
+        r"EndTxn .error_code: (0|48) there, 90 here",
+        "EndTxn of a fenced producer counts as the retry of the abort that has fenced it there",
         diverges=True,
         after="InitProducerId 51",
         versions=range(5, 6),
