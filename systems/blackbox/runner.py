@@ -92,6 +92,10 @@ class Faults:
         self._arrivals += [arrival] if arrival else []
         self._barrier.wait()
 
+    def abort(self) -> None:
+        """Let no script wait any more. Some may never come."""
+        self._barrier.abort()
+
     def _strike(self) -> None:
         fault, arrivals, self._arrivals = self.left.pop(0), self._arrivals, []
         try:
@@ -334,7 +338,8 @@ class Runner:
         self.topics.update(names)
         for stage in stages:
             stage.groups = self.groups
-        results = self.at_once([Performance(*pair, faults).run for pair in zip(stages, scripts, strict=True)])
+        runs = [Performance(*pair, faults).run for pair in zip(stages, scripts, strict=True)]
+        results = self.at_once(runs, faults.abort)
         if failure := self.target.failure():
             for played in results:
                 played.stuck = played.stuck and failure
@@ -342,14 +347,14 @@ class Runner:
             self.remove()
         return results
 
-    def at_once(self, functions: Sequence[Callable[[], T]]) -> list[T]:
-        """Call each in a thread. An error or Ctrl-C ends all, since their time is up."""
+    def at_once(self, functions: Sequence[Callable[[], T]], abort: Callable[[], None] = lambda: None) -> list[T]:
+        """Call each in a thread. An error or Ctrl-C ends all, since their time is up; `abort` wakes those that wait."""
         with ThreadPoolExecutor(len(functions)) as pool:
-            runs = list(map(pool.submit, functions))
             try:
-                return [run.result() for run in runs]
+                return [run.result() for run in list(map(pool.submit, functions))]
             except BaseException:
                 self.cluster.deadline = 0
+                abort()
                 raise
 
     def make_ready(self) -> str:
