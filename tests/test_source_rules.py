@@ -137,6 +137,7 @@ def test_tests_are_in_the_same_folders_as_what_they_test() -> None:
     packages |= {package.relative_to("logproof") for package in packages if package.is_relative_to("logproof")}
     with_tests = {file.parent for file in files if file.name.startswith("test_")}
     in_use = {folder for file in files if file.name != "__init__.py" for folder in file.parents}
+    packages |= {"guarantees/parts" / it.relative_to("model") for it in packages if it.parent == Path("model")}
     wrong = [f"there is tests/{folder}, but no {folder}" for folder in with_tests - packages - TESTS_OF_THE_WHOLE]
     wrong += [f"tests/{folder} is empty" for folder in {file.parent for file in files} - in_use]
     assert wrong == [], "\n".join(wrong)
