@@ -21,6 +21,7 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Asked, Generations
 from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
     OFFSETS_TOPIC,
     ConsumerGroupHeartbeatRequest,
@@ -69,6 +70,8 @@ class GroupRules(GroupObserver):
         """Those that have known their position at a poll since then."""
         self.has_lost_offsets = False
         """Whether an operator has deleted offsets or their partitions."""
+        self.has_late_commit = False
+        """Whether a commit has counted after its member had got the partition again; see `accept_commit`."""
         self.void = ""
         """Why two members may own a partition from now on, if they may."""
         self.late_event = -1
@@ -79,8 +82,8 @@ class GroupRules(GroupObserver):
         """The last offset that each client has tried to commit for each partition that it owns."""
         self.turns: dict[int, tuple[int, int, int]] = {}
         """For each partition, the generation and the client of its last owner, and how often it went to another one."""
-        self.turns_of_commits: dict[RequestId, dict[int, int]] = {}
-        """Whose turn it was when a commit was sent, for each of its partitions."""
+        self.turns_of_commits: dict[RequestId, dict[int, tuple[int, int]]] = {}
+        """For each partition of a commit, whose turn it was when that was sent, and the generation of its owner."""
         self.used_ms = 0
         """When the last request was sent that shows a group with members."""
         self.spare_ms = -CLOCK_ERROR_MS
@@ -125,16 +128,23 @@ class GroupRules(GroupObserver):
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """Note a commit."""
         if isinstance(request, OffsetCommitRequest):
-            turns = {it.partition: self.turns[it.partition][2] for it in request.offsets}
+            since, partitions = self.history.since, (it.partition for it in request.offsets)
+            turns = {it: (self.turns[it][2], since[consumer.client, it]) for it in partitions}
             self.turns_of_commits[RequestId(consumer.client, number)] = turns
             exact = (it for it in request.offsets if it.partition in self.history.exact)
             self.sent |= {(consumer.client, it.partition): it.offset for it in exact}
 
     def accept_commit(self, request_id: RequestId) -> None:
-        """Nobody else may have owned a partition since the commit was sent."""
-        for partition, turn in self.turns_of_commits.get(request_id, {}).items():
+        """Nobody else may have owned a partition since the commit was sent.
+
+        A member of KIP-848 that drops its partitions and joins again has owned them all the time, as its coordinator
+        sees it. So a commit from before still counts (KIP-1251), although the history has two owners.
+        """
+        for partition, (turn, since) in self.turns_of_commits.get(request_id, {}).items():
             if self.turns[partition][2] > turn and request_id not in self.history.former:
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
+            elif self.history.settings.protocol is Protocol.CONSUMER:
+                self.has_late_commit |= self.history.since[request_id.client, partition] != since
 
     def complete_join(self, group: Generations, asked: Asked) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
@@ -206,7 +216,9 @@ class GroupRules(GroupObserver):
             ends = ([offset for _, offset in answers] for answers in self.run.ledger.resets.values())
             if any(it != sorted(it) for it in ends):
                 return True
-        return self.may_lack_offsets() if anomaly in ABOUT_OFFSETS else self.skips and anomaly in ABOUT_SKIPS
+        if anomaly in ABOUT_OFFSETS:
+            return self.has_late_commit or self.may_lack_offsets()
+        return self.skips and anomaly in ABOUT_SKIPS
 
     def may_lack_offsets(self) -> bool:
         """Whether offsets were deleted, or have expired that nobody had needed for long enough, as the clocks tell."""

@@ -13,7 +13,15 @@ from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember, Identity
 from logproof.model.cluster.partition import batch_of
 from logproof.model.group.settings import Protocol, Settings
-from logproof.model.protocol import Error, OffsetCommitRequest, OffsetCommitResponse, PartitionOffset
+from logproof.model.protocol import (
+    Error,
+    OffsetCommitRequest,
+    OffsetCommitResponse,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    PartitionOffset,
+    RequestId,
+)
 from logproof.simulator import cluster_with
 from tests.model.client.answers import new_fetcher
 
@@ -23,8 +31,8 @@ COOPERATIVE = Settings(protocol=Protocol.COOPERATIVE)
 class Watched:
     """The checks of a group whose topic has one partition. `observer` is what its members tell."""
 
-    def __init__(self):
-        self.simulation = Simulation(Scenario(cluster_with("t", members=2), checks=(Groups,)))
+    def __init__(self, **group):
+        self.simulation = Simulation(Scenario(cluster_with("t", members=2, **group), checks=(Groups,)))
         self.check = self.simulation.check(Groups)
         self.observer, self.history = self.check.observe_group("g"), self.check.groups["g"].history
 
@@ -70,6 +78,23 @@ def test_a_former_owner_commits_after_the_next_one() -> None:
     commit(owner(history, client=201, member=1, generation=3), 1, offset=25)
     commit(old, 2, offset=25)
     assert "zombie_write" in group.found()
+
+
+@pytest.mark.parametrize(("protocol", "is_allowed"), [(Protocol.CONSUMER, True), (Protocol.COOPERATIVE, False)])
+def test_a_commit_arrives_after_its_member_has_joined_again(protocol, is_allowed):
+    """Nobody else has had the partition. A classic group refuses the old generation."""
+    group = Watched(protocol=protocol.value)
+    history = group.observer
+    old = owner(history, client=200, member=0, generation=2)
+    late = OffsetCommitRequest(0, None, 2, (PartitionOffset(0, 5),))
+    history.send(old, 1, late)
+    history.receive(old, 1, late, None)
+    history.lose(old, 1)
+    commit(new := owner(history, client=200, member=0, generation=8), 2, offset=25)
+    history.accept_commit(RequestId(200, 1))
+    history.send(new, 3, fetch := OffsetFetchRequest(0, 8, 1))
+    history.receive(new, 3, fetch, OffsetFetchResponse(Error.NONE, late.offsets))
+    assert ("offsets_are_linearizable" not in group.found()) == is_allowed
 
 
 @pytest.mark.parametrize(("position", "complaints"), [(38, []), (39, ["handover_is_exact"])])
