@@ -89,6 +89,8 @@ class TopicRules:
         self.logs, self.complain = logs, complain
         self.asked = Counter[Change]()
         """What was asked for, and has not happened yet."""
+        self.claims: list[tuple[Change, tuple[Change, ...]]] = []
+        """For each change that has several forms, the request that it has taken, and these forms."""
         self.done: list[Change] = []
         """What has happened, in each form in which it can be asked for."""
         self.offset = 0
@@ -126,10 +128,21 @@ class TopicRules:
     def happen(self, *forms: Change, is_asked: bool = True) -> None:
         """A committed change must have been asked for, in one of its forms."""
         self.done += forms
-        if found := next((it for it in forms if self.asked[it]), None):
-            self.asked[found] -= is_asked
+        if is_asked and (found := self.claim(forms, frozenset())):
+            self.claims += [(found, forms)] * (len(set(forms)) > 1)
         elif is_asked:
             self.complain(GUARANTEE, "nothing_else_changes", "a topic has changed as nobody has asked")
+
+    def claim(self, forms: tuple[Change, ...], tried: frozenset[Change]) -> Change | None:
+        """Take a request in one of some forms. An earlier change gives its own up if another one explains it, too."""
+        if found := next((it for it in forms if self.asked[it]), None):
+            self.asked[found] -= 1
+            return found
+        for at, (taken, others) in enumerate(self.claims):
+            if taken in forms and taken not in tried and (other := self.claim(others, tried.union(forms))):
+                self.claims[at] = other, others
+                return taken
+        return None
 
     def replay(self, records: Records) -> None:
         """Follow a batch of the metadata log."""
