@@ -15,11 +15,17 @@ Topics = Mapping[str, Sequence[int]]
 
 def assign(assignor: str, members: Iterable[ClaimingMember], topics: Topics) -> dict[int, PartitionSet]:
     """The partitions of each member, by its id, as the assignor of a name has it."""
-    return run_assignor(ASSIGNORS[assignor], members, topics)
+    return run_assignor(ASSIGNORS[assignor], members, topics, is_sticky=assignor.endswith("sticky"))
 
 
-def run_assignor(assignor: Assignor, members: Iterable[ClaimingMember], topics: Topics) -> dict[int, PartitionSet]:
-    """The partitions of each member, by its id."""
+def run_assignor(
+    assignor: Assignor, members: Iterable[ClaimingMember], topics: Topics, *, is_sticky: bool = False
+) -> dict[int, PartitionSet]:
+    """The partitions of each member, by its id.
+
+    If all topics of a member are deleted, a sticky assignor still gets their names, as in Apache Kafka. It would take
+    an empty subscription for that of the others.
+    """
     names = {name_of(member.member): member for member in members}
     places = {p: TopicPartition(name, index) for name, ids in topics.items() for index, p in enumerate(ids)}
     if not places:
@@ -28,7 +34,8 @@ def run_assignor(assignor: Assignor, members: Iterable[ClaimingMember], topics: 
         tuple(
             Member(
                 name,
-                tuple(topics if member.topics is None else subscribed(topics, member.topics)),
+                tuple(topics if member.topics is None else subscribed(topics, member.topics))
+                or (member.topics or ()) * is_sticky,
                 tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
                 None if member.generation == NO_GENERATION else member.generation,
                 None if member.instance is None else name_of(member.instance),
