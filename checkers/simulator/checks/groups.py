@@ -70,6 +70,8 @@ class GroupRules(GroupObserver):
         """Those that have known their position at a poll since then."""
         self.has_lost_offsets = False
         """Whether an operator has deleted offsets or their partitions."""
+        self.revoked: dict[tuple[int, int], int] = {}
+        """The generation of the last ownership of a partition that the coordinator has ended, for each client."""
         self.has_late_commit = False
         """Whether a commit has counted after its member had got the partition again; see `accept_commit`."""
         self.void = ""
@@ -109,6 +111,17 @@ class GroupRules(GroupObserver):
             if consumer.generation >= generation:
                 self.turns[partition] = consumer.generation, consumer.client, turn + (owner != consumer.client)
 
+    def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        """The coordinator has taken partitions away, so it must refuse earlier commits of them."""
+        keys = ((consumer.client, partition) for partition in partitions_of(partitions))
+        self.revoked |= {key: self.history.since[key] for key in keys}
+
+    def add_member(self, group: ConsumerGroup, member: int) -> None:
+        """The same goes for all that a member had before it was removed."""
+        del group
+        clients = {client for client, it in self.history.owners.items() if it["member"] == str(member)}
+        self.revoked |= {key: since for key, since in self.history.since.items() if key[0] in clients}
+
     def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """Whether the last commit succeeds is not up to the consumer. If not, the next owner may repeat records."""
         for partition in partitions_of(partitions):
@@ -144,7 +157,8 @@ class GroupRules(GroupObserver):
             if self.turns[partition][2] > turn and request_id not in self.history.former:
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
             elif self.history.settings.protocol is Protocol.CONSUMER:
-                self.has_late_commit |= self.history.since[request_id.client, partition] != since
+                key = request_id.client, partition
+                self.has_late_commit |= self.revoked.get(key, -1) < since != self.history.since[key]
 
     def complete_join(self, group: Generations, asked: Asked) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""

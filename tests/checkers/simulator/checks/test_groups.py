@@ -80,8 +80,11 @@ def test_a_former_owner_commits_after_the_next_one() -> None:
     assert "zombie_write" in group.found()
 
 
-@pytest.mark.parametrize(("protocol", "is_allowed"), [(Protocol.CONSUMER, True), (Protocol.COOPERATIVE, False)])
-def test_a_commit_arrives_after_its_member_has_joined_again(protocol, is_allowed):
+@pytest.mark.parametrize(
+    ("protocol", "end", "is_allowed"),
+    [(Protocol.CONSUMER, "lose", True), (Protocol.CONSUMER, "revoke", False), (Protocol.COOPERATIVE, "lose", False)],
+)
+def test_a_commit_arrives_after_its_member_has_got_the_partition_again(protocol, end, is_allowed):
     """Nobody else has had the partition. A classic group refuses the old generation."""
     group = Watched(protocol=protocol.value)
     history = group.observer
@@ -89,7 +92,7 @@ def test_a_commit_arrives_after_its_member_has_joined_again(protocol, is_allowed
     late = OffsetCommitRequest(0, None, 2, (PartitionOffset(0, 5),))
     history.send(old, 1, late)
     history.receive(old, 1, late, None)
-    history.lose(old, 1)
+    getattr(history, end)(old, 1)
     commit(new := owner(history, client=200, member=0, generation=8), 2, offset=25)
     history.accept_commit(RequestId(200, 1))
     history.send(new, 3, fetch := OffsetFetchRequest(0, 8, 1))
