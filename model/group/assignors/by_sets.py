@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
-from logproof.model.group.assignors.catalogue import ASSIGNORS, Assignor
+from logproof.model.group.assignors.catalogue import ASSIGNORS, CATALOGUE, Assignor
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
+from logproof.model.group.settings import Protocol
 from logproof.model.protocol import NO_GENERATION, ClaimingMember
 
 Topics = Mapping[str, Sequence[int]]
@@ -15,16 +16,18 @@ Topics = Mapping[str, Sequence[int]]
 
 def assign(assignor: str, members: Iterable[ClaimingMember], topics: Topics) -> dict[int, PartitionSet]:
     """The partitions of each member, by its id, as the assignor of a name has it."""
-    return run_assignor(ASSIGNORS[assignor], members, topics, is_sticky=assignor.endswith("sticky"))
+    entry = CATALOGUE[assignor]
+    keeps_names = entry.is_sticky and entry.protocol is not Protocol.CONSUMER
+    return run_assignor(ASSIGNORS[assignor], members, topics, keeps_names=keeps_names)
 
 
 def run_assignor(
-    assignor: Assignor, members: Iterable[ClaimingMember], topics: Topics, *, is_sticky: bool = False
+    assignor: Assignor, members: Iterable[ClaimingMember], topics: Topics, *, keeps_names: bool = False
 ) -> dict[int, PartitionSet]:
     """The partitions of each member, by its id.
 
-    If all topics of a member are deleted, a sticky assignor still gets their names, as in Apache Kafka. It would take
-    an empty subscription for that of the others.
+    With `keeps_names`, a member whose topics are all deleted still subscribes to them. The sticky assignors of clients
+    would take an empty subscription for that of the others.
     """
     names = {name_of(member.member): member for member in members}
     places = {p: TopicPartition(name, index) for name, ids in topics.items() for index, p in enumerate(ids)}
@@ -35,7 +38,7 @@ def run_assignor(
             Member(
                 name,
                 tuple(topics if member.topics is None else subscribed(topics, member.topics))
-                or (member.topics or ()) * is_sticky,
+                or (member.topics or () if keeps_names else ()),
                 tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
                 None if member.generation == NO_GENERATION else member.generation,
                 None if member.instance is None else name_of(member.instance),

@@ -179,7 +179,7 @@ class RequestedPartition(NamedTuple):
         """The error if the broker does not know it."""
         return Error.UNKNOWN_TOPIC_OR_PARTITION if self.topic["name"] else Error.UNKNOWN_TOPIC_ID
 
-    def told(self, error: Error) -> Error:
+    def error_for_client(self, error: Error) -> Error:
         """An error of the broker, as the client gets it. One that has named a topic does not hear of its id."""
         is_named = error is Error.UNKNOWN_TOPIC_ID and self.topic["topic_id"] is None
         return Error.UNKNOWN_TOPIC_OR_PARTITION if is_named else error

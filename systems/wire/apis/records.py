@@ -318,7 +318,7 @@ def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:
 def fetched(call: Call, one: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
     if result.error:
-        refused = {"error_code": one.told(result.error), "high_watermark": NO_OFFSET, "records": b""}
+        refused = {"error_code": one.error_for_client(result.error), "high_watermark": NO_OFFSET, "records": b""}
         return refused | {"aborted_transactions": () if one.partition is None else None}
     aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {
