@@ -194,5 +194,4 @@ def __getattr__(name: str) -> object:
 
 
 def __dir__() -> list[str]:
-    """Everything there is, loaded or not."""
     return sorted({*globals(), *__all__})

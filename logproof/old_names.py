@@ -356,7 +356,6 @@ def is_of_the_user(found: ModuleSpec) -> bool:
 
 
 def exists(module: str) -> bool:
-    """Whether logproof has a module."""
     try:
         return find_spec(module) is not None
     except ModuleNotFoundError:
@@ -364,7 +363,6 @@ def exists(module: str) -> bool:
 
 
 def install() -> None:
-    """Make the old modules importable."""
     if Finder not in sys.meta_path:
         sys.meta_path.insert(0, Finder)
 

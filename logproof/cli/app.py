@@ -27,7 +27,6 @@ SAVED = Path("logproof-scenario.json")
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "program",
         nargs="*",
@@ -109,7 +108,6 @@ class Result:
         return printable(join([*words, "--", *arguments.program]))
 
     def text(self) -> str:
-        """What is printed."""
         from logproof.reports.application_search import as_json, lines_of  # noqa: PLC0415
 
         assert self.search is not None

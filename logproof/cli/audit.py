@@ -25,7 +25,6 @@ TIMEOUT_MS = 900_000
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "directories",
         nargs="*",
@@ -76,7 +75,6 @@ def run(arguments: Namespace) -> int:
 
 
 def audit_cluster(arguments: Namespace) -> int:
-    """Audit settings."""
     from logproof.checkers.audit.settings.audit import FAIL_ON, audit_settings  # noqa: PLC0415 - --help starts without
     from logproof.checkers.audit.settings.client_files import read_clients  # noqa: PLC0415
     from logproof.checkers.audit.settings.clients import client_of  # noqa: PLC0415
@@ -121,7 +119,6 @@ def cluster_of(arguments: Namespace, clients: list[Client]) -> ClusterFacts:
 
 
 def audit_directories(arguments: Namespace) -> int:
-    """Audit disks."""
     with quick_imports():
         from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks  # noqa: PLC0415 - few need them
         from logproof.reports import disk_audit  # noqa: PLC0415

@@ -20,13 +20,11 @@ SEEDS = 100
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("id", nargs="?", help="the id of a bug, such as R05; without it, all are listed")
     parser.add_argument("--json", action="store_true", help="print JSON")
 
 
 def run(arguments: Namespace) -> int:
-    """List the bugs or explain one. Always returns 0."""
     if arguments.id is None:
         if arguments.json:
             print(json.dumps([as_json(bug) for bug in KNOWN_BUGS]))
@@ -65,7 +63,6 @@ def explain(bug: KnownBug) -> str:
 
 
 def commands_for(bug: KnownBug) -> list[str]:
-    """The commands that demonstrate a bug."""
     explored = [command_for(spec, variant) for spec, variant in bug.demonstrated_by]
     simulated = [f"logproof simulate {system} --mutant {name} --seeds {SEEDS}" for system, name in bug.simulated_by]
     return explored + simulated
@@ -82,5 +79,4 @@ def command_for(spec_name: str, variant_name: str) -> str:
 
 
 def as_json(bug: KnownBug) -> dict[str, Any]:
-    """What --json prints for a bug."""
     return {**asdict(bug), "commands": commands_for(bug)}

@@ -38,7 +38,6 @@ CORES_MAX = 12
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "file",
         type=Path,
@@ -198,7 +197,6 @@ def by_file(texts: list[str], option: str) -> dict[str, str]:
 
 
 def parse_partition(text: str) -> int:
-    """Parse the number of a partition. Raises UserError."""
     if not (text.isascii() and text.isdigit() and len(text) < 10):
         raise UserError(f"--partition {text}: must be an integer from 0")
     return int(text)

@@ -38,7 +38,6 @@ ADDRESSES = 1 << 45
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     add_subject(parser)
     add_properties(parser)
     parser.add_argument("--liveness", action="append", nargs="?", const="*", metavar="NAME",
@@ -103,7 +102,6 @@ def run(arguments: Namespace) -> int:
 
 
 def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
-    """The options of the search. Raises UserError."""
     return SearchOptions(
         properties=requested_properties(arguments, instance),
         symmetric=arguments.symmetry,
@@ -200,7 +198,6 @@ def json_head(instance: Instance, verdict: Verdict) -> dict[str, Any]:
 
 
 def as_json(arguments: Namespace, instance: Instance, result: Exploration) -> dict[str, Any]:
-    """What --json prints."""
     verdict = result.verdict
     violated = isinstance(verdict, Violated)
     return json_head(instance, verdict) | {
@@ -239,7 +236,6 @@ def title(instance: Instance) -> list[str]:
 
 
 def lines(arguments: Namespace, instance: Instance, result: Exploration) -> Iterator[str]:
-    """Yield the verdict and the figures of a search."""
     yield from title(instance)
     yield from result.notes
     if isinstance(result.verdict, Unknown):

@@ -36,7 +36,6 @@ ROUNDS = 3
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("name", nargs="?", help="the name of a finding; without it, all are listed")
     parser.add_argument("--json", action="store_true", help="print JSON")
     parser.add_argument(
@@ -94,7 +93,6 @@ def find(name: str) -> Finding:
 
 
 def summary(finding: Finding) -> Iterator[str]:
-    """Yield the entry of a finding in the list."""
     yield finding.name + (" (loses records)" if finding.loses_records else "")
     lines = finding.title, f"affects: {finding.affected}", f"remedy: {finding.advice}", finding.novelty
     for line in lines:
@@ -124,7 +122,6 @@ def facts(finding: Finding) -> dict[str, str]:
 
 
 def width() -> int:
-    """The number of columns for text."""
     return min(shutil.get_terminal_size((WIDTH_MAX, 0)).columns, WIDTH_MAX)
 
 

@@ -15,7 +15,6 @@ from logproof.specs.language.instance import variants
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--long", action="store_true", help="also say what each version does wrong, and in how many steps"
     )
@@ -30,7 +29,6 @@ def describe(name: str) -> str:
 
 
 def run(arguments: Namespace) -> int:
-    """List the counterexamples, or write their pages."""
     names = sorted(path.stem for path in FOLDER.glob("*.json"))
     if arguments.html is None:
         print("\n".join(map(describe, names) if arguments.long else names))

@@ -38,7 +38,6 @@ EXAMPLES = 3
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "folder",
         nargs="?",
@@ -84,7 +83,6 @@ def read_folder(arguments: Namespace) -> int:
 
 
 def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
-    """What the command prints of a log."""
     yield f"{folder}: {quantity(contents.records, 'record')} up to offset {contents.end_offset}"
     if (cut := contents.incomplete) is not None:
         yield f"{cut.file} ends within the batch at offset {cut.offset}: {quantity(cut.bytes, 'byte')} not judged"
@@ -107,7 +105,6 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
 
 
 def run_seeds(arguments: Namespace) -> int:
-    """Run all seeds. Returns 1 if anything went wrong."""
     counts, found, started = Counter[str](), dict[str, list[Problem]](), now()
     try:
         with JudgedCoordinator({TOPIC: PARTITIONS}) as coordinator, status_line() as show:
@@ -133,12 +130,10 @@ def run_seeds(arguments: Namespace) -> int:
 
 
 def size(problem: Problem) -> int:
-    """The number of steps that lead to a problem."""
     return len(problem.plan.steps)
 
 
 def lines(arguments: Namespace, counts: Counter[str], smallest: Mapping[str, Problem], seconds: float) -> Iterator[str]:
-    """What the command prints for people."""
     logs = quantity(arguments.seeds * COMPACTIONS_OF_A_RUN, "compacted log")
     runs = quantity(arguments.seeds, "run")
     yield f"Apache Kafka {VERSION}: {runs} of {STEPS_OF_A_RUN} steps, and {logs}, in {seconds:.0f} s"
@@ -154,7 +149,6 @@ def lines(arguments: Namespace, counts: Counter[str], smallest: Mapping[str, Pro
 
 
 def as_json(arguments: Namespace, counts: Counter[str], smallest: Mapping[str, Problem]) -> dict[str, object]:
-    """What --json prints."""
     problems = [
         {
             "reason": smallest[kind].reason,

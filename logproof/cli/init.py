@@ -59,7 +59,6 @@ jobs:
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "folder",
         nargs="?",

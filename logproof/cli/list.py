@@ -15,12 +15,10 @@ from logproof.specs.language.instance import variants
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("--json", action="store_true", help="print a JSON list")
 
 
 def run(arguments: Namespace) -> int:
-    """List the specs. Always returns 0."""
     if arguments.json:
         print(json.dumps([as_json(spec) for spec in all_specs()]))
         return 0
@@ -43,12 +41,10 @@ def describe(spec: Spec) -> Iterator[str]:
 
 
 def format_bound(bound: Bound) -> str:
-    """A bound with its default and its range."""
     return f"{bound.name}={bound.default} ({bound.low} to {bound.high})"
 
 
 def as_json(spec: Spec) -> dict[str, Any]:
-    """What --json prints for a spec."""
     bounds = spec.bounds
     known = dict(properties(spec))
     former = {old: known[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in known}

@@ -124,7 +124,7 @@ class Command(Protocol):
     """The functions that the module of a command must have."""
 
     def add(self, parser: ArgumentParser) -> None:
-        """Declare the arguments."""
+        """Add the arguments of the command to its parser."""
 
     def run(self, arguments: Namespace) -> int:
         """Run the command, and return the exit code."""
@@ -149,7 +149,6 @@ class CommandParser(ArgumentParser):
     """The parser of a command. Its help ends with examples, the names for --set, and the exit codes."""
 
     def format_help(self) -> str:
-        """The text of --help."""
         command = self.prog.removeprefix("logproof ")
         if command in EXAMPLES:
             examples = "\n".join(f"  logproof {example}" for example in EXAMPLES[command])
@@ -176,7 +175,6 @@ class CommandParser(ArgumentParser):
 
 
 def import_command(name: str) -> Command:
-    """Import the module of a command."""
     return cast("Command", import_module(f"logproof.cli.{name}"))
 
 
@@ -184,7 +182,6 @@ class ShowVersion(Action):
     """Prints the version, and ends the program."""
 
     def __call__(self, parser: ArgumentParser, *_: object) -> None:
-        """Do it."""
         print(f"logproof {program_version()}")
         parser.exit()
 

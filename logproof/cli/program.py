@@ -37,7 +37,6 @@ def main() -> int:
 
 
 def load_program() -> Callable[[Sequence[str]], int]:
-    """The function that runs a command."""
     from logproof.cli.interruption import run_interruptibly  # noqa: PLC0415 - an import may fail
     from logproof.cli.main import main as run_command  # noqa: PLC0415
 

@@ -20,13 +20,11 @@ WIDTH = 100
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("name", nargs="?", metavar="NAME", help="a recipe to describe in full, with its settings")
     parser.add_argument("--json", action="store_true", help="print JSON")
 
 
 def run(arguments: Namespace) -> int:
-    """List the recipes, or describe one. Returns 0."""
     refuse_unknown(arguments.name, (*RECIPES, *QUESTIONS), "--recipe")
     if arguments.name in QUESTIONS:
         if arguments.json:
@@ -63,7 +61,6 @@ def commands(name: str, recipe: Recipe) -> Iterator[tuple[str, str]]:
 
 
 def describe(name: str, recipe: Recipe) -> Iterator[str]:
-    """A recipe in lines of text."""
     yield from question_and_answer(name, recipe.question, recipe.answer)
     if recipe.exception is not None:
         yield f"  A rare bug of Apache Kafka can break this: logproof findings {recipe.exception}"
@@ -72,7 +69,6 @@ def describe(name: str, recipe: Recipe) -> Iterator[str]:
 
 
 def question_and_answer(name: str, question: str, answer: str) -> Iterator[str]:
-    """What a recipe is about."""
     yield f"{name}: {question}"
     yield from wrap(answer, WIDTH, initial_indent="  ", subsequent_indent="  ")
 
@@ -84,7 +80,6 @@ def describe_drawn(name: str) -> Iterator[str]:
 
 
 def drawn_as_json(name: str) -> dict[str, object]:
-    """The same as a JSON object."""
     question, answer = QUESTIONS[name]
     command = f"logproof simulate cluster --recipe {name}"
     return {
@@ -106,7 +101,6 @@ def describe_faults() -> Iterator[str]:
 
 
 def as_json(name: str, recipe: Recipe) -> dict[str, object]:
-    """A recipe as a JSON object."""
     return {
         "name": name,
         "question": recipe.question,

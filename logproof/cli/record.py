@@ -41,7 +41,6 @@ INCOMPLETE = 2
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "system",
         nargs="?",
@@ -125,7 +124,6 @@ def run(arguments: Namespace) -> int:
 
 
 def _refuse_misplaced_options(arguments: Namespace) -> None:
-    """Raise UserError for options that would have no effect."""
     if arguments.bootstrap is None and (arguments.duration or arguments.command_config):
         raise UserError("--duration and --command-config can be used only with --bootstrap")
     if arguments.duration and arguments.operations is not None:

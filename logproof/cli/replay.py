@@ -24,7 +24,6 @@ from logproof.specs.language.instance import Instance
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "file",
         type=Path,

@@ -19,7 +19,6 @@ LOOK_SECONDS = 0.5
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--port", type=int, default=9092, help="that of broker 0; the others take the next two (9092; 0: any)"
     )

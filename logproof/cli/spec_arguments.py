@@ -31,7 +31,6 @@ def add_version(parser: _ActionsContainer) -> None:
 
 
 def add_properties(parser: ArgumentParser) -> None:
-    """Declare the arguments for the properties to check."""
     parser.add_argument(
         "--invariant", "--property", action="append", dest="properties", metavar="NAME",
         help="check only this invariant, step property, or refinement (as 'refines log_order'); repeatable",

@@ -10,7 +10,6 @@ from logproof.systems.catalogue import SYSTEMS, find_system
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     listing = actions.add_parser("list", help="the systems, their faults, and what is missing")
     listing.add_argument("--json", action="store_true", help="print a JSON list")
@@ -22,7 +21,6 @@ def add(parser: ArgumentParser) -> None:
 
 
 def run(arguments: Namespace) -> int:
-    """List the systems or install one. Returns 0."""
     if arguments.action == "install":
         return _install(arguments.name, arguments.version)
     missing = {name: _missing_requirement(name) for name in SYSTEMS}

@@ -36,7 +36,6 @@ RESULTS: Final = "results"
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("ids", nargs="*", metavar="ID", help="a guarantee such as REP-3, or an area such as REP")
     effort = parser.add_mutually_exclusive_group()
     effort.add_argument(
@@ -101,14 +100,12 @@ def coverage_of(left_out: Collection[Evidence], results: Sequence[Result]) -> Se
 
 
 def refuse_bad_limits(arguments: Namespace) -> None:
-    """Raise UserError for limits that are not positive."""
     for name, value in (("max-seconds", arguments.max_seconds), ("workers", arguments.workers)):
         if value is not None and not value > 0:
             raise UserError(f"--{name} {value:g}: must be more than 0")
 
 
 def results_folder() -> Path:
-    """The folder of the kept results."""
     from logproof.checkers.machine_code.cache_folder import cache_folder  # noqa: PLC0415 - --help starts without
 
     return cache_folder() / RESULTS

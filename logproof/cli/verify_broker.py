@@ -45,7 +45,6 @@ class Checked(NamedTuple):
 
 
 def tell(text: str) -> None:
-    """Say what is going on."""
     print(printable(text), file=sys.stderr, flush=True)
 
 

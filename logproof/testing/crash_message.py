@@ -33,7 +33,6 @@ def draw_crash(program: RecordedProgram, crash: Crash) -> Iterator[str]:
 
 
 def format_change(change: Change) -> str:
-    """A change in words."""
     path, *rest = change.arguments
     name = str(path) or "the directory"
     match change.method, rest:

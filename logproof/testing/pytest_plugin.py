@@ -30,7 +30,6 @@ SHARED = pytest.StashKey[bool]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Declare the marker."""
     config.addinivalue_line("markers", "kafka_cluster(settings, users, tls): configures the fixture kafka_cluster")
 
 

@@ -49,7 +49,6 @@ class StateMachine(RuleBasedStateMachine):
             self.program = ProgramInStep(self.schedule, self.adapter)
 
     def teardown(self) -> None:
-        """End the program."""
         self.program.end()
 
 

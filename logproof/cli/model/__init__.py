@@ -9,7 +9,6 @@ from logproof.cli.model.arguments import TOPICS
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the topics with their arguments."""
     topics = parser.add_subparsers(dest="topic", required=True, metavar="TOPIC")
     for name, topic in TOPICS.items():
         subparser = topics.add_parser(name, help=topic.question, description=topic.question)

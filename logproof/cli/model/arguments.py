@@ -28,12 +28,10 @@ class Topic(NamedTuple):
 
 
 def add_nothing(parser: ArgumentParser) -> None:
-    """A topic without arguments."""
     del parser
 
 
 def add_queue(parser: ArgumentParser) -> None:
-    """The arguments of a queue."""
     parser.add_argument("--rate", type=rate, required=True, metavar="N", help="requests per second, at random times")
     parser.add_argument(
         "--service", type=positive_seconds, required=True, metavar="TIME", help="mean service time, such as 5ms"
@@ -58,7 +56,6 @@ def add_durability(parser: ArgumentParser) -> None:
 
 
 def add_throughput(parser: ArgumentParser) -> None:
-    """The arguments of a topic and its hardware."""
     for name, number, text in (
         ("partitions", 12, "partitions of the topic"),
         ("brokers", 3, "brokers"),
@@ -75,12 +72,10 @@ def add_throughput(parser: ArgumentParser) -> None:
 
 
 def add_causality(parser: ArgumentParser) -> None:
-    """The arguments of the search for early effects."""
     parser.add_argument("history", type=Path, metavar="HISTORY", help="a recorded history, as for `logproof check`")
 
 
 def add_compression(parser: ArgumentParser) -> None:
-    """The arguments of the table of codecs."""
     parser.add_argument("--speed", action="store_true", help="also measure how fast this machine encodes batches")
 
 
@@ -102,7 +97,6 @@ def add_failure(parser: ArgumentParser) -> None:
 
 
 def add_partitions(parser: ArgumentParser) -> None:
-    """The size of a topic, and its keys."""
     parser.add_argument("--partitions", type=count, default=6, metavar="N", help="partitions, or nodes (6)")
     parser.add_argument("--add", type=count, default=1, metavar="N", help="how many of them are added (1)")
     parser.add_argument("--key", action="append", default=[], metavar="KEY", help="show where it goes; repeatable")
@@ -122,7 +116,6 @@ def add_partitions(parser: ArgumentParser) -> None:
 
 
 def add_latency(parser: ArgumentParser) -> None:
-    """The arguments of a producer and its hardware."""
     parser.add_argument("--rate", type=rate, default=1000, metavar="N", help="records per second and partition (1000)")
     parser.add_argument("--replicas", type=count, default=3, metavar="N", help="replication factor (3)")
     parser.add_argument(

@@ -30,7 +30,6 @@ def run(arguments: Namespace) -> None:
 
 
 def table_of(partition: Partition) -> Table:
-    """The table of a partition."""
     rows = []
     for configuration in CONFIGURATIONS:
         found = cut_off(partition, configuration)

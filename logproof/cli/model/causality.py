@@ -32,5 +32,4 @@ def run(arguments: Namespace) -> None:
 
 
 def describe(message: Message) -> str:
-    """A message with its partition."""
     return f"{message.value!r} in {message.key}"

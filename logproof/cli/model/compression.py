@@ -43,7 +43,6 @@ def run(arguments: Namespace) -> None:
 
 
 def cells_of(payload: str, codec: Compression, rows: Sequence[CompressionRow], *, speed: bool) -> list[Cell]:
-    """The row of a codec."""
     ratios: list[Cell] = [row.ratio for row in rows if row.compression is codec]
     return [codec.name.lower(), *ratios, *(measure_speed(payload, codec) if speed else ())]
 
@@ -58,7 +57,6 @@ def measure_speed(payload: str, codec: Compression) -> Iterator[float]:
 
 
 def seconds_to_encode(batch: Batch) -> float:
-    """How long it takes once."""
     started = now()
     encode(batch)
     return now() - started

@@ -49,7 +49,6 @@ def run(arguments: Namespace) -> None:
 
 
 def row_of(scheme: Scheme, failures: Failures) -> tuple[str | float, ...]:
-    """The row of a way to replicate."""
     found = forecast(scheme, failures)
     needed = "majority" if scheme.is_quorum else f"ISR of {scheme.needed}"
     needed += ", unclean elections" * scheme.unclean_elections

@@ -15,7 +15,6 @@ MB = 1e6
 
 
 def plot_limits(topic: Topic, file: Path) -> None:
-    """Write the plot. Raises UserError."""
     topics = [replace(topic, batch=size) for size in SIZES]
     kib = [size / 1024 for size in SIZES]
     with plot_into(file) as axes:

@@ -14,7 +14,6 @@ from logproof.checkers.verdict import UserError
 
 
 def refuse_plot(file: Path) -> None:
-    """Raise UserError if a plot can't be written."""
     refuse_unwritable(file)
     if find_spec("matplotlib") is None:
         raise UserError("--plot needs matplotlib: pip install matplotlib")

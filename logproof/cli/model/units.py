@@ -37,12 +37,10 @@ def within_range(value: Number, text: str, unit: str = "") -> Number:
 
 
 def count(text: str) -> int:
-    """A whole number."""
     return within_range(int(text), text)
 
 
 def rate(text: str) -> float:
-    """A number per second."""
     return within_range(float(text), text)
 
 

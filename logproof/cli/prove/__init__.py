@@ -15,7 +15,6 @@ from logproof.cli.prove import traces
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "names",
         nargs="*",
@@ -28,7 +27,6 @@ def add(parser: ArgumentParser) -> None:
 
 
 def run(arguments: Namespace) -> int:
-    """Run proofs, or search all traces of a spec up to a length."""
     if arguments.steps is not None:
         return traces.run(arguments)
     traces.refuse_options_without_steps(arguments)
@@ -56,7 +54,6 @@ def run_proofs(arguments: Namespace) -> int:
 
 
 def list_as_json(arguments: Namespace, done: Sequence[tuple[Proof, ProofResult]]) -> str:
-    """What --json prints."""
     return json.dumps([as_json(proof, proved, deep=arguments.deep) for proof, proved in done])
 
 
@@ -92,7 +89,6 @@ def format_controls(proved: ProofResult) -> str:
 
 
 def as_json(proof: Proof, proved: ProofResult, *, deep: bool) -> dict[str, object]:
-    """What --json prints for a proof."""
     return {
         "name": proof.name,
         "guarantee": list(proof.guarantees),

@@ -25,7 +25,6 @@ from logproof.specs.language.instance import FIXED, Instance
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     group = parser.add_argument_group(
         "all traces of a spec up to a length",
         "With --steps, NAME is a spec (see `logproof list`) or path/to/own_spec.py:SPEC. The verdict is `holds` if "
@@ -119,7 +118,6 @@ def as_text(arguments: Namespace, instance: Instance, result: BoundedResult, sec
 
 
 def as_json(arguments: Namespace, instance: Instance, result: BoundedResult) -> dict[str, Any]:
-    """The object that --json prints."""
     violated = isinstance(result.verdict, Violated)
     return json_head(instance, result.verdict) | {
         "steps": result.steps,

@@ -9,7 +9,6 @@ from logproof.systems.workload.record import Recording
 
 
 def as_text(result: Recording) -> Iterator[str]:
-    """Yield the figures of a recording as text."""
     yield f"{quantity(result.events, 'event')} in {result.seconds:.1f} s"
     for function in sorted({function for function, _ in result.outcomes}):
         counts = {completion: result.outcomes.get((function, completion), 0) for completion in ("ok", "fail", "info")}
@@ -25,7 +24,6 @@ def as_text(result: Recording) -> Iterator[str]:
 
 
 def as_json(result: Recording, seed: int) -> dict[str, object]:
-    """The figures of a recording as a JSON object."""
     outcomes: dict[str, dict[str, int]] = {}
     for (function, completion), count in sorted(result.outcomes.items()):
         outcomes.setdefault(function, {})[completion] = count

@@ -42,7 +42,6 @@ def record_requested_group(given: Mapping[str, str], operations: int, seed: int)
 
 
 def describe_group(recorded: Recording) -> Iterator[str]:
-    """What the group is like."""
     (settings,) = recorded.system.cluster.groups
     assert isinstance(settings, Settings)
     yield f"  a consumer group: {PROTOCOLS[settings.protocol]}, assignor={settings.assignor.removeprefix('server-')}"

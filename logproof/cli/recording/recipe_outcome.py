@@ -36,7 +36,6 @@ class Outcome:
 
 
 def judge_recording(recipe: Recipe, history: History) -> Outcome:
-    """Judge a recording by its recipe."""
     found = check_history(history, CheckOptions(settings=settings_of(history)))
     judgement = judge(found, FailureRule())
     return Outcome(*_compare(recipe, history, judgement), found, judgement)
@@ -50,7 +49,6 @@ def tell_verdict(history: History) -> tuple[VerdictName, list[str]]:
 
 
 def _compare(recipe: Recipe, history: History, judgement: Judgement) -> tuple[int, str]:
-    """The exit code and the sentence for a judgement."""
     if judgement.failures and not recipe.shows:
         return 1, f"NOT as expected: {', '.join(finding.name for finding in judgement.failures)}"
     if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in judgement.failures):

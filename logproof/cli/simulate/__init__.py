@@ -11,7 +11,6 @@ from logproof.cli.simulate.used_options import RUNS, refuse_unused
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     random_walks.add(parser)
     simulated.add_cluster(parser)
 

@@ -50,7 +50,6 @@ def add_cluster(parser: ArgumentParser) -> None:
 
 
 def refuse_below_one(arguments: Namespace, *names: str) -> None:
-    """Raise UserError if one of these numbers is too small."""
     for name in names:
         if getattr(arguments, name) < 1:
             raise UserError(f"--{name} {getattr(arguments, name)}: must be at least 1")

@@ -91,7 +91,6 @@ def disturbances_of(course: Course) -> Iterator[str]:
 
 
 def legend() -> Iterator[str]:
-    """How to read the drawings."""
     first = name_of(CLIENT)
     yield f"{first}: consumer {first} reads the partition"
     yield f"{first.lower()}: consumer {first} owns it, but does not read it"

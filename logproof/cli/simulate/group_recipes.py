@@ -62,7 +62,6 @@ def run(arguments: Namespace) -> int:
 
 
 def lines(scenario: Question, courses: Sequence[Course], rows: Sequence[Sequence[str]]) -> Iterator[str]:
-    """What the command prints for people."""
     look, window = terminal_look(), window_of(courses)
     yield from (scenario.question, *wrap(scenario.answer, look.width), "", *disturbances_of(courses[0]), "")
     if courses[0].settings.members <= LETTERS:
@@ -80,13 +79,11 @@ def lines(scenario: Question, courses: Sequence[Course], rows: Sequence[Sequence
 
 
 def table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
-    """A table with a header."""
     cells = [Row(tuple(row)) for row in rows]
     return lines_of(cells, widths_of(cells, width), [str] * len(rows[0]))
 
 
 def as_json(course: Course) -> dict[str, object]:
-    """What a recipe has cost a group."""
     settings = course.settings
     sizes = {"members": settings.members, "partitions": settings.partitions}
     costs = {**asdict(cost_of(course)), "uncommitted_ms": course.uncommitted_ms()}

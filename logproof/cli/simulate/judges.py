@@ -41,7 +41,6 @@ def judge_mutant(mutant: str, seeds: Sequence[int]) -> tuple[str, str, str]:
 
 
 def table(rows: Sequence[tuple[str, str, str]], seeds: int) -> Iterator[str]:
-    """What the command prints for people."""
     cells = [Row(("bug", "the spec refuses", "clients see")), *map(Row, rows)]
     yield from lines_of(cells, widths_of(cells, WIDTH), [str] * 3)
     yield ""

@@ -20,7 +20,6 @@ from logproof.specs.language.instance import Instance
 
 
 def add(parser: ArgumentParser) -> None:
-    """Declare the arguments."""
     add_subject(parser, "`cluster`, the reference cluster; `controllers`, its quorum; `groups`, consumer groups; ")
     add_properties(parser)
     parser.add_argument(
@@ -64,7 +63,6 @@ def as_text(arguments: Namespace, instance: Instance, result: WalkResult) -> str
 
 
 def as_json(instance: Instance, result: WalkResult) -> dict[str, Any]:
-    """What --json prints."""
     verdict = result.verdict
     return json_head(instance, verdict) | {
         "depth": verdict.trace.depth if isinstance(verdict, Violated) else None,
@@ -78,7 +76,6 @@ def as_json(instance: Instance, result: WalkResult) -> dict[str, Any]:
 
 
 def lines(instance: Instance, result: WalkResult) -> Iterator[str]:
-    """Yield the verdict and the figures as text."""
     yield from title(instance)
     walks, steps = quantity(result.walks, "walk"), quantity(result.steps, "step")
     yield f"seed {result.seed}: {walks}, {steps}, {result.steps_per_second:,.0f} steps/s"

@@ -67,7 +67,6 @@ class Progress:
         return int(self.arguments.seed + self.total.runs - 1)
 
     def add(self, result: Result) -> None:
-        """Count a run."""
         self.total += result
         if (violation := result.violation) is not None:
             self.counts[key := (violation.guarantee, violation.property, violation.check)] += 1
@@ -82,7 +81,6 @@ class Progress:
         return f"interrupted: {done}, from seed {arguments.seed} on; {self.counts.total() or 'none'} of them went wrong"
 
     def as_json(self) -> dict[str, object]:
-        """The object that --json prints."""
         total, violation = self.total, self.total.violation
         found = {"judge": "check", "step": "step", "problem": "found", "event": "event"}
         return {
@@ -141,7 +139,6 @@ def other_command(arguments: Namespace) -> str | None:
 
 
 def refuse_bad_options(arguments: Namespace) -> None:
-    """Raise UserError if the command can't do what it is asked for."""
     refuse_below_one(arguments, "seeds", "events", "workers")
     if arguments.shrink_budget < 0:
         raise UserError(f"--shrink-budget {arguments.shrink_budget}: must be 0 or more")
@@ -210,7 +207,6 @@ def switches_of(mutant: str | None) -> Switches:
 
 
 def run_seed(seed: int, options: RunOptions) -> Result:
-    """The run of a seed."""
     result = simulate(seed, options).result
     spare_what_stays()
     return result

@@ -43,7 +43,6 @@ class Judged:
 
 
 def run(arguments: Namespace, switches: Switches) -> int:
-    """Run the cluster with the given kind of schedule."""
     return run_cover(arguments, switches) if arguments.schedule == "cover" else run_counterexamples(arguments)
 
 
@@ -80,7 +79,6 @@ def is_as_expected(row: Judged) -> bool:
 
 
 def table(rows: list[Judged]) -> Iterator[str]:
-    """What the command prints for people."""
     yield "Clusters with a known bug follow a counterexample of the spec with the same bug."
     yield ""
     header = Row(("bug", "property that breaks", "steps", "first wrong step", "late", "what clients see"))
@@ -99,7 +97,6 @@ def table(rows: list[Judged]) -> Iterator[str]:
 
 
 def cells_of(row: Judged) -> tuple[str, ...]:
-    """A line of the table."""
     wrong, refused, complaint = row.with_bug.violation, row.with_bug.refused_step, row.complaint
     late = "not found" if wrong is None else str(wrong.event - refused)
     seen = f"{', '.join(complaint.anomalies)}, if broker {complaint.elected} is elected" if complaint else "nothing"
@@ -107,7 +104,6 @@ def cells_of(row: Judged) -> tuple[str, ...]:
 
 
 def as_json(row: Judged) -> dict[str, object]:
-    """A line of the table for --json."""
     wrong, unharmed, complaint = row.with_bug.violation, row.without_bug.violation, row.complaint
     return {
         "mutant": row.mutant,
