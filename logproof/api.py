@@ -28,10 +28,10 @@ from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.recordings import ReadOptions, Recordings
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import UserError, Violated
-from logproof.old_names import current_property
 from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.renamed_properties import current_property
 
 Value = TypeVar("Value")
 

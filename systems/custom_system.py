@@ -23,7 +23,6 @@ from typing import Any, cast
 from logproof.checkers.files.user_code import line_in
 from logproof.checkers.load_spec import run_subject_file
 from logproof.checkers.verdict import UserError
-from logproof.old_names import find_old_method
 from logproof.systems.system import Client, ClientSettings, Record, System, Topics
 
 EXAMPLE = "path/to/own.py:MyBroker"
@@ -88,8 +87,6 @@ class CustomClient:
 
     def __getattr__(self, name: str) -> Any:
         """Everything that the client has. Raises UserError for a method that it should have."""
-        if (old := find_old_method(self._client, name)) is not None:
-            return old
         if hasattr(self._client, name) or name not in METHODS:
             return getattr(self._client, name)
         advice = f", or use --set {SETTING_OF[name]}=0" if name in SETTING_OF else ""

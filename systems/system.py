@@ -42,11 +42,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import partial
-from typing import TYPE_CHECKING, Literal, Protocol
+from typing import Literal, Protocol
 
 from logproof.checkers.history.formats.json_lines_writer import Completion
-from logproof.old_names import find_renamed
 
 Acks = Literal["0", "1", "all"]
 Isolation = Literal["read_committed", "read_uncommitted"]
@@ -223,7 +221,3 @@ def parse_key(key: str) -> tuple[str, int]:
     """The topic and the partition of a key."""
     topic, _, partition = key.rpartition("-")
     return topic, int(partition)
-
-
-if not TYPE_CHECKING:
-    __getattr__ = partial(find_renamed, __name__)

@@ -13,7 +13,6 @@ from pathlib import Path
 from types import CodeType, ModuleType
 
 from logproof.checkers.verdict import UserError
-from logproof.old_names import forget_modules
 
 
 def run_file(path: Path, what: str) -> ModuleType:
@@ -73,7 +72,6 @@ class _NeighbourFinder:
 @contextmanager
 def _importing_from(*folders: Path) -> Iterator[None]:
     """Import the modules in some folders as they are now, not those of the same names that an earlier file needed."""
-    forget_modules()
     earlier = {name: sys.modules.pop(name) for name in _neighbours if name in sys.modules}
     finder, places = _NeighbourFinder(folders), [str(folder) for folder in folders]
     sys.path[:0] = places

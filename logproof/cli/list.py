@@ -7,11 +7,12 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from typing import Any
 
-from logproof.old_names import PROPERTIES, STILL_LISTED
+from logproof.old_names.tables import STILL_LISTED
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue import all_specs, first_sentence, properties
 from logproof.specs.language import Bound, Spec
 from logproof.specs.language.instance import variants
+from logproof.specs.renamed_properties import PROPERTIES
 
 
 def add(parser: ArgumentParser) -> None:

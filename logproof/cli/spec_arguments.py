@@ -7,9 +7,9 @@ from argparse import ArgumentParser, Namespace, _ActionsContainer
 from logproof.checkers.explore.symmetry.scalarsets import check_code
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import UserError
-from logproof.old_names import current_property
 from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.renamed_properties import current_property
 
 DIGITS_MAX = 19
 """The number of digits of the largest 64-bit integer."""

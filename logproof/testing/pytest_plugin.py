@@ -1,6 +1,6 @@
 """The pytest plugin: the fixtures `history`, `kafka_cluster` and `crashing_disk`, and the files that failed tests keep.
 
-pytest loads this module in every project where logproof is installed. So it imports nothing of logproof until a test
+pytest loads this module in every project where logproof is installed. So it imports no engine until a test
 uses a fixture.
 """
 
@@ -13,10 +13,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from logproof import old_names
+
 if TYPE_CHECKING:
     from logproof.testing.crashing_disk import CrashingDisk
     from logproof.testing.kafka_cluster import KafkaCluster
     from logproof.testing.recorded_history import RecordedHistory
+
+old_names.install()  # again, since a program that imports logproof may start pytest later
 
 FAILED = pytest.StashKey[bool]()
 """Whether a test or its setup has failed."""

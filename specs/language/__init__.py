@@ -66,10 +66,6 @@ Left out: unbounded data, real time, probabilities.
 
 from __future__ import annotations
 
-from functools import partial
-from typing import TYPE_CHECKING
-
-from logproof.old_names import find_renamed
 from logproof.specs.language.constants import (
     Ablation,
     Bound,
@@ -175,6 +171,3 @@ __all__ = [
     "take",
     "truncate",
 ]
-
-if not TYPE_CHECKING:
-    __getattr__ = partial(find_renamed, __name__)

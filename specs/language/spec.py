@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
 
-from logproof.old_names import with_old_arguments
 from logproof.specs.language.arguments import FUNCTION, TEXT, Kind, check_arguments, instance_of, show
 from logproof.specs.language.constants import Ablation, Bound, Expect, Operand, SpecError
 from logproof.specs.language.factory_names import name_apart
@@ -142,7 +141,6 @@ class Variant:
         check_arguments(self, {"name": TEXT, "doc": TEXT}, many)
 
 
-@with_old_arguments
 @dataclass(frozen=True)
 class Spec:
     """A specification. The same value is explored, simulated, proved, and used as an oracle."""

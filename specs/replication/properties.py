@@ -6,10 +6,6 @@ leader completeness.
 
 from __future__ import annotations
 
-from functools import partial
-from typing import TYPE_CHECKING
-
-from logproof.old_names import find_renamed
 from logproof.specs.language import contains
 from logproof.specs.replica_log import same_entry
 from logproof.specs.replication.state import LOG_SIZE, REPLICAS, State, follows, presumes_leadership
@@ -113,7 +109,3 @@ def zombie_leader(s: State) -> bool:
         for b in range(REPLICAS)
         if a != b
     )
-
-
-if not TYPE_CHECKING:
-    __getattr__ = partial(find_renamed, __name__)

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+import importlib
 from collections.abc import Iterator
 
 import pytest
-
-from logproof.old_names import forget_modules
 
 
 @pytest.fixture
 def old_modules() -> Iterator[None]:
     yield
-    forget_modules()
+    importlib.invalidate_caches()

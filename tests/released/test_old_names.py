@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import runpy
+import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
@@ -14,10 +15,12 @@ from typing import Any
 import pytest
 
 import logproof
-from logproof import Ablation, Spec, old_names
+from logproof import Ablation, Spec
 from logproof.checkers.load_spec import load_spec
 from logproof.cli.main import main
+from logproof.old_names import modules, tables
 from logproof.specs.catalogue import find_spec
+from logproof.specs.renamed_properties import current_property
 from logproof.systems import system
 from logproof.systems.custom_system import CustomClient
 from tests.released.promises import HERE
@@ -28,22 +31,22 @@ pytestmark = pytest.mark.usefixtures("old_modules")
 
 
 def test_every_entry_of_the_tables_leads_somewhere() -> None:
-    for name in old_names.MODULES:
+    for name in tables.MODULES:
         assert import_module(name).__all__
-    for name, text in old_names.NAMES.items():
-        for old, new in old_names.pairs(text).items():
+    for name, text in tables.NAMES.items():
+        for old, new in tables.pairs(text).items():
             assert resolve_name(f"{name}:{old}") is resolve_name(f"{name}:{new}")
-    for place, text in old_names.MEMBERS.items():
+    for place, text in tables.MEMBERS.items():
         owner = resolve_name(f"logproof.{place}")
-        members = {new for new in old_names.pairs(text).values() if "." not in new}
+        members = {new for new in tables.pairs(text).values() if "." not in new}
         assert members <= {*dir(owner), *getattr(owner, "__annotations__", ())}
 
 
 def test_a_module_that_has_moved_is_todays_module(monkeypatch, capsys):
-    for old, new in old_names.MOVED.items():
+    for old, new in tables.MOVED.items():
         assert import_module(f"logproof.{old}") is import_module(f"logproof.{new}")
     assert resolve_name("logproof.reports.cli.main:main") is resolve_name("reports.cli.main:main") is main
-    assert not old_names.exists("logproof.reports.cli.nothing")
+    assert not modules.exists("logproof.reports.cli.nothing")
     monkeypatch.delitem(sys.modules, "logproof.reports.cli.program", raising=False)
     monkeypatch.setattr(sys, "argv", ["logproof", "recipes"])
     with pytest.raises(SystemExit, match="0"):
@@ -125,7 +128,7 @@ def test_a_spec_that_lists_its_bounds_may_read_two_of_one_name() -> None:
 def test_a_property_is_found_by_its_old_name() -> None:
     found = logproof.explore("log_order", options=logproof.SearchOptions(properties=("dense",)))
     assert found.properties == ("log_has_no_gaps",)
-    assert old_names.current_property("dense", {"dense", "log_has_no_gaps"}) == "dense"
+    assert current_property("dense", {"dense", "log_has_no_gaps"}) == "dense"
 
 
 def test_log_matching_of_replication_keeps_its_meaning():
@@ -152,3 +155,11 @@ def test_a_client_is_asked_by_the_name_that_it_knows(base: Any) -> None:
             return "new"
 
     assert [CustomClient(client()).committed_offsets([]) for client in (Old, Both)] == ["old", "new"]
+
+
+@pytest.mark.slow
+def test_old_names_are_there_if_pytest_starts_after_logproof_was_imported(tmp_path):
+    """Pytest then puts its own finder first, which loads the modules of plugins."""
+    (tmp_path / "test_old.py").write_text("def test_old():\n    from logproof.systems.system import Sent\n")
+    program = "import logproof, pytest; raise SystemExit(pytest.main(['-q', '-W', 'ignore']))"
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)  # noqa: S603

@@ -11,9 +11,9 @@ import logproof
 from logproof.checkers.counterexample.file_format import from_violation, load, save
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.verdict import Trace, UserError, Violated
-from logproof.old_names import PROPERTIES
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import at
+from logproof.specs.renamed_properties import PROPERTIES
 
 CHECKPOINTS = sorted((Path(__file__).parent / "checkpoints").glob("*.npz"))
 

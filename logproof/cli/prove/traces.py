@@ -20,8 +20,8 @@ from logproof.checkers.verdict import EXIT_CODES, Holds, UserError, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, require_positive, title
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.spec_arguments import add_version, instance_of
-from logproof.old_names import current_property
 from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.renamed_properties import current_property
 
 
 def add(parser: ArgumentParser) -> None:

@@ -1,0 +1,20 @@
+"""What the header of a checkpoint of version 1 means today."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from logproof.specs.renamed_properties import current_property
+
+
+def current_header(header: Mapping[str, Any], known: Collection[str]) -> dict[str, Any]:
+    """The header of a checkpoint of version 1 with today's names. `known` has the properties of the spec."""
+    properties = [current_property(name, known) for name in header["properties"]]
+    return {"ablations": header.get("switched_off"), **header, "properties": properties}
+
+
+def has_earlier_state(header: Mapping[str, Any], spec: str, known: Collection[str]) -> bool:
+    """Whether a checkpoint of version 1 is of a built-in spec whose state has got more fields since its release."""
+    has_changed = spec == "transactions" or (spec == "replication_messages" and "switched_off" in header)
+    return has_changed and set() < set(header["properties"]) <= set(known)
