@@ -1,6 +1,6 @@
 """The rules of `checkers.evidence.history_rules` as evidence: Apache Kafka 4.4.0 keeps each, and its control breaks it.
 
-The histories are in `recorded/rules/`. `systems.rule_recordings` has recorded them, and says how each control differs.
+The histories are in `recorded/rules/`. `tools/record_rules.py` has recorded them, and says how each control differs.
 """
 
 from __future__ import annotations

@@ -170,7 +170,8 @@ def check_commands(commands: dict[str, dict[str, Any]]) -> Results:
 def serve(connection: Connection, folder: Path) -> None:
     """Run command lines that begin with `logproof` or `python`, and answer with the exit code and the output."""
     os.chdir(folder)
-    os.environ["COLUMNS"] = "400"
+    path = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])  # for what the runs start
+    os.environ.update(COLUMNS="400", PATH=path)
     while True:
         first, *rest = sys.argv = shlex.split(connection.recv())
         with redirect_stdout(StringIO()) as out, redirect_stderr(StringIO()) as err:

@@ -33,13 +33,19 @@ DOCUMENTED = {
     "logproof.systems.system": (
         "Client ClientSettings OutcomeUnknown Rebalance Record Refused SendResult System Topics"
     ),
+    "logproof.api": "check_history explore replay",
+    "logproof.testing.kafka_cluster": (
+        "KafkaCluster.create_topic KafkaCluster.write KafkaCluster.read KafkaCluster.committed KafkaCluster.leader "
+        "KafkaCluster.kill_broker KafkaCluster.restart_broker KafkaCluster.cut_off KafkaCluster.reconnect "
+        "KafkaCluster.move_leader KafkaCluster.rebalance KafkaCluster.lose_next_answer KafkaCluster.refuse_next"
+    ),
 }
-"""What the pages in `docs/` import or name. The fixtures of pytest have no public module: `files/example` uses them."""
+"""What `docs/` and the changelog import or name. Tests in `files/` use the other fixtures of pytest."""
 OPAQUE = {"Ablation", "BagOf", "Bound", "Expression", "Items", "SeqOf"}
 """Classes that specs name only as types. Their members are no promise."""
 MADE_BY_LOGPROOF = OPAQUE | {
-    "CheckResult", "ClientSettings", "Exploration", "Holds", "PartitionLog", "Replayed", "Stale", "Topics", "Unknown",
-    "Violated",
+    "CheckResult", "ClientSettings", "Exploration", "Holds", "PartitionLog", "RecordedHistory", "Replayed", "Stale",
+    "Topics", "Unknown", "Violated",
 }  # fmt: skip
 """Classes whose constructors users don't call, so that a new field is an addition."""
 

@@ -24,8 +24,6 @@ from logproof.model.group.coordinator.encoding.messages import (
     decode_record,
     encode_record,
 )
-from logproof.model.group.coordinator.encoding.names import simulated_names
-from logproof.model.group.coordinator.encoding.translation import GroupLogWriter
 from logproof.model.group.coordinator.records import (
     ClassicGroupMetadata,
     ClassicMemberMetadata,
@@ -39,6 +37,7 @@ from logproof.model.group.coordinator.records import (
 from logproof.model.group.settings import Settings
 from logproof.model.log.records.corruption import CorruptBatch
 from tests.guarantees.conformance import supports
+from tests.systems.group_coordinator.log_writer import GroupLogWriter, simulated_names
 
 pytestmark = supports("GRP-4")
 DATA = Path(__file__).parents[2] / "model/group/coordinator"

@@ -18,8 +18,7 @@ from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, encode_record
-from logproof.model.group.coordinator.encoding.names import GroupNames, id_text, simulated_names
-from logproof.model.group.coordinator.encoding.translation import GroupLogWriter
+from logproof.model.group.coordinator.encoding.names import GroupNames, id_text
 from logproof.model.group.coordinator.log import Records, decode_batch
 from logproof.model.group.coordinator.offsets import Offsets
 from logproof.model.group.coordinator.outbox import Outbox
@@ -28,6 +27,7 @@ from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.systems.group_coordinator.consumers import GROUP, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import RawRecord, topic_id
+from tests.systems.group_coordinator.log_writer import GroupLogWriter, simulated_names
 
 State = dict[str, Any]
 

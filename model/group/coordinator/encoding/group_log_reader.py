@@ -8,7 +8,6 @@ from uuid import UUID
 from logproof.model.group.coordinator.encoding.fields import Message
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, SUBSCRIPTION, StoredRecord
 from logproof.model.group.coordinator.encoding.names import GroupNames, id_text
-from logproof.model.group.coordinator.encoding.translation import CONSUMER, OF_MEMBERS
 from logproof.model.group.coordinator.records import (
     ClassicGroupMetadata,
     ClassicMemberMetadata,
@@ -22,6 +21,10 @@ from logproof.model.group.coordinator.records import (
 from logproof.model.group.partitions import PartitionSet, set_of
 
 Name = TypeVar("Name")
+
+CONSUMER = "consumer"
+"""The protocol type of groups whose members are consumers."""
+OF_MEMBERS = {Kind.MEMBER, Kind.TARGET, Kind.CURRENT}
 
 
 def number_of(names: list[Name], name: Name) -> int:

@@ -40,14 +40,3 @@ class GroupNames:
             topic, number = self.partitions[partition]
             found.setdefault(topic, []).append(number)
         return found
-
-
-def simulated_names(group: str, topic: str, topic_id: UUID, partitions: int, members: int) -> GroupNames:
-    """Names for a simulated group, whose members all read one topic. There may be up to `members` member ids."""
-    return GroupNames(
-        group,
-        {topic_id: topic},
-        [(topic, number) for number in range(partitions)],
-        [f"member-{number}" for number in range(members)],
-        [f"instance-{number}" for number in range(members)],
-    )

@@ -1,6 +1,6 @@
 """Records Apache Kafka for each rule of `checkers.evidence.history_rules`: once as it should be, and once as a control.
 
-    python -m logproof.systems.rule_recordings FOLDER
+    python tools/record_rules.py FOLDER
 
 A control is a real run, too, whose settings differ from what its history states. It needs `logproof systems install
 kafka`, and takes about two minutes.

@@ -12,8 +12,10 @@ from __future__ import annotations
 
 from enum import IntEnum
 from typing import Any
+from uuid import UUID
 
 from logproof.model.group.coordinator.encoding.fields import Message
+from logproof.model.group.coordinator.encoding.group_log_reader import CONSUMER, OF_MEMBERS
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, SUBSCRIPTION, StoredRecord
 from logproof.model.group.coordinator.encoding.names import GroupNames
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, CurrentAssignment, Kind, Record
@@ -21,9 +23,6 @@ from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Settings
 
 CLIENT = {"client_id": "consumer", "client_host": "/127.0.0.1"}
-CONSUMER = "consumer"
-"""The protocol type of groups whose members are consumers."""
-OF_MEMBERS = {Kind.MEMBER, Kind.TARGET, Kind.CURRENT}
 
 
 class MemberState(IntEnum):
@@ -134,3 +133,14 @@ class GroupLogWriter:
             "assigned_partitions": self.owned(value.assigned, since),
             "partitions_pending_revocation": self.owned(value.pending_revocation, since),
         }
+
+
+def simulated_names(group: str, topic: str, topic_id: UUID, partitions: int, members: int) -> GroupNames:
+    """Names for a simulated group, whose members all read one topic. There may be up to `members` member ids."""
+    return GroupNames(
+        group,
+        {topic_id: topic},
+        [(topic, number) for number in range(partitions)],
+        [f"member-{number}" for number in range(members)],
+        [f"instance-{number}" for number in range(members)],
+    )
