@@ -17,6 +17,7 @@ BROKEN = "breaks this guarantee"
 MISSED = "has not reached these"
 """The property of a test that shares some goals with others: how many such tests there are, and what it has missed."""
 
+OF_BROKER = "guarantees/test_broker.py"
 BROKER_OPTIONS = (
     "start",
     "bootstrap",
@@ -66,12 +67,20 @@ def keep_only(config, items, wanted):
     items[:] = [item for item in items if wanted(item)]
 
 
+def has_broker(config):
+    return config.option.start is not None or config.option.bootstrap is not None
+
+
+def pytest_ignore_collect(collection_path, config):
+    """The tests of a broker take seconds to import."""
+    return (collection_path.match(OF_BROKER) and not has_broker(config)) or None
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     """`-k REP-1` does not select REP-10. `--mutant` selects the tests that the bug concerns, also deep ones."""
     keyword = config.option.keyword.strip().upper()
-    has_broker = config.option.start is not None or config.option.bootstrap is not None
-    keep_only(config, items, lambda item: ("guarantees/test_broker.py" in item.nodeid) == has_broker)
+    keep_only(config, items, lambda item: (OF_BROKER in item.nodeid) == has_broker(config))
     if keyword in GUARANTEES:
         keep_only(config, items, lambda item: keyword in guarantees_of(item.nodeid) or not guarantees_of(item.nodeid))
     if config.option.mutant:

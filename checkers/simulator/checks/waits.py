@@ -8,7 +8,7 @@ Source: replica.lag.time.max.ms (KIP-16); DelayedProduce and DelayedFetch of Apa
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -116,7 +116,11 @@ class Waits(Check):
             is_idle = any(it.error is Error.REQUEST_TIMED_OUT for it in response.partitions)
             limit_ms = request.timeout_ms
         elif isinstance(request, protocol.FetchRequest) and isinstance(response, protocol.FetchResponse):
-            is_idle = all(map(is_at_the_end, request.partitions, response.partitions))
+            replicas, parts = (
+                self.run.cluster.brokers[broker].replicas,
+                zip(request.partitions, response.partitions, strict=True),
+            )
+            is_idle = all(is_at_the_end(replicas, request, *part) for part in parts)
             limit_ms = request.max_wait_ms
         else:
             return
@@ -159,9 +163,17 @@ class Waits(Check):
                 self.report(PROMPT, replicas[0], f"it knows the outcome of the write of client {request_id.client}")
 
 
-def is_at_the_end(part: protocol.FetchPartition, result: protocol.Fetched) -> bool:
+def is_at_the_end(
+    replicas: Mapping[int, Replica],
+    request: protocol.FetchRequest,
+    part: protocol.FetchPartition,
+    result: protocol.Fetched,
+) -> bool:
     """Whether a consumer learns nothing of a partition."""
-    return not result.error and result.preferred_read_replica is None and part.fetch_offset >= result.high_watermark
+    if result.error or result.preferred_read_replica is not None:
+        return False
+    end = replicas[part.partition].last_stable_offset if request.is_read_committed else result.high_watermark
+    return part.fetch_offset >= end
 
 
 def has_news(replica: Replica, part: protocol.FetchPartition, *, is_read_committed: bool) -> bool:

@@ -106,6 +106,15 @@ def valid_call(choices, disk):
     return choices.pick((*changes, ("read", (path, at, 4)), *[("rename", (path, other))] * (path != other)), "call")
 
 
+def test_both_disks_answer_alike_to_calls_that_mostly_succeed():
+    for choices in map(choices_from_seed, range(10)):
+        disk, made = SimulatedDisk(), [("make_directory", ("d",))]
+        for _ in range(30):
+            outcome(disk, made[-1])
+            made.append(valid_call(choices, disk))
+        agree(made)
+
+
 def test_a_staged_disk_reads_as_if_it_had_made_its_changes():
     for choices in map(choices_from_seed, range(40)):
         plain, under = SimulatedDisk(), SimulatedDisk()
