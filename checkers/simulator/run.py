@@ -8,6 +8,7 @@ from dataclasses import replace
 from enum import Enum
 from functools import cached_property
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.simulation.choices import Choices
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.ledger import Ledger
@@ -58,6 +59,8 @@ class Run:
         """The first violation of each rule."""
         self.excuses: dict[str, str] = {}
         """What was not checked, and the injected faults that explain why."""
+        self.gaps: list[NotExamined] = []
+        """What a check could not decide."""
         self.sends = self.polls = 0
         """How often applications have sent records, and how often the members of a recorded group have got some."""
         self.applied = Counter[str]()

@@ -309,7 +309,7 @@ class Simulation:
         if not self.checks:
             yield NotExamined("all but convergence", "the scenario has no check that applies to its system")
         yield from (NotExamined(str(action), "it has not happened") for action in self.unapplied)
-        yield from self._doubts.values()
+        yield from (*self._doubts.values(), *dict.fromkeys(self.state.gaps))
         if self.state.has_cluster and not self.scenario.is_drawn and not self._is_idle():
             yield from self._find_unpromised()
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Callable, Iterator
+from typing import Final
 
+from logproof.checkers.conclusion import NotExamined
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.history import History
@@ -22,21 +23,43 @@ HIDDEN: Final = frozenset({"key", "group", "operations", "writer", "writers", "r
 SHOWN_MAX: Final = 60
 
 
-def find_anomalies(history: History, settings: Settings, group: str | None = None) -> Iterator[Violation]:
-    """The anomalies that the settings forbid, and then the objects that are not linearizable."""
+def find_anomalies(
+    history: History,
+    settings: Settings,
+    group: str | None = None,
+    is_expected: Callable[[str, str], bool] = lambda _name, _key: False,
+    gaps: list[NotExamined] | None = None,
+) -> Iterator[Violation]:
+    """The anomalies that the settings forbid, and then the objects that are not linearizable.
+
+    `is_expected` gets the name of each anomaly or property, and the partition in which it was found. `gaps` gets
+    what could not be decided.
+    """
     if not len(history.type):
         return
     found = check_history(history, CheckOptions(settings=settings))
     for name in found.forbidden:
-        first: Mapping[str, Any] = next(iter(found.anomalies[name]), {})
-        topic, _, index = str(first.get("key", "")).rpartition("-")
-        place = Place(topic or None, int(index) if topic else None, group)
+        cases = found.anomalies[name] or ({},)
+        first = next((it for it in cases if not is_expected(name, str(it.get("key", "")))), None)
+        if first is None:
+            continue
         anomaly = ANOMALIES.get(name)
         named, text = (anomaly.guarantees, anomaly.explanation) if anomaly else ((OF_ACCOUNTS,), name)
         guarantee = next((it for it in named if group and it.startswith(("OFF", "GRP"))), named[0])
         details = ", ".join(f"{key}: {str(it)[:SHOWN_MAX]}" for key, it in first.items() if key not in HIDDEN)
         text = f"{text[0].lower()}{text[1:].rstrip('.')}{f' ({details})' * bool(details)}"
+        place = place_of(str(first.get("key", "")), group)
         yield Violation(guarantee, name, place, f"no {name} in what clients see", text, "clients")
-    for result in found.linearizabilities:
-        if result.verdict == "violated" and result.model in LINEARIZABLE:
-            yield LINEARIZABLE[result.model].violated("no order of the operations explains them", Place(group=group))
+    for result in (it for it in found.linearizabilities if it.model in LINEARIZABLE):
+        broken = LINEARIZABLE[result.model]
+        if result.verdict == "unknown" and gaps is not None:
+            gaps.append(NotExamined(f"whether {broken.expected}", result.reason))
+        keys = (str(it.key) for it in result.partitions if it.verdict == "violated")
+        if (key := next((it for it in keys if not is_expected(broken.name, it)), None)) is not None:
+            yield broken.violated("no order of the operations explains them", place_of(key, group))
+
+
+def place_of(key: str, group: str | None) -> Place:
+    """The place of a partition's name, such as t-0."""
+    topic, _, index = key.rpartition("-")
+    return Place(topic or None, int(index) if topic else None, group)

@@ -23,7 +23,7 @@ KIP-320.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -41,6 +41,7 @@ from logproof.model.client.applications import Consumer, Delivered, Polled, Sent
 from logproof.model.client.fetcher import ConsumedRecord, Position
 from logproof.model.client.producer_batch import Outcome
 from logproof.model.cluster.partition import ALL, Partition
+from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import ACKS_ALL, LATEST, ListOffsetsRequest, OffsetsResponse, Request, RequestId, Response
 
@@ -113,7 +114,8 @@ class Clients(Check):
             name for it in self.readers if it.settings.auto_offset_reset == "earliest" for name in it.settings.topics
         }
         is_read = self.is_drained and all(topic.name in read for topic in ledger.topics.values())
-        seen = system.seen if is_read else [*system.seen, *read_all(system, ledger, self.run.now)]
+        unread = [p for p in keys if p in ledger.deleted or not is_read]
+        seen = [*system.seen, *read_all(system, ledger, self.run.now, unread)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
         yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
 
@@ -125,13 +127,14 @@ class Clients(Check):
             () if is_exact else ALLOWED_WITHOUT_GUARANTEES | ({"inconsistent_offsets"} if self.is_unclean else set())
         )
         for recorder in self.recorders():
-            found = find_anomalies(recorder.build(), HistorySettings(drained=is_drained and not run.ledger.deleted))
+            settings = HistorySettings(drained=is_drained and not run.ledger.deleted)
+            found = find_anomalies(recorder.build(), settings, gaps=run.gaps)
             yield from (violation for violation in found if violation.property not in allowed)
         yield from find_misplaced(run)
-        for reader in self.readers if is_drained else ():
+        for reader in self.readers:
             polls = (it for it in run.deployment.seen if isinstance(it, Polled) and it.client == reader.number)
             got = [(poll.partition, record) for poll in polls for record in poll.records]
-            yield from find_missed(run, reader.settings.topics, got, Place(member=run.name_of(reader.number)), reader)
+            yield from find_missed(run, got, reader, is_drained=is_drained)
 
 
 class Writes(Check):
@@ -176,7 +179,7 @@ class Writes(Check):
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         """See `Check`."""
         for recorder in self.recorders() if is_drained else ():
-            yield from find_anomalies(recorder.build(), HistorySettings())
+            yield from find_anomalies(recorder.build(), HistorySettings(), gaps=self.run.gaps)
 
 
 # ------------------------------------------------------------------------------------------------------ from end to end
@@ -204,21 +207,28 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
             yield KEYED.violated(f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition])
 
 
-def find_missed(
-    run: Run, topics: Iterable[str], got: Got, who: Place, reader: Consumer | None = None
-) -> Iterator[Violation]:
-    """How a group, or a consumer (`reader`), that is at the end of all logs has missed records or their order."""
+def find_missed(run: Run, got: Got, who: Consumer | GroupSettings, *, is_drained: bool) -> Iterator[Violation]:
+    """How a group, or a consumer without one, has missed records or their order.
+
+    Unless it has reached the ends of all logs (`is_drained`), it must have got what is before its last record.
+    """
     ledger, cluster = run.ledger, run.cluster
+    if isinstance(who, Consumer):
+        reader, clients, topics, names = who, {who.number}, who.settings.topics, {"member": run.name_of(who.number)}
+    else:
+        members = (it.number for it in run.deployment.consumers if it.settings.group_id == who.group_id)
+        reader, clients, topics, names = None, {*members}, who.topics, {"group": who.group_id}
 
     def place_of(partition: int) -> Place:
-        return replace(ledger.places[partition], group=who.group, member=who.member)
+        return replace(ledger.places[partition], group=names.get("group"), member=names.get("member"))
 
-    members = (it.number for it in run.deployment.consumers if it.settings.group_id == who.group)
-    clients = {*members} if reader is None else {reader.number}
     values, offsets = {record.value for _, record in got}, {(p, record.offset) for p, record in got}
+    ends = dict(sorted(offsets))
     for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ())):
         due = ledger.due(partition) if partition not in ledger.unclean else ()
-        if partition in ledger.unclean and reader is not None:
+        if not is_drained:
+            due = [it for it in due if it.offset < ends.get(partition, 0)]
+        elif partition in ledger.unclean and reader is not None:
             position = reader.fetcher.positions[partition]
             there = (it for it in read_log(cluster.partitions[partition]) if it.offset >= ledger.expired[partition])
             due = [it for it in there if (partition, it.offset) not in offsets or not is_overlooked(it, position)]

@@ -48,7 +48,10 @@ POLLED = Property("OFF-2", "unseen", "a group polls every record", "clients")
 CLOCK_ERROR_MS = 500
 """So much wrong is a clock after a jump."""
 ABOUT_OFFSETS = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
-"""The properties that expired offsets break."""
+"""The properties of committed offsets. Those of a deleted partition may go at any time."""
+LATE_COMMIT = "a commit of KIP-848 has arrived after its member had joined again"
+RESET_AGAIN = "a former leader has told a consumer that the log ends earlier than it was told before"
+"""After a reset, a position has no epoch. If a former leader lacks its offset, the next owner resets it again."""
 ABOUT_SKIPS = frozenset({"lost_write", "unseen", "missed_by_group"})
 """Those that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
 
@@ -68,12 +71,10 @@ class GroupRules(GroupObserver):
         """The clients that have yet to begin reading a partition, each with that."""
         self.polled = set[tuple[int, int]]()
         """Those that have known their position at a poll since then."""
-        self.has_lost_offsets = False
-        """Whether an operator has deleted offsets or their partitions."""
         self.revoked: dict[tuple[int, int], int] = {}
         """The generation of the last ownership of a partition that the coordinator has ended, for each client."""
-        self.has_late_commit = False
-        """Whether a commit has counted after its member had got the partition again; see `accept_commit`."""
+        self.late_commits = set[int]()
+        """The partitions in which a commit has counted after its member had got them again; see `accept_commit`."""
         self.void = ""
         """Why two members may own a partition from now on, if they may."""
         self.late_event = -1
@@ -88,8 +89,6 @@ class GroupRules(GroupObserver):
         """For each partition of a commit, whose turn it was when that was sent, and the generation of its owner."""
         self.used_ms = 0
         """When the last request was sent that shows a group with members."""
-        self.spare_ms = -CLOCK_ERROR_MS
-        """For how much longer than needed nobody had used the group when offsets expired."""
 
     def report(self, broken: Property, found: str, client: int | None, partition: int | None = None) -> None:
         """Note that a rule is broken."""
@@ -158,7 +157,8 @@ class GroupRules(GroupObserver):
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
             elif self.history.settings.protocol is Protocol.CONSUMER:
                 key = request_id.client, partition
-                self.has_late_commit |= self.revoked.get(key, -1) < since != self.history.since[key]
+                if self.revoked.get(key, -1) < since != self.history.since[key]:
+                    self.late_commits.add(partition)
 
     def complete_join(self, group: Generations, asked: Asked) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
@@ -193,12 +193,14 @@ class GroupRules(GroupObserver):
                     self.report(RESUMES, found, consumer.client, partition)
 
     def expire(self, before_ms: int) -> None:
-        """Offsets may expire if nobody has used the group since then."""
-        self.spare_ms = max(self.spare_ms, before_ms - self.used_ms)
+        """Offsets may expire if nobody has used the group since then, as the clocks tell."""
+        has_jumped = any(before[1] > after[1] for before, after in pairwise(self.run.events))
+        if before_ms + CLOCK_ERROR_MS * has_jumped > self.used_ms:
+            self.history.reset_offsets()
 
     def delete_offsets(self) -> None:
         """The group begins anew."""
-        self.has_lost_offsets = True
+        self.history.reset_offsets()
 
     def remove_group(self) -> None:
         """A member that has not heard of its removal may be of the same generation as a new one."""
@@ -221,24 +223,18 @@ class GroupRules(GroupObserver):
         """The group is what it was at some time before."""
         self.held.clear()
 
-    def excuses(self, anomaly: str) -> bool:
-        """Whether a setting or a fault explains an anomaly.
-
-        After a reset, a position has no epoch. If a former leader lacks its offset, the next owner resets it again.
-        """
-        if self.skips and anomaly == "committed_offset_regression":
-            ends = ([offset for _, offset in answers] for answers in self.run.ledger.resets.values())
-            if any(it != sorted(it) for it in ends):
-                return True
-        if anomaly in ABOUT_OFFSETS:
-            return self.has_late_commit or self.may_lack_offsets()
-        return self.skips and anomaly in ABOUT_SKIPS
-
-    def may_lack_offsets(self) -> bool:
-        """Whether offsets were deleted, or have expired that nobody had needed for long enough, as the clocks tell."""
-        if self.has_lost_offsets or not -CLOCK_ERROR_MS < self.spare_ms <= 0:
-            return self.has_lost_offsets or self.spare_ms > 0
-        return any(before[1] > after[1] for before, after in pairwise(self.run.events))
+    def is_expected(self, anomaly: str, key: str) -> bool:
+        """Whether a setting or a fault explains an anomaly in a partition. The run notes what stays unchecked then."""
+        if anomaly not in ABOUT_OFFSETS:
+            return self.skips and anomaly in ABOUT_SKIPS
+        ledger = self.run.ledger
+        partition = next(number for number, name in ledger.keys.items() if name == key)
+        ends = [offset for _, offset in ledger.resets[partition]]
+        is_reset = self.skips and anomaly == "committed_offset_regression" and ends != sorted(ends)
+        why = LATE_COMMIT if partition in self.late_commits else RESET_AGAIN * is_reset
+        if why and partition not in ledger.deleted:
+            self.run.excuses[f"the offsets of group {self.group_id} in {key}"] = why
+        return bool(why) or partition in ledger.deleted
 
 
 def is_use(consumer: GroupMember, request: Request) -> bool:
@@ -267,11 +263,9 @@ class Groups(Check):
         return GroupObserver() if rules is None else combine(GroupObserver, (rules.history, rules))
 
     def delete_partition(self, partition: Partition) -> None:
-        """Groups lose their offsets, or even their log."""
-        name = partition.state.topic.name
-        for rules in self.groups.values():
-            rules.has_lost_offsets |= name in rules.history.settings.topics
-            rules.void = rules.void or (f"{OFFSETS_TOPIC} was deleted" if name == OFFSETS_TOPIC else "")
+        """Groups may lose their log."""
+        for rules in self.groups.values() if partition.state.topic.name == OFFSETS_TOPIC else ():
+            rules.void = rules.void or f"{OFFSETS_TOPIC} was deleted"
 
     def recorders(self) -> Iterator[Recorder]:
         """The history of each group."""
@@ -286,10 +280,9 @@ class Groups(Check):
             if rules.void:
                 self.run.excuses[f"the history of group {name}"] = rules.void
             else:
-                found = find_anomalies(recorder.build(), HistorySettings(drained=is_whole), name)
-                yield from (it for it in found if not rules.excuses(it.property))
+                settings = HistorySettings(drained=is_whole)
+                yield from find_anomalies(recorder.build(), settings, name, rules.is_expected, self.run.gaps)
                 done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
                 if is_whole and "send" in done and "poll" not in done and not rules.skips:  # checkers need a poll
                     yield POLLED.violated("no member has polled anything", Place(group=name))
-            if is_drained:
-                yield from find_missed(self.run, history.settings.topics, history.processed, Place(group=name))
+            yield from find_missed(self.run, history.processed, history.settings, is_drained=is_drained)

@@ -261,4 +261,5 @@ class Transactions(Check):
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         """See `Check`."""
         for recorder in self.recorders():
-            yield from find_anomalies(recorder.build(), HistorySettings(drained=is_drained, subscribed=True))
+            settings = HistorySettings(drained=is_drained, subscribed=True)
+            yield from find_anomalies(recorder.build(), settings, gaps=self.run.gaps)

@@ -94,8 +94,13 @@ def client_entries(
             yield place, item.now, done
 
 
-def read_all(system: Deployment, ledger: Ledger, now: int = 0) -> Iterator[Polled]:
-    """What another consumer would read now of the committed records that producers have written."""
-    own = (partition for partition in ledger.keys if partition not in ledger.deleted)
-    for place, partition in enumerate(own, len(system.seen)):
-        yield Polled(now, system.operator, now, place, tuple(read_log(system.cluster.partitions[partition])), partition)
+def read_all(
+    system: Deployment, ledger: Ledger, now: int = 0, partitions: Iterable[int] | None = None
+) -> Iterator[Polled]:
+    """What another consumer would read now of the committed records that producers have written, by default of all.
+
+    It has read a deleted partition just before the end.
+    """
+    for place, number in enumerate(ledger.keys if partitions is None else partitions, len(system.seen)):
+        read = ledger.records(number) if number in ledger.deleted else read_log(system.cluster.partitions[number])
+        yield Polled(now, system.operator, now, place, tuple(read), number)

@@ -38,6 +38,8 @@ from logproof.model.protocol import (
 )
 
 PRODUCER = 0
+COORDINATOR = -1
+"""The client of the processes that remove offsets."""
 
 
 class GroupHistory(GroupObserver):
@@ -45,6 +47,7 @@ class GroupHistory(GroupObserver):
 
     def __init__(self, ledger: Ledger, settings: Settings, clock: Callable[[], int]) -> None:
         self.keys, self.exact, self.settings, self.clock = ledger.keys, ledger.exact, settings, clock
+        self.topics = ledger.topics
         ledger.on_commit.append(self.produce)
         self.recorder = Recorder()
         self.processed: list[tuple[int, ConsumedRecord]] = []
@@ -63,6 +66,8 @@ class GroupHistory(GroupObserver):
         """The generation or member epoch in which each client got each partition."""
         self.former = set[RequestId]()
         """The requests that a former coordinator has answered."""
+        self.absent: dict[int, int] = {}
+        """What stands for no offset in the partitions whose offsets may have been removed."""
         self.pending: dict[tuple[int, int], list[Event]] = {}
         """The events that each request for offsets has begun with."""
 
@@ -136,6 +141,14 @@ class GroupHistory(GroupObserver):
         """Who a consumer is in its group, in a generation or member epoch."""
         return {"group": self.settings.group_id, "member": str(consumer.member_id), "generation": generation}
 
+    def reset_offsets(self) -> None:
+        """Offsets are deleted or expire. That is told as a commit of offset 0, which counts once it is replicated."""
+        for partition in sorted(it for it in self.exact if self.topics[it].name in self.settings.topics):
+            process, value = self.next_process(COORDINATOR), {self.keys[partition]: 0}
+            self.absent[partition] = 0
+            for type_ in ("invoke", "info"):
+                self.add(Event(type_, process, "commit", value, fields={"group": self.settings.group_id}))
+
     def ask_former_coordinator(self, request_id: RequestId) -> None:
         """Whatever the answer is, it tells nothing."""
         self.former.add(request_id)
@@ -175,5 +188,8 @@ class GroupHistory(GroupObserver):
             value = begun.value
             if isinstance(response, OffsetFetchResponse) and end == "ok":
                 found = (it for it in response.offsets if it.partition in self.exact)
-                value = {self.keys[it.partition]: None if it.offset == NO_OFFSET else it.offset for it in found}
+                value = {
+                    self.keys[it.partition]: self.absent.get(it.partition) if it.offset == NO_OFFSET else it.offset
+                    for it in found
+                }
             self.add(Event(end, begun.process, begun.function, value, None, begun.fields))

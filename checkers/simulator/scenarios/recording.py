@@ -19,7 +19,7 @@ from logproof.checkers.simulator.actions import RETRY_MS, Action, Leader, When, 
 from logproof.checkers.simulator.checks.check import Check, combine
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
-from logproof.checkers.simulator.history.groups import PRODUCER, GroupHistory
+from logproof.checkers.simulator.history.groups import COORDINATOR, PRODUCER, GroupHistory
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.links import both_ways
 from logproof.checkers.simulator.run import Role, Run
@@ -188,9 +188,8 @@ def name_processes(history: GroupHistory, notes: Recorder) -> Recorder:
     names[PRODUCER] = "producer"
     uses = Counter[str]()
     for process, (client, partition) in enumerate(history.processes, 1):
-        name = (
-            f"{name_of(client)} {'asks the coordinator' if partition is None else f'reads {history.keys[partition]}'}"
-        )
+        doing = "asks the coordinator" if partition is None else f"reads {history.keys[partition]}"
+        name = "the coordinator removes offsets" if client == COORDINATOR else f"{name_of(client)} {doing}"
         uses[name] += 1
         names[process] = name if uses[name] == 1 else f"{name} #{uses[name]}"
     found = (*history.recorder.events(), *notes.events())

@@ -7,9 +7,9 @@ from msgspec import structs
 
 from logproof.checkers.simulator.checks.clients import find_missed
 from logproof.checkers.simulator.checks.convergence import clients_pending
+from logproof.checkers.simulator.history.clients import read_all
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.checkers.violation import NOWHERE
 from logproof.model.client.applications import Polled
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, FetchState
 from logproof.model.cluster.partition import batch_of
@@ -36,9 +36,11 @@ def cluster_with(*epochs: int, is_unclean: bool) -> Simulation:
     return run
 
 
-def find_skipped(run: Simulation) -> str:
+def find_skipped(run: Simulation, *, is_drained: bool = True) -> str:
     got = [(0, record) for poll in run.deployment.seen for record in poll.records]
-    return "".join(it.property for it in find_missed(run.state, ("t",), got, NOWHERE, run.deployment.consumers[0]))
+    return "".join(
+        it.property for it in find_missed(run.state, got, run.deployment.consumers[0], is_drained=is_drained)
+    )
 
 
 def elect(run: Simulation, leader: int, epoch: int) -> None:
@@ -71,6 +73,22 @@ def test_only_records_that_kafka_misses_may_be_skipped(
         read.append(ConsumedRecord(1, read_at_1))
     cluster.deployment.seen.append(Polled(0, CLIENT, 0, 0, tuple(read)))
     assert find_skipped(cluster) == complaint
+
+
+@pytest.mark.parametrize(("offsets", "complaint"), [((0, 1), ""), ((0, 2), SKIPPED), ((), "")])
+def test_a_consumer_that_has_not_reached_the_end_has_all_before_its_last_record(offsets, complaint):
+    cluster = cluster_with(1, 1, 1, is_unclean=False)
+    cluster.deployment.seen.append(Polled(0, CLIENT, 0, 0, tuple(ConsumedRecord(it, b"%d" % it) for it in offsets)))
+    assert find_skipped(cluster, is_drained=False) == complaint
+
+
+def test_the_last_reader_gets_what_a_deleted_partition_had():
+    """Otherwise the records before a consumer's first one would seem lost."""
+    cluster = cluster_with(1, 1, is_unclean=False)
+    partition, ledger = cluster.cluster.partitions[0], cluster.state.ledger
+    ledger.delete_partition(partition)
+    partition.replicas[0].start_at(0)
+    assert [[it.offset for it in poll.records] for poll in read_all(cluster.deployment, ledger)] == [[0, 1]]
 
 
 def test_a_log_that_an_unclean_leader_has_replaced_does_not_count() -> None:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
+from logproof.checkers.simulator.checks import anomalies
 from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
@@ -14,6 +17,7 @@ from logproof.model.client.group_member import GroupMember, Identity
 from logproof.model.cluster.partition import batch_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import (
+    NO_OFFSET,
     Error,
     OffsetCommitRequest,
     OffsetCommitResponse,
@@ -98,6 +102,52 @@ def test_a_commit_arrives_after_its_member_has_got_the_partition_again(protocol,
     history.send(new, 3, fetch := OffsetFetchRequest(0, 8, 1))
     history.receive(new, 3, fetch, OffsetFetchResponse(Error.NONE, late.offsets))
     assert ("offsets_are_linearizable" not in group.found()) == is_allowed
+    assert list(group.simulation.state.excuses) == ["the offsets of group g in t-0"] * is_allowed
+
+
+def test_offsets_that_the_checker_cannot_decide_are_not_examined(monkeypatch):
+    monkeypatch.setattr(anomalies, "CheckOptions", partial(anomalies.CheckOptions, steps_max=1))
+    group = Watched()
+    consumer = owner(group.observer, client=200, member=0, generation=2)
+    for number in range(6):
+        commit(consumer, number, offset=25 + number % 2, error=Error.NOT_COORDINATOR)
+    for number in range(6, 12):
+        fetch_offset(consumer, number, 25 + number % 2)
+    assert group.found() == []
+    assert "whether each committed offset is one register" in [it.what for it in group.simulation.result.gaps]
+
+
+def fetch_offset(consumer, number, offset):
+    request, response = OffsetFetchRequest(0, 2, 1), OffsetFetchResponse(Error.NONE, (PartitionOffset(0, offset),))
+    consumer.observer.send(consumer, number, request)
+    consumer.observer.receive(consumer, number, request, response)
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_allowed"),
+    [
+        ("commit delete none", True),
+        ("commit expire none commit some", True),
+        ("commit none delete", False),
+        ("commit delete none commit none", False),
+        ("commit delete none some", False),
+        ("commit expire_early none", False),
+    ],
+)
+def test_a_deletion_explains_one_loss_of_an_offset_after_it(steps, is_allowed):
+    group = Watched()
+    consumer = owner(group.observer, client=200, member=0, generation=2)
+    actions = {
+        "commit": lambda number: commit(consumer, number, offset=25),
+        "some": lambda number: fetch_offset(consumer, number, 25),
+        "none": lambda number: fetch_offset(consumer, number, NO_OFFSET),
+        "delete": lambda _: group.observer.delete_offsets(),
+        "expire": lambda _: group.observer.expire(1),
+        "expire_early": lambda _: group.observer.expire(0),
+    }
+    for number, step in enumerate(steps.split()):
+        actions[step](number)
+    assert ("offsets_are_linearizable" not in group.found(), group.simulation.state.excuses) == (is_allowed, {})
 
 
 @pytest.mark.parametrize(("position", "complaints"), [(38, []), (39, ["handover_is_exact"])])
