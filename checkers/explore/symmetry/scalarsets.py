@@ -20,8 +20,11 @@ from typing import Any
 from logproof.checkers.counterexample.refinement import upper_instance
 from logproof.checkers.explore.compiler.renaming import Symmetry, generators, rename_ids, symmetry_of
 from logproof.checkers.explore.symmetry.abstract_state import Place, Value
+from logproof.checkers.explore.symmetry.remarks import Remark, remark_at
 from logproof.checkers.explore.symmetry.roles import first_ids
-from logproof.checkers.explore.symmetry.typed_walk import Remark, TooLongError, TypedWalk, cached_source, remark_at
+from logproof.checkers.explore.symmetry.typed_walk import TooLongError, cached_source, follow_from_search, value_call
+from logproof.checkers.explore.symmetry.values import any_of
+from logproof.checkers.explore.symmetry.walk_state import Walk
 from logproof.checkers.explore.translation.language_check import check_language
 from logproof.checkers.explore.translation.purity import Effects
 from logproof.checkers.explore.translation.translate import Translator
@@ -115,11 +118,13 @@ def remarks_on_function(
     instance: Instance, one: CalledFunction, function: FunctionType, kinds: Mapping[str, int]
 ) -> set[Remark]:
     """The errors and reasons in one function."""
-    walk = TypedWalk(instance.bounds, kinds)
+    walk = Walk(instance.bounds, kinds, value_call)
     records = [Place(struct, (name,)) for struct, name in zip(one.records, ("state", "after"), strict=False)]
     values: list[Value] = [*records]
     for name, shape in one.parameters:
-        values.append(walk.any_of(name, shape, function) if isinstance(shape, Scalar) else Place(shape, (f"({name})",)))
+        values.append(
+            any_of(walk, name, shape, function) if isinstance(shape, Scalar) else Place(shape, (f"({name})",))
+        )
     try:
         source = cached_source(function, (None,) * len(values))
     except SpecError as error:
@@ -127,7 +132,7 @@ def remarks_on_function(
         takes, _, rest = str(error).removeprefix(f"{function.__name__} ").partition(";")
         return {remark_at(function, f"{takes}; {one.role} takes {states}" if rest else takes)}
     try:
-        walk.start(source, values, may_return_nothing=one.role in ("`initial`", "a refinement mapping"))
+        follow_from_search(walk, source, values, may_return_nothing=one.role in ("`initial`", "a refinement mapping"))
     except TooLongError:
         text = "it is recursive, or calls too many functions"
         walk.remarks |= {remark_at(function, text, tuple(kinds))} if kinds else set()

@@ -22,10 +22,7 @@ from logproof.checkers.explore.compiler.renaming import (
     symmetry_of,
 )
 from logproof.checkers.explore.explore import explore
-from logproof.checkers.explore.symmetry import (
-    loop_order,
-    typed_walk,
-)
+from logproof.checkers.explore.symmetry import expressions, loop_order, operators, statements, values, walk_state
 from logproof.checkers.explore.symmetry.abstract_state import boolean
 from logproof.checkers.explore.symmetry.scalarsets import Examination, errors_in, examine
 from logproof.checkers.verdict import Holds, Violated
@@ -185,26 +182,28 @@ def test_code_that_tells_ids_apart(function: Callable[..., bool], kind: str, rea
     assert is_told_apart(spec_of(function), Symmetry(((kind, 3 if kind == "node" else 2),)), 1, states=200)
 
 
-RULES: dict[str, tuple[object, str, Callable[..., object]]] = {
-    "an id is no number": (typed_walk.TypedWalk, "use_as_number", lambda *_: None),
-    "ids meet ids of their kind": (typed_walk.TypedWalk, "use_alike", lambda *_: None),
-    "arrays are indexed alike": (typed_walk.TypedWalk, "match", lambda *_: None),
-    "an id is no constant": (typed_walk, "is_fixed", lambda *_: True),
-    "a loop goes over all ids": (typed_walk, "is_closed", lambda *_: True),
-    "an id is no condition": (typed_walk.TypedWalk, "test", lambda self, node: self.number(node) or boolean()),
-    "turns come in any order": (typed_walk, "order_matters", lambda _: None),
-    "what the last turn left is not used": (typed_walk.TypedWalk, "leave", lambda *_: None),
-    "turns don't meet": (loop_order, "conflict", lambda *_: False),
-    "writes commute": (loop_order, "commute", lambda *_: True),
-    "a new record gets its ids": (typed_walk, "first_ids", lambda _: ()),
+RULES: dict[str, tuple[str, Callable[..., object]]] = {
+    "an id is no number": ("use_as_number", lambda *_: None),
+    "ids meet ids of their kind": ("use_alike", lambda *_: None),
+    "arrays are indexed alike": ("match_shapes", lambda *_: None),
+    "an id is no constant": ("is_fixed", lambda *_: True),
+    "a loop goes over all ids": ("is_closed", lambda *_: True),
+    "an id is no condition": ("condition_of", lambda *at: expressions.number_of(*at) or boolean()),
+    "turns come in any order": ("order_matters", lambda _: None),
+    "what the last turn left is not used": ("leave_loop", lambda *_: None),
+    "turns don't meet": ("conflict", lambda *_: False),
+    "writes commute": ("commute", lambda *_: True),
+    "a new record gets its ids": ("first_ids", lambda _: ()),
 }
-"""Each with where it is, and what switches it off."""
+"""Each with its function, and what switches it off."""
 
 
 @pytest.mark.parametrize("rule", RULES)
 def test_without_a_rule_ids_that_are_told_apart_would_be_renamed(rule: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    owner, name, switched_off = RULES[rule]
-    monkeypatch.setattr(owner, name, switched_off)
+    name, switched_off = RULES[rule]
+    for owner in (expressions, loop_order, operators, statements, values, walk_state, walk_state.Walk):
+        if hasattr(owner, name):
+            monkeypatch.setattr(owner, name, switched_off)
     assert any(kind in dict(examine(spec_of(function)).symmetry.kinds) for function, kind, _ in APART)
 
 

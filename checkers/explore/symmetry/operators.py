@@ -1,0 +1,266 @@
+"""The symmetry check of the operators of the spec language, and of the built-in functions that specs may call."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Hashable
+from dataclasses import replace
+from math import inf
+
+from logproof.checkers.explore.symmetry.abstract_state import (
+    COUNT,
+    MESSAGES,
+    NewMessage,
+    Nothing,
+    Number,
+    Path,
+    Place,
+    Table,
+    UnknownValue,
+    Value,
+    boolean,
+    field_name,
+    plain_number,
+)
+from logproof.checkers.explore.symmetry.expressions import called_function, condition_of, number_of, value_of
+from logproof.checkers.explore.symmetry.ranges import all_ones, bit
+from logproof.checkers.explore.symmetry.remarks import code, describe
+from logproof.checkers.explore.symmetry.roles import Role, Subset, first_ids, role_of
+from logproof.checkers.explore.symmetry.values import (
+    constant_number,
+    is_optional,
+    load,
+    match_shapes,
+    same_shape,
+    store_into,
+    use_as_slot,
+)
+from logproof.checkers.explore.symmetry.walk_state import Walk
+from logproof.specs.language.schema import Scalar, Struct, Vector, show_path
+
+REPLACED = UnknownValue(
+    "names a place whose record was taken out, so that another may lie there: use what `take` returns"
+)
+OVERWRITTEN = UnknownValue("was taken out, and is overwritten by the next `take`: use it before that")
+
+
+def operands_of(walk: Walk, node: ast.Call) -> list[Number]:
+    """The arguments of an operator on numbers, or an empty list if one is not a number."""
+    found = [number_of(walk, argument) for argument in (*node.args, *(k.value for k in node.keywords))]
+    return [n for n in found if n is not None] if None not in found else []
+
+
+# ----------------------------------------------------------------------------------------------------------------- sets
+
+
+def set_and_member(walk: Walk, node: ast.Call) -> tuple[Number, Number] | None:
+    """The arguments of an operator that takes a set and a member."""
+    found = operands_of(walk, node)
+    if len(found) != 2:
+        return None
+    walk.use_alike(found[0], Number(Role(Subset(found[1].role)), 0, 0, None), node)
+    return found[0], found[1]
+
+
+def contains(walk: Walk, node: ast.Call) -> Value:
+    """The operator `contains`."""
+    set_and_member(walk, node)
+    return boolean()
+
+
+def insert(walk: Walk, node: ast.Call) -> Value:
+    """The operator `insert`."""
+    found = set_and_member(walk, node)
+    if found is None:
+        return UnknownValue()
+    members, member = found
+    if member.low < 0:
+        walk.note(node, "finding")
+    high = all_ones(max(members.high, bit(member.high), 0))
+    return Number(members.role, min(members.low, 0), high, object())
+
+
+def remove(walk: Walk, node: ast.Call) -> Value:
+    """The operator `remove`."""
+    found = set_and_member(walk, node)
+    if found is None:
+        return UnknownValue()
+    if found[1].low < 0:
+        walk.note(node, "finding")
+    return Number(found[0].role, min(found[0].low, 0), found[0].high, object())
+
+
+def is_subset(walk: Walk, node: ast.Call) -> Value:
+    """The operator `is_subset`."""
+    found = operands_of(walk, node)
+    if len(found) == 2:
+        walk.use_alike(found[0], found[1], node)
+        walk.use_as_bits(found[0], node)
+    return boolean()
+
+
+def count(walk: Walk, node: ast.Call) -> Value:
+    """The operator `count`."""
+    for found in operands_of(walk, node):
+        walk.use_as_bits(found, node)
+    return plain_number(0, 62)
+
+
+# --------------------------------------------------------------------------------------------------- sequences and bags
+
+
+def container_of(walk: Walk, node: ast.Call) -> tuple[Struct, Path] | None:
+    """The sequence or bag that an operator is called with. If it is another value, an error is reported."""
+    found = value_of(walk, node.args[0]) if node.args else Nothing()
+    if isinstance(found, Place) and isinstance(found.shape, Struct) and found.shape.is_counted:
+        return found.shape, found.path
+    if not isinstance(found, UnknownValue):
+        walk.error(node, f"{code(node)} takes a sequence or a bag, not {describe(found)}")
+    return None
+
+
+def is_full(walk: Walk, node: ast.Call) -> Value:
+    """The operator `is_full`."""
+    found = container_of(walk, node)
+    if found is not None:
+        walk.note(node, "read", (*found[1], COUNT))
+    return boolean()
+
+
+def place_for_one(walk: Walk, struct: Struct, path: Path, node: ast.Call) -> Path:
+    """Add an element to a sequence or a bag. The order in which messages are added does not matter."""
+    walk.note(node, "finding")
+    walk.note(node, "write", (*path, COUNT) if struct.is_bag else path, "add" if struct.is_bag else None)
+    return (*path, MESSAGES if struct.is_bag else "items", NewMessage(walk.tick()) if struct.is_bag else object())
+
+
+def add(walk: Walk, node: ast.Call) -> Value:
+    """The operator `add`, which adds a record with default values.
+
+    An id field that can't be NONE has the first id.
+    """
+    found = container_of(walk, node)
+    if found is None:
+        return UnknownValue()
+    element = found[0].slots.element
+    for path, kind in first_ids(element):
+        if kind in walk.kinds and not (len(path) == 1 and path[0] in walk.filled.get(id(node), ())):
+            text = f"{show_path(path)} of the new record is the first id until it gets a value, right after `add`"
+            walk.remark(node, text, (kind,))
+    return load(walk, element, place_for_one(walk, *found, node), node)
+
+
+def append(walk: Walk, node: ast.Call) -> Value:
+    """The operator `append`, which adds a number or a copy of a record."""
+    found, value = container_of(walk, node), value_of(walk, node.args[1]) if len(node.args) == 2 else UnknownValue()
+    if found is None or isinstance(value, UnknownValue):
+        return Nothing()
+    element = found[0].slots.element
+    path = place_for_one(walk, *found, node)
+    if is_optional(value) or (isinstance(element, Struct) and element.is_optional):
+        store_into(walk, element, path, value, node)
+    elif isinstance(element, Scalar) and isinstance(value, Number):
+        walk.use_alike(value, Number(role_of(element, walk.kinds), 0, 0, None), node)
+        if not (element.low <= value.low and value.high <= element.high):
+            walk.flow.wide |= {field_name(path)}
+    elif isinstance(value, Place) and not isinstance(element, Scalar) and same_shape(element, value.shape):
+        match_shapes(walk, element, value.shape, node)
+        walk.note(node, "read", value.path)
+    else:
+        walk.error(node, f"{code(node)}: {found[0].name} does not hold {describe(value)}")
+    walk.note(node, "write", path)
+    return Nothing()
+
+
+def take(walk: Walk, node: ast.Call) -> Value:
+    """The operator `take`, which removes an element and changes the indexes of others."""
+    found, index = container_of(walk, node), number_of(walk, node.args[1]) if len(node.args) == 2 else None
+    if found is None or index is None:
+        return UnknownValue()
+    struct, path = found
+    use_as_slot(walk, struct, path, index, node)
+    walk.note(node, "finding")
+    walk.note(node, "write", path)
+    walk.flow.messages = frozenset(m for m in walk.flow.messages if m[1] != path)
+    walk.taken.append((path, index.term))
+    forget_taken(walk, path, index.term)
+    return load(walk, struct.slots.element, (*path, "removed"), node)
+
+
+def forget_taken(walk: Walk, path: Path, index: Hashable) -> None:
+    """Mark the locals that refer to the removed element, or to the one removed before, as no longer valid."""
+    for name, binding in walk.flow.names.items():
+        if isinstance(binding.value, Place) and binding.value.path[: len(path)] == path:
+            slot = binding.value.path[len(path) : len(path) + 2]
+            if slot[:1] == ("removed",):
+                walk.flow.names[name] = replace(binding, value=OVERWRITTEN)
+            elif slot[1:] == (index,):
+                walk.flow.names[name] = replace(binding, value=REPLACED)
+
+
+def truncate(walk: Walk, node: ast.Call) -> Value:
+    """The operator `truncate`. In a bag, it would keep arbitrary messages."""
+    found, length = container_of(walk, node), number_of(walk, node.args[1]) if len(node.args) == 2 else None
+    if found is not None and length is not None:
+        walk.use_as_number(length, node)
+        if found[0].is_bag:
+            walk.remark_unknown_code(node)
+        walk.note(node, "finding")
+        walk.note(node, "write", found[1])
+        walk.flow.messages = frozenset(m for m in walk.flow.messages if m[1] != found[1])
+    return Nothing()
+
+
+# --------------------------------------------------------------------------------------------------- built-in functions
+
+
+def extreme(walk: Walk, node: ast.Call) -> Value:
+    """The functions `min` and `max`."""
+    found = operands_of(walk, node)
+    for number in found:
+        walk.use_as_number(number, node)
+    if not found or len(node.args) == 1:
+        return walk.remark_unknown_code(node)
+    choose: Callable[..., float] = min if called_function(walk, node) is min else max
+    return plain_number(choose(n.low for n in found), choose(n.high for n in found))
+
+
+def range_of(walk: Walk, node: ast.Call) -> Value:
+    """The function `range`, as the right side of `in`."""
+    for number in operands_of(walk, node):
+        walk.use_as_number(number, node)
+    return Table((plain_number(-inf, inf),))
+
+
+def absolute(walk: Walk, node: ast.Call) -> Value:
+    """The function `abs`."""
+    for number in operands_of(walk, node):
+        walk.use_as_number(number, node)
+    return plain_number(0, inf)
+
+
+def as_int(walk: Walk, node: ast.Call) -> Value:
+    """The function `int`, which does not change the value."""
+    found = operands_of(walk, node)
+    return found[0] if len(found) == 1 else UnknownValue()
+
+
+def as_bool(walk: Walk, node: ast.Call) -> Value:
+    """The function `bool`."""
+    for argument in node.args:
+        condition_of(walk, argument)
+    return boolean()
+
+
+def length(walk: Walk, node: ast.Call) -> Value:
+    """The function `len`."""
+    found = value_of(walk, node.args[0]) if len(node.args) == 1 else Nothing()
+    if isinstance(found, Place) and isinstance(found.shape, Vector):
+        return constant_number(walk, found.shape.length, node)
+    if isinstance(found, Place) and isinstance(found.shape, Struct) and found.shape.is_counted:
+        return load(walk, found.shape.by_name["count"], (*found.path, COUNT), node)
+    if isinstance(found, Table):
+        return constant_number(walk, len(found.items), node)
+    return (
+        found if isinstance(found, UnknownValue) else walk.error(node, f"{code(node)}: {describe(found)} has no length")
+    )

@@ -1,0 +1,387 @@
+"""The symmetry check of statements: what is known after assignments, branches and loops."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from math import inf
+from typing import Any
+
+from logproof.checkers.explore.symmetry.abstract_state import (
+    Binding,
+    Flow,
+    Nothing,
+    Number,
+    Path,
+    Place,
+    Table,
+    UnknownValue,
+    Value,
+    Variable,
+)
+from logproof.checkers.explore.symmetry.expressions import (
+    assume,
+    bind_variable,
+    condition_of,
+    element_of,
+    field_of,
+    number_of,
+    value_of,
+)
+from logproof.checkers.explore.symmetry.loop_order import Loop
+from logproof.checkers.explore.symmetry.remarks import code, describe
+from logproof.checkers.explore.symmetry.values import either, same_shape, store_into
+from logproof.checkers.explore.symmetry.walk_state import Walk
+from logproof.checkers.explore.translation.source import Source
+from logproof.specs import language
+
+OPERATIONS: dict[type[ast.AST], str] = {
+    ast.Add: "+", ast.Sub: "+", ast.BitOr: "|", ast.BitAnd: "&", ast.BitXor: "^", ast.And: "and", ast.Or: "or",
+}  # fmt: skip
+FUNCTIONS: dict[object, str] = {min: "min", max: "max", language.insert: "|", language.remove: "&"}
+"""Functions that commute with themselves: x = min(x, y) and x = min(x, z) can be exchanged."""
+TURNS_MAX = 4
+"""How often a loop is followed at most, until nothing new is known at its start. Then the ranges are given up."""
+
+
+def walk_body(walk: Walk, source: Source) -> None:
+    """Follow the statements of the current call."""
+    walk.reachable = True
+    follow_block(walk, source.body)
+    returns = walk.frame.returns
+    if walk.reachable:
+        lenient = walk.may_return_nothing and len(walk.frames) == 1
+        if not lenient and any(not isinstance(value, Nothing | UnknownValue) for value, _ in returns):
+            last = source.body[-1]
+            walk.error(last, "a path ends here without a return; end it with `return True` or `return False`")
+        else:
+            returns.append((Nothing(), walk.flow))
+    walk.reachable = True
+
+
+def follow_block(walk: Walk, statements: Sequence[ast.stmt]) -> None:
+    """Follow statements as far as they can be reached."""
+    for position, statement in enumerate(statements):
+        if not walk.reachable:
+            return
+        if isinstance(statement, ast.Assign):
+            walk.filled[id(statement.value)] = frozenset(fields_set_after(statement, statements[position + 1 :]))
+        STATEMENTS.get(type(statement), do_other)(walk, statement)
+
+
+def fields_set_after(statement: ast.Assign, following: Iterable[ast.stmt]) -> Iterator[str]:
+    """The fields of a new record that the following statements set, before the record is read."""
+    name = ast.unparse(statement.targets[0])
+    for later in following:
+        if not isinstance(later, ast.Assign):
+            return
+        target = later.targets[0]
+        places = target.elts if isinstance(target, ast.Tuple) else [target]
+        fields = [p.attr for p in places if isinstance(p, ast.Attribute) and ast.unparse(p.value) == name]
+        is_read = any(isinstance(n, ast.Name) and n.id == name for n in ast.walk(later.value))
+        if is_read or len(fields) != len(places):
+            return
+        yield from fields
+
+
+def do_other(walk: Walk, node: ast.stmt) -> None:
+    """A statement that the spec language does not have, or `pass`."""
+    if not isinstance(node, ast.Pass):
+        walk.frame.returns.append((walk.remark_unknown_code(node), walk.flow))
+
+
+def do_expr(walk: Walk, node: ast.Expr) -> None:
+    """An expression statement, which is a call or a docstring."""
+    if isinstance(node.value, ast.Call):
+        value_of(walk, node.value)
+    elif not isinstance(node.value, ast.Constant):
+        hint = "; to store a value write =" if isinstance(node.value, ast.Compare) else ""
+        walk.error(node, f"{code(node)} has no effect{hint}")
+
+
+def do_assert(walk: Walk, node: ast.Assert) -> None:
+    """An assertion, whose condition holds afterwards."""
+    condition_of(walk, node.test)
+    walk.note(node, "finding")
+    assume(walk, node.test, holds=True)
+    walk.reachable = not (isinstance(node.test, ast.Constant) and not node.test.value)
+
+
+def do_return(walk: Walk, node: ast.Return) -> None:
+    """A return."""
+    is_bare = node.value is None or (isinstance(node.value, ast.Constant) and node.value.value is None)
+    value: Value = Nothing() if is_bare or node.value is None else value_of(walk, node.value)
+    walk.frame.returns.append((value, walk.flow))
+    for loop in walk.frame.loops:
+        loop.exits.append(loop_invariant_term(value, loop.variable.since))
+        loop.rolled_back = walk.frame.rolled_back
+    walk.reachable = False
+
+
+# ---------------------------------------------------------------------------------------------------------- assignments
+
+
+def do_assign(walk: Walk, node: ast.Assign) -> None:
+    """An assignment to one or more targets."""
+    for target in node.targets:
+        assign(walk, target, node.value)
+
+
+def do_annassign(walk: Walk, node: ast.AnnAssign) -> None:
+    """An assignment with a type annotation."""
+    if node.value is not None:
+        assign(walk, node.target, node.value)
+
+
+def do_augassign(walk: Walk, node: ast.AugAssign) -> None:
+    """Treat x += y as x = x + y."""
+    assign(walk, node.target, ast.copy_location(ast.BinOp(node.target, node.op, node.value), node))
+
+
+def assign(walk: Walk, target: ast.expr, expression: ast.expr) -> None:
+    """Assign the value of an expression to a target."""
+    start = len(walk.effects)
+    how = commuting_operation(walk, target, expression)
+    value = value_of(walk, expression)
+    if isinstance(target, ast.Tuple):
+        items = value.items if isinstance(value, Table) else ()
+        if len(items) != len(target.elts):
+            walk.remark_unknown_code(target)
+        for one, item in zip(target.elts, items, strict=False):
+            if isinstance(item, Place) and not isinstance(one, ast.Name):
+                text = "records are copied one after the other, which does not swap them: write an assignment for each"
+                walk.error(target, text)
+            store(walk, one, item, None)
+        return
+    path = store(walk, target, value, how)
+    own = [e for e in walk.effects[start:] if e.what == "read" and e.path == path]
+    if how is not None and own:  # the operation reads the value that it updates, which does not make the order matter
+        walk.effects.remove(own[0])
+
+
+def commuting_operation(walk: Walk, target: ast.expr, expression: ast.expr) -> str | None:
+    """The operation by which an expression updates its target, if it commutes with itself."""
+    operands: list[ast.expr] = []
+    name: str | None = None
+    if isinstance(expression, ast.BinOp):
+        operands = [expression.left] if isinstance(expression.op, ast.Sub) else [expression.left, expression.right]
+        name = OPERATIONS.get(type(expression.op))
+    elif isinstance(expression, ast.BoolOp):
+        operands, name = expression.values, OPERATIONS[type(expression.op)]
+    elif isinstance(expression, ast.Call) and isinstance(expression.func, ast.Name):
+        function = walk.frame.source.value_of(expression.func.id)
+        name = FUNCTIONS.get(function) if callable(function) else None
+        operands = expression.args if function in (min, max) else expression.args[:1]
+    text = ast.unparse(target)
+    rest = [o for o in operands if ast.unparse(o) != text]
+    if name is None or len(rest) == len(operands):
+        return None
+    return direction_of(walk, target, expression) if name == "+" else name
+
+
+def direction_of(walk: Walk, target: ast.expr, expression: ast.expr) -> str | None:
+    """Whether a sum only increases or only decreases its target.
+
+    Otherwise the order matters, because an intermediate result may be out of range.
+    """
+    if isinstance(target, ast.Name):
+        return "+"
+    assert isinstance(expression, ast.BinOp)
+    other = expression.right if ast.unparse(expression.left) == ast.unparse(target) else expression.left
+    effects = len(walk.effects)
+    change = number_of(walk, other)
+    del walk.effects[effects:]
+    if change is None or change.low < 0 < change.high:
+        return None
+    return "up" if (change.low >= 0) == isinstance(expression.op, ast.Add) else "down"
+
+
+def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path | None:
+    """Store a value. Returns the path of the place, if it is known."""
+    if isinstance(target, ast.Name):
+        old, path = walk.flow.names.get(target.id), (walk.frame.names, target.id)
+        if old is not None and is_of_another_kind(old.value, value):
+            text = f"{target.id} is {describe(old.value)} before, and gets {describe(value)}: use another name"
+            walk.error(target, text)
+        since = old.since if how is not None and old is not None else walk.tick()
+        walk.flow.names[target.id] = Binding(value, since)
+        walk.note(target, "write", path, loop_invariant_term(value, walk.clock + 1) if how is None else how)
+        return path
+    found = field_of(walk, target) if isinstance(target, ast.Attribute) else None
+    if isinstance(target, ast.Subscript):
+        element = element_of(walk, target)
+        found = element if isinstance(element, tuple) else UnknownValue()
+    if found is None:
+        walk.remark_unknown_code(target)
+    if found is None or isinstance(found, UnknownValue) or isinstance(value, UnknownValue):
+        return None
+    store_into(walk, found[0], found[1], value, target)
+    walk.note(target, "write", found[1], loop_invariant_term(value, walk.clock + 1) if how is None else how)
+    return found[1]
+
+
+def is_of_another_kind(old: Value, new: Value) -> bool:
+    """Whether one is a number and the other a record or an array, or they are records or arrays of different types."""
+    if isinstance(old, Place) and isinstance(new, Place):
+        return not same_shape(old.shape, new.shape)
+    return {type(old), type(new)} == {Number, Place}
+
+
+def loop_invariant_term(value: Value, since: int) -> Hashable:
+    """A term for a value that is the same in each iteration of a loop that began at `since`, or None."""
+    if isinstance(value, Number) and value.constant is not None:
+        return value.constant
+    if isinstance(value, Number) and isinstance(value.term, Variable) and value.term.since < since:
+        return value.term
+    return "nothing" if isinstance(value, Nothing) else None
+
+
+# ------------------------------------------------------------------------------------------------------------- branches
+
+
+def do_if(walk: Walk, node: ast.If) -> None:
+    """An `if` with its two branches."""
+    condition_of(walk, node.test)
+    start, ends = walk.flow, []
+    for branch, holds in ((node.body, True), (node.orelse, False)):
+        walk.flow, walk.reachable = start.copy(), True
+        assume(walk, node.test, holds=holds)
+        follow_block(walk, branch)
+        ends += [walk.flow] if walk.reachable else []
+    walk.reachable = bool(ends)
+    walk.flow = merge_flows(walk, ends, node) if ends else start
+
+
+def merge_flows(walk: Walk, flows: Sequence[Flow], node: ast.AST) -> Flow:
+    """What is known where several paths meet."""
+    result = flows[0]
+    for other in flows[1:]:
+        version = result.version if result.version == other.version else walk.tick()
+        facts = {
+            term: (min(known[0], other.facts[term][0]), max(known[1], other.facts[term][1]))
+            for term, known in result.facts.items()
+            if term in other.facts
+        }
+        names = other.names | result.names
+        for name in result.names.keys() & other.names.keys():
+            names[name] = merge_bindings(walk, result.names[name], other.names[name], node)
+        messages, wide = result.messages & other.messages, result.wide | other.wide
+        result = Flow(names, facts, messages, version, wide)
+    return result
+
+
+def merge_bindings(walk: Walk, one: Binding, two: Binding, node: ast.AST) -> Binding:
+    """The value of a local variable that was assigned on one of two paths."""
+    if one == two:
+        return one
+    return Binding(either(walk, one.value, two.value, node), min(one.since, two.since), one.left_by | two.left_by)
+
+
+# ---------------------------------------------------------------------------------------------------------------- loops
+
+
+def do_for(walk: Walk, node: ast.For) -> None:
+    """A loop. It is followed until nothing new is known at its start."""
+    start = walk.flow
+    for turn in range(1, TURNS_MAX + 1):
+        effects = len(walk.effects)
+        walk.flow, walk.reachable = start.copy(), True
+        variable = bind_variable(walk, node.target, node.iter)
+        if variable is None:
+            return
+        head = walk.flow.copy()
+        loop = Loop(variable, quantifier=False)
+        end = follow_turn(walk, loop, node)
+        loop.effects = walk.effects[effects:]
+        merged = head if end is None else merge_flows(walk, [head, end], node)
+        if turn == TURNS_MAX or is_stable(head, merged, first=turn == 1):
+            break
+        del walk.effects[effects:]
+        start = widen(head, merged) if turn == TURNS_MAX - 1 else merged
+    walk.defer_order_check(loop, node)
+    walk.flow, walk.reachable = merged, True
+    leave_loop(walk, loop)
+
+
+def follow_turn(walk: Walk, loop: Loop, node: ast.For) -> Flow | None:
+    """Follow one iteration. Returns what is known at its end, or None if it always returns."""
+    walk.frame.loops.append(loop)
+    follow_block(walk, node.body)
+    walk.frame.loops.pop()
+    ends = [*loop.ends, *([walk.flow] if walk.reachable else [])]
+    return merge_flows(walk, ends, node) if ends else None
+
+
+def do_continue(walk: Walk, _node: ast.Continue) -> None:
+    """The end of an iteration."""
+    walk.frame.loops[-1].ends.append(walk.flow)
+    walk.reachable = False
+
+
+def do_break(walk: Walk, _node: ast.Break) -> None:
+    """The end of a loop. Which iteration gets here first depends on their order."""
+    walk.frame.loops[-1].exits.append(None)
+    walk.frame.loops[-1].ends.append(walk.flow)
+    walk.reachable = False
+
+
+def leave_loop(walk: Walk, loop: Loop) -> None:
+    """Mark the locals that were assigned in the last iteration."""
+    for name, binding in walk.flow.names.items():
+        if depends_on_turn(walk, loop, name):
+            walk.flow.names[name] = replace(binding, left_by=binding.left_by | {loop.variable})
+
+
+def depends_on_turn(walk: Walk, loop: Loop, name: str) -> bool:
+    """Whether the value of a local variable after a loop may depend on which iteration was the last."""
+    place = (walk.frame.names, name)
+    hows = {e.how for e in loop.effects if e.what == "write" and e.path == place}
+    how = next(iter(hows), None)
+    if not hows:
+        return name == loop.variable.name
+    return len(hows) > 1 or how is None or (isinstance(how, Variable) and how.since >= loop.variable.since)
+
+
+def is_stable(head: Flow, merged: Flow, *, first: bool) -> bool:
+    """Whether an iteration adds nothing to what is known at the start of the loop."""
+    same_state = head.version == merged.version or not first
+    same_facts = (head.messages, head.wide) == (merged.messages, merged.wide)
+    return same_state and same_facts and head.names.keys() == merged.names.keys() and all(
+        is_same(binding, merged.names[name]) for name, binding in head.names.items()
+    )  # fmt: skip
+
+
+def is_same(one: Binding, two: Binding) -> bool:
+    """Whether the same is known of a local variable at two points."""
+    if (one.since, one.left_by) != (two.since, two.left_by):
+        return False
+    if isinstance(one.value, Number) and isinstance(two.value, Number):
+        return (one.value.low, one.value.high) == (two.value.low, two.value.high)
+    return one.value is two.value or (
+        isinstance(one.value, Place) and isinstance(two.value, Place) and one.value.path == two.value.path
+    )
+
+
+def widen(head: Flow, merged: Flow) -> Flow:
+    """Give up the ranges of numbers that grow from one iteration to the next."""
+    result = merged.copy()
+    for name, binding in merged.names.items():
+        if isinstance(binding.value, Number) and not (name in head.names and is_same(head.names[name], binding)):
+            value = replace(binding.value, low=-inf, high=inf, term=object())
+            result.names[name] = replace(binding, value=value)
+    return result
+
+
+STATEMENTS: dict[type[ast.stmt], Callable[[Walk, Any], None]] = {
+    ast.Assign: do_assign,
+    ast.AnnAssign: do_annassign,
+    ast.AugAssign: do_augassign,
+    ast.Expr: do_expr,
+    ast.Assert: do_assert,
+    ast.Return: do_return,
+    ast.If: do_if,
+    ast.For: do_for,
+    ast.Continue: do_continue,
+    ast.Break: do_break,
+}

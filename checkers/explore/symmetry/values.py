@@ -1,0 +1,329 @@
+"""The rules of the symmetry check for values: which can be merged, compared, used as an index or stored.
+
+A set has ids of one kind, or numbers. The elements of a sequence have an order, but the messages of a bag have none. If
+the messages contain ids, renaming these changes the canonical order of the messages. Then their indexes count as ids.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence
+from functools import partial, reduce
+from types import FunctionType
+from typing import cast
+
+from logproof.checkers.explore.symmetry.abstract_state import (
+    ANY,
+    ANYWHERE,
+    COUNT,
+    MESSAGES,
+    Nothing,
+    Number,
+    Path,
+    Place,
+    Table,
+    UnknownValue,
+    Value,
+    Variable,
+    boolean,
+    field_name,
+)
+from logproof.checkers.explore.symmetry.remarks import code, describe, remark_at
+from logproof.checkers.explore.symmetry.roles import Member, Role, is_closed, is_fixed, is_message, kinds_in, role_of
+from logproof.checkers.explore.symmetry.walk_state import Walk
+from logproof.specs.language import NONE, Ablation, Expression, evaluate
+from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
+
+NONE_TESTS = {(ast.Lt, 0), (ast.LtE, -1), (ast.Gt, -1), (ast.GtE, 0)}
+"""Comparisons that only test whether a value is NONE."""
+MIRRORED: dict[type[ast.cmpop], type[ast.cmpop]] = {
+    ast.Lt: ast.Gt, ast.Gt: ast.Lt, ast.LtE: ast.GtE, ast.GtE: ast.LtE, ast.Eq: ast.Eq, ast.NotEq: ast.NotEq,
+}  # fmt: skip
+PRESENT = "is not NONE"
+"""With a version of the state, it stands among the known messages for the record of a `Maybe`."""
+
+
+def constant_number(walk: Walk, value: int, node: ast.expr) -> Number:
+    """A constant. It may stand for an id or a set of ids only if it is NONE or the empty set."""
+    role = Role()
+    walk.defer(node, role, lambda meaning: is_fixed(meaning, value), f"{code(node)} is a constant, used as")
+    return Number(role, value, value, int(value))
+
+
+def constant_value(walk: Walk, found: object, node: ast.expr) -> Value:
+    """The value of a constant in a module."""
+    if isinstance(found, Expression):
+        return constant_number(walk, evaluate(found, walk.bounds), node)
+    if isinstance(found, Ablation):
+        return boolean(("ablation", found.name))
+    if isinstance(found, int):
+        return constant_number(walk, found, node)
+    if isinstance(found, tuple):
+        return Table(tuple(constant_value(walk, item, node) for item in found))
+    return walk.remark_unknown_code(node)
+
+
+def any_of(walk: Walk, name: str, scalar: Scalar, action: FunctionType) -> Number:
+    """A parameter of an action.
+
+    A range of numbers may stand for all ids of a kind, or for all messages of a bag.
+    """
+    is_range = scalar.kind == "int" and not scalar.is_id and not scalar.is_enum
+    role = Role() if is_range else role_of(scalar, walk.kinds)
+
+    def ask() -> None:
+        kinds = kinds_in(role.meaning)
+        if kinds and not is_closed(role.meaning, scalar.low, scalar.high):
+            text = f"{name} takes only some values, but is {role.meaning}"
+            walk.remarks.add(remark_at(action, text, tuple(sorted(kinds))))
+
+    walk.deferred.append(ask)
+    return Number(role, scalar.low, scalar.high, Variable(name, role, 0))
+
+
+def content_of(walk: Walk, place: Place, node: ast.expr) -> Place:
+    """The record of a `Maybe`, which is a finding unless it is known to be there. Any other place as it is."""
+    if not is_optional(place):
+        return place
+    walk.note(node, "read", (*place.path, COUNT))
+    if ((PRESENT, walk.flow.version), place.path) not in walk.flow.messages:
+        walk.note(node, "finding")
+    return record_in(place)
+
+
+def table_entry(walk: Walk, table: Table, index: Number, node: ast.expr) -> Value:
+    """An element of a constant tuple."""
+    walk.use_as_number(index, node)
+    if not (index.low >= 0 and index.high < len(table.items)):
+        walk.note(node, "finding")
+    if index.constant is not None and 0 <= index.constant < len(table.items):
+        return table.items[index.constant]
+    return reduce(lambda one, two: merge_values(walk, one, two, node), table.items) if table.items else UnknownValue()
+
+
+def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
+    """The value at a path."""
+    if not isinstance(shape, Scalar):
+        return Place(shape, path)
+    walk.note(node, "read", path)
+    low, high = ANY if field_name(path) in walk.flow.wide or path == ANYWHERE else (shape.low, shape.high)
+    term = object() if path == ANYWHERE else (path, walk.flow.version)
+    return walk.narrow(Number(role_of(shape, walk.kinds), low, high, term))
+
+
+def store_into(walk: Walk, shape: Shape, path: Path, value: Value, node: ast.expr) -> None:
+    """Check that a field or an element accepts a value."""
+    if isinstance(shape, Scalar) and isinstance(value, Number):
+        walk.use_alike(value, Number(role_of(shape, walk.kinds), 0, 0, None), node)
+        if not (shape.low <= value.low and value.high <= shape.high):
+            walk.note(node, "finding")
+            walk.flow.wide |= {field_name(path)}
+    elif not isinstance(shape, Scalar) and isinstance(value, Place) and same_shape(shape, value.shape):
+        match_shapes(walk, shape, value.shape, node)
+        walk.note(node, "read", value.path)
+    elif isinstance(shape, Struct) and shape.is_optional and isinstance(value, Place):
+        store_into(walk, shape.slots.element, path, value, node)
+    elif isinstance(shape, Struct) and isinstance(value, Place) and is_optional(value):
+        store_into(walk, shape, path, content_of(walk, value, node), node)
+    elif not (isinstance(shape, Struct) and shape.is_optional and is_none(value)):
+        takes = "a number" if isinstance(shape, Scalar) else describe(Place(shape, path))
+        walk.error(node, f"{code(node)} holds {takes}, but gets {describe(value)}")
+
+
+# -------------------------------------------------------------------------------------------------------------- choices
+
+
+def merge_values(walk: Walk, one: Value, two: Value, node: ast.expr) -> Value:
+    """The value of an expression that has one of two values."""
+    found = either(walk, one, two, node)
+    return walk.error(node, f"{code(node)} {found.text}") if isinstance(found, UnknownValue) and found.text else found
+
+
+def either(walk: Walk, one: Value, two: Value, node: ast.AST) -> Value:
+    """A value that is one of two. If their types differ, using it is an error."""
+    unknown = next((value for value in (one, two) if isinstance(value, UnknownValue)), None)
+    if one is two or unknown is not None:
+        return unknown or one
+    if isinstance(one, Number) and isinstance(two, Number):
+        walk.use_alike(one, two, node)
+        term = one.term if one.term == two.term else object()
+        return Number(one.role, min(one.low, two.low), max(one.high, two.high), term)
+    if isinstance(one, Place) and isinstance(two, Place) and same_shape(one.shape, two.shape):
+        match_shapes(walk, one.shape, two.shape, node)
+        return Place(one.shape, one.path if one.path == two.path else ANYWHERE)
+    if isinstance(one, Table) and isinstance(two, Table) and len(one.items) == len(two.items):
+        return Table(tuple(either(walk, a, b, node) for a, b in zip(one.items, two.items, strict=True)))
+    both_nothing = isinstance(one, Nothing) and isinstance(two, Nothing)
+    return one if both_nothing else UnknownValue(f"is {describe(one)} on one path, and {describe(two)} on another")
+
+
+def match_shapes(walk: Walk, one: Shape, two: Shape, node: ast.AST) -> None:
+    """Require that two arrays or sequences that are copied or compared have the same meaning at each place."""
+    if isinstance(one, Scalar) and isinstance(two, Scalar):
+        found = (Number(role_of(scalar, walk.kinds), 0, 0, None) for scalar in (one, two))
+        walk.use_alike(next(found), next(found), node)
+    elif isinstance(one, Vector) and isinstance(two, Vector):
+        kinds = sorted({one.index or "", two.index or ""} & walk.kinds.keys()) if one.index != two.index else []
+        if kinds:
+            text = f"{code(node)} uses an array with indexes of kind {kinds[0]} as one with other indexes"
+            walk.remark(node, text, tuple(kinds))
+        match_shapes(walk, one.element, two.element, node)
+    elif isinstance(one, Struct) and isinstance(two, Struct) and one.is_counted:
+        match_shapes(walk, one.slots, two.slots, node)
+
+
+def same_shape(one: Shape, two: Shape) -> bool:
+    """Whether two records or arrays have the same type, so that they can be assigned and compared."""
+    if isinstance(one, Struct) and isinstance(two, Struct):
+        is_alike = one.record is two.record and one.name == two.name
+        return is_alike and (not one.is_counted or same_shape(one.slots, two.slots))
+    if isinstance(one, Vector) and isinstance(two, Vector):
+        return one.length == two.length and same_shape(one.element, two.element)
+    return isinstance(one, Scalar) and isinstance(two, Scalar)
+
+
+# -------------------------------------------------------------------------------------------------------------- indexes
+
+
+def use_as_index(walk: Walk, array: Vector, path: Path, index: Number, node: ast.expr) -> None:
+    """Check an index: an id for an array of its kind, any message for a bag, and a number otherwise."""
+    if array.index in walk.kinds:
+        walk.use_alike(index, Number(Role(Member(array.index, array.length)), 0, 0, None), node)
+    elif path[-1] == MESSAGES and renamed_kinds(walk, array.element):
+        use_as_message(walk, array, path[:-1], index, node)
+        if (index.term, path[:-1]) not in walk.flow.messages:
+            text = f"{code(node)} may be a blank slot: compare the index with the count first"
+            walk.remark(node, text, tuple(sorted(renamed_kinds(walk, array.element))))
+    else:
+        walk.use_as_number(index, node)
+
+
+def use_as_slot(walk: Walk, struct: Struct, path: Path, index: Number, node: ast.expr) -> None:
+    """Check the index of an element of a sequence or a bag."""
+    if struct.is_bag and renamed_kinds(walk, struct.slots.element):
+        use_as_message(walk, struct.slots, path, index, node)
+    else:
+        walk.use_as_number(index, node)
+
+
+def use_as_message(walk: Walk, slots: Vector, bag: Path, index: Number, node: ast.expr) -> None:
+    """Check an index of a bag whose messages contain renamed ids, so that their order changes."""
+    message = Member(bag, slots.length - 1, tuple(sorted(renamed_kinds(walk, slots.element))))
+    walk.use_alike(index, Number(Role(message), 0, 0, None), node)
+
+
+def renamed_kinds(walk: Walk, shape: Shape) -> frozenset[str]:
+    """The kinds of ids in a type that are renamed."""
+    if isinstance(shape, Scalar):
+        return kinds_in(role_of(shape, walk.kinds).meaning)
+    if isinstance(shape, Vector):
+        return renamed_kinds(walk, shape.element) | frozenset({shape.index or ""} & walk.kinds.keys())
+    return frozenset[str]().union(*(renamed_kinds(walk, inner) for _, inner in shape.fields))
+
+
+def has_unordered_ids(walk: Walk, shape: Shape) -> bool:
+    """Whether a type contains a bag whose messages change their order when ids are renamed."""
+    if isinstance(shape, Struct):
+        found = shape.is_bag and bool(renamed_kinds(walk, shape.slots.element))
+        return found or any(has_unordered_ids(walk, inner) for _, inner in shape.fields)
+    return isinstance(shape, Vector) and has_unordered_ids(walk, shape.element)
+
+
+# ---------------------------------------------------------------------------------------------------------- comparisons
+
+
+def compare(walk: Walk, operation: type[ast.cmpop], left: Value, right: Value, node: ast.expr) -> None:
+    """Check one comparison."""
+    if isinstance(left, UnknownValue) or isinstance(right, UnknownValue):
+        return
+    if operation in (ast.In, ast.NotIn):
+        for item in items_of(walk, right, node):
+            compare(walk, ast.Eq, left, item, node)
+    elif operation in (ast.Eq, ast.NotEq) and (pair := optional_and_other(left, right)):
+        walk.note(node, "read", pair[0].path)
+        if not is_none(pair[1]):
+            compare(walk, operation, record_in(pair[0]), pair[1], node)
+    elif isinstance(left, Number) and isinstance(right, Number) and operation in MIRRORED:
+        compare_numbers(walk, operation, left, right, node)
+    elif isinstance(left, Table) and isinstance(right, Table) and len(left.items) == len(right.items):
+        for one, two in zip(left.items, right.items, strict=True):
+            compare(walk, operation, one, two, node)
+    elif isinstance(left, Place) and isinstance(right, Place) and same_shape(left.shape, right.shape):
+        compare_places(walk, operation, left, right, node)
+    else:
+        walk.error(node, f"{code(node)} compares {describe(left)} with {describe(right)}")
+
+
+def compare_places(walk: Walk, operation: type[ast.cmpop], left: Place, right: Place, node: ast.expr) -> None:
+    """Compare two records or arrays, which is possible only with == and !=."""
+    if operation not in (ast.Eq, ast.NotEq):
+        walk.error(node, f"{code(node)}: {describe(left)} has no order; compare with == or !=")
+    elif isinstance(left.shape, Vector) and isinstance(node, ast.Compare) and not is_pair(node):
+        walk.error(node, f"{code(node)}: compare two arrays at a time, and join the comparisons by `and`")
+    match_shapes(walk, left.shape, right.shape, node)
+    if has_unordered_ids(walk, left.shape):
+        walk.remark_unknown_code(node)
+    walk.note(node, "read", left.path)
+    walk.note(node, "read", right.path)
+
+
+def items_of(walk: Walk, value: Value, node: ast.expr) -> Sequence[Value]:
+    """The elements that `in` searches."""
+    if isinstance(value, Table):
+        return value.items
+    if isinstance(value, Place) and isinstance(value.shape, Vector):
+        return [load(walk, value.shape.element, (*value.path, object()), node)]
+    if isinstance(value, Place) and isinstance(value.shape, Struct) and value.shape.is_counted:
+        return [load(walk, value.shape.slots.element, (*value.path, object()), node)]
+    walk.error(node, f"{code(node)}: {describe(value)} has no elements; for a set write contains(members, member)")
+    return []
+
+
+def compare_numbers(walk: Walk, operation: type[ast.cmpop], left: Number, right: Number, node: ast.expr) -> None:
+    """Compare two numbers. Only plain numbers have an order, but any value can be compared with NONE."""
+    if operation in (ast.Eq, ast.NotEq):
+        walk.use_alike(left, right, node)
+    elif not {(operation, right.constant), (MIRRORED[operation], left.constant)} & NONE_TESTS:
+        for number, other in ((left, right), (right, left)):
+            bag = bag_counted_by(other)
+            if bag is None:
+                walk.use_as_number(number, node)
+            else:
+                walk.defer(node, number.role, partial(is_message, bag=bag), f"{code(node)} uses as a number")
+
+
+def is_pair(node: ast.Compare) -> bool:
+    """Whether a comparison has exactly two operands, which are not tuples."""
+    return len(node.ops) == 1 and not isinstance(node.left, ast.Tuple)
+
+
+def bag_counted_by(number: Number) -> Path | None:
+    """The path of the bag whose count a number is, if it is one."""
+    path = number.term[0] if isinstance(number.term, tuple) else None
+    return path[:-1] if isinstance(path, tuple) and path[-1] == COUNT else None
+
+
+# ----------------------------------------------------------------------------------------------------- optional records
+
+
+def is_optional(value: Value) -> bool:
+    """Whether a value is a `Maybe` of a record."""
+    return isinstance(value, Place) and isinstance(value.shape, Struct) and value.shape.is_optional
+
+
+def is_none(value: Value) -> bool:
+    """Whether a value is the constant NONE."""
+    return isinstance(value, Number) and value.constant == NONE
+
+
+def record_in(optional: Place) -> Place:
+    """The record of a `Maybe`."""
+    assert isinstance(optional.shape, Struct)
+    return Place(cast("Struct", optional.shape.slots.element), (*optional.path, "items", 0))
+
+
+def optional_and_other(left: Value, right: Value) -> tuple[Place, Value] | None:
+    """Two values of which exactly one is a `Maybe` of a record, with that one first."""
+    if is_optional(left) == is_optional(right):
+        return None
+    return (cast("Place", left), right) if is_optional(left) else (cast("Place", right), left)

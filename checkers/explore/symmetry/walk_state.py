@@ -1,0 +1,142 @@
+"""The state of the symmetry check on its walk through spec code: its calls, its facts, and what it has found."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Hashable, Mapping
+from dataclasses import dataclass, field, replace
+
+from logproof.checkers.explore.symmetry.abstract_state import Flow, Number, Path, UnknownValue, Value
+from logproof.checkers.explore.symmetry.loop_order import Effect, Locals, Loop, order_matters
+from logproof.checkers.explore.symmetry.remarks import Remark, code, remark_at
+from logproof.checkers.explore.symmetry.roles import PLAIN, Meaning, Member, Role, Subset, kinds_in, unify
+from logproof.checkers.explore.translation.source import Source
+
+
+@dataclass(eq=False, slots=True)
+class Frame:
+    """A function call that is being followed."""
+
+    source: Source
+    names: Locals
+    rolled_back: bool = False
+    """Whether the state is restored if this call returns False. This holds for the call of an action."""
+    loops: list[Loop] = field(default_factory=list)
+    returns: list[tuple[Value, Flow]] = field(default_factory=list)
+
+
+class Walk:
+    """The state of the check: its position in the code, what it knows there, and what it has seen."""
+
+    def __init__(
+        self, bounds: Mapping[str, int], kinds: Mapping[str, int], follow_call: Callable[[Walk, ast.Call], Value]
+    ) -> None:
+        """`kinds` has the kinds of ids that are renamed, with their numbers of members."""
+        self.bounds, self.kinds = bounds, kinds
+        self.follow_call = follow_call
+        """Gives the value of a call. That takes statements, which consist of expressions again."""
+        self.remarks: set[Remark] = set()
+        self.frames: list[Frame] = []
+        self.flow: Flow = Flow({}, {})
+        self.effects: list[Effect] = []
+        self.deferred: list[Callable[[], None]] = []
+        """Checks that are done at the end, when all roles are known."""
+        self.compared: dict[int, list[tuple[type[ast.cmpop], Value, Value]]] = {}
+        """The operands of each comparison, by the id of its node."""
+        self.compared_at: dict[int, int | None] = {}
+        """The version of the state that each comparison has seen, unless the comparison has changed it."""
+        self.filled: dict[int, frozenset[str]] = {}
+        """The fields that are set right after a message is added, by the id of the node of the call."""
+        self.taken: list[tuple[Path, Hashable]] = []
+        """The elements that were removed from sequences and bags: the path of the container, and the index."""
+        self.may_return_nothing = False
+        """Whether the current function may end without a return."""
+        self.reachable = True
+        """Whether the control flow can reach the current statement."""
+        self.clock = 0
+        self.calls = 0
+
+    @property
+    def frame(self) -> Frame:
+        """The call that is being followed."""
+        return self.frames[-1]
+
+    def tick(self) -> int:
+        """Advance the clock of the check."""
+        self.clock += 1
+        return self.clock
+
+    def remark(self, node: ast.AST, text: str, kinds: tuple[str, ...], source: Source | None = None) -> None:
+        """Add a remark on a part of the current function, or of another one."""
+        self.remarks.add(remark_at((source or self.frame.source).function, text, kinds, node))
+
+    def error(self, node: ast.AST, text: str) -> UnknownValue:
+        """Report an error in the spec."""
+        self.remark(node, text, ())
+        return UnknownValue()
+
+    def remark_asymmetry(self, node: ast.AST, text: str, *meanings: Meaning | None) -> None:
+        """Report code that may not treat ids alike: those in the given meanings, or all kinds."""
+        kinds = frozenset[str]().union(*(kinds_in(m) for m in meanings)) or frozenset(self.kinds)
+        if kinds:
+            self.remark(node, text, tuple(sorted(kinds)))
+
+    def remark_unknown_code(self, node: ast.AST) -> UnknownValue:
+        """Report code that the check does not understand, so that its result is unknown."""
+        self.remark_asymmetry(node, f"{code(node)} may not treat ids alike")
+        return UnknownValue()
+
+    def use_as_number(self, number: Number, node: ast.AST) -> None:
+        """Require that a value is a plain number."""
+        if not unify(number.role, Role(PLAIN)):
+            self.remark_asymmetry(node, f"{code(node)} uses {number.role.meaning} as a number", number.role.meaning)
+
+    def use_as_bits(self, number: Number, node: ast.expr) -> None:
+        """Require that a value is a number or a set, but not an id."""
+        self.defer(node, number.role, lambda meaning: isinstance(meaning, Subset), f"{code(node)} does arithmetic on")
+
+    def use_alike(self, one: Number, two: Number, node: ast.AST) -> None:
+        """Require that two values have the same meaning."""
+        if not unify(one.role, two.role):
+            first, second = one.role.meaning, two.role.meaning
+            if first == PLAIN:
+                first, second = second, first
+            other = "a number" if second == PLAIN else str(second)
+            self.remark_asymmetry(node, f"{code(node)} uses {first} as {other}", first, second)
+
+    def defer(self, node: ast.AST, role: Role, fits: Callable[[Meaning], bool], text: str) -> None:
+        """Check at the end whether the meaning of a value allows this use, if it has ids."""
+        source = self.frame.source
+
+        def ask() -> None:
+            meaning = role.meaning
+            if isinstance(meaning, Member | Subset) and kinds_in(meaning) and not fits(meaning):
+                self.remark(node, f"{text} {meaning}", tuple(sorted(kinds_in(meaning))), source)
+
+        self.deferred.append(ask)
+
+    def defer_order_check(self, loop: Loop, node: ast.AST) -> None:
+        """Check at the end whether the order of a loop over ids matters."""
+        source = self.frame.source
+
+        def ask() -> None:
+            kinds = kinds_in(loop.variable.role.meaning)
+            reason = order_matters(loop) if kinds else None
+            if reason is not None:
+                text = f"the loop over {loop.variable.name} depends on the order of ids: {reason}"
+                self.remark(node, text, tuple(sorted(kinds)), source)
+
+        self.deferred.append(ask)
+
+    def note(self, node: ast.AST, what: str, path: tuple[Hashable, ...] = (), how: Hashable = None) -> None:
+        """Record an effect."""
+        self.effects.append(Effect(what, path, getattr(node, "lineno", 0), how=how))
+        if what == "write" and not isinstance(path[0], Locals):
+            self.flow.version = self.tick()
+
+    def narrow(self, value: Value) -> Value:
+        """A value with the range that the conditions before it allow."""
+        if not isinstance(value, Number) or value.term not in self.flow.facts:
+            return value
+        low, high = self.flow.facts[value.term]
+        return replace(value, low=max(low, value.low), high=min(high, value.high))
