@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -52,8 +52,13 @@ def all_checks() -> tuple[Check, ...]:
 
 def is_left_out(check: Check) -> bool:
     """Whether a quick run leaves out a check that its engine would allow."""
-    separator = "_" if check.name.startswith("history-") else "-"
-    return check.effort == "quick" and not any(f"{check.name}{separator}".startswith(it + separator) for it in QUICK)
+    return check.effort == "quick" and not is_among(check, QUICK)
+
+
+def is_among(check: Check, names: Iterable[str]) -> bool:
+    """Whether a check has one of some names, or is a quick control of a check that has: its name begins with that."""
+    joint = "_" if check.name.startswith("history-") else "-"
+    return any(check.name == it or (check.effort == "quick" and check.name.startswith(it + joint)) for it in names)
 
 
 def engine_checks() -> Iterator[Check]:
