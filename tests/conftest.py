@@ -22,10 +22,14 @@ CASE_NAME_MAX = 60
 """How many characters of a value are part of the name of a test."""
 
 
+def is_gate(config: pytest.Config) -> bool:
+    """Whether this is `pytest tests/guarantees`."""
+    return [Path(it).resolve() for it in config.args] == [Path(__file__).with_name("guarantees")]
+
+
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
     """Share the whole suite or the gate. Tests that are selected, print or need real brokers run in this process."""
-    is_gate = [Path(it).resolve() for it in config.args] == [Path(__file__).with_name("guarantees")]
-    is_whole = is_gate or config.args_source is pytest.Config.ArgsSource.TESTPATHS
+    is_whole = is_gate(config) or config.args_source is pytest.Config.ArgsSource.TESTPATHS
     is_selection = any(config.getoption(name, default=None) for name in SELECTIONS)
     needs_terminal = config.option.capture == "no"
     return PROCESSES if is_whole and not (is_selection or needs_terminal or config.option.markexpr == "real") else 0
@@ -35,7 +39,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
 def pytest_configure(config: pytest.Config) -> None:
     """Keep compiled specs out of the user's cache, unless told where to keep them; systems are found where they are.
 
-    All processes have one cache, since they inherit the environment of the first.
+    All processes have one cache, since they inherit the environment of the first. The gate keeps it for later.
     """
     config.addinivalue_line("markers", "one_by_default(ID): all cases are deep but the first whose id begins with ID")
     if hasattr(config, "workerinput"):
@@ -43,13 +47,16 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # with it, each process compiles all modules
     if "LOGPROOF_CACHE" in os.environ:
         return
+    patch = pytest.MonkeyPatch()
+    config.add_cleanup(patch.undo)
+    if is_gate(config):
+        patch.setenv("LOGPROOF_CACHE", str(config.rootpath / ".pytest_cache" / "d" / "logproof"))
+        return
     folder = tempfile.TemporaryDirectory(prefix="logproof-tests-")
     config.add_cleanup(folder.cleanup)
     installed = jars_folder().parent
     if installed.is_dir():
         (Path(folder.name) / installed.name).symlink_to(installed, target_is_directory=True)
-    patch = pytest.MonkeyPatch()
-    config.add_cleanup(patch.undo)
     patch.setenv("LOGPROOF_CACHE", folder.name)
 
 
