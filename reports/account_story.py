@@ -17,7 +17,7 @@ from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.quantity import quantity
 
 ROWS_MAX, JUMPS_MAX = 12, 3
-"""The numbers of rows and of jumps that are shown without --all."""
+"""The numbers of rows and of jumps that are shown without --verbose."""
 COLUMNS = {
     "acknowledged": "acknowledged",
     "delivered": "delivered",
@@ -75,7 +75,7 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
     yield from map(_tell_throughput, account.pipelines)
     yield from map(tell_jump, account.jumps[: None if everything else JUMPS_MAX])
     if not everything and len(account.jumps) > JUMPS_MAX:
-        yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--all shows them)."
+        yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--verbose shows them)."
     yield from _tell_repeats(account, None if everything else 1)
     if account.unknown_sends:
         yield f"There {_are(account.unknown_sends, 'send')} with an unknown outcome."

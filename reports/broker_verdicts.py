@@ -81,7 +81,7 @@ def difference_lines(comparison: Comparison, *, everything: bool) -> Iterator[st
         example = it.example if everything or len(it.example) <= EXAMPLE_LENGTH else f"{it.example[:EXAMPLE_LENGTH]}..."
         yield f"  {it.responses:3} x {it.api} {it.field}".rstrip() + f": {example}"
     if not everything and len(found) > DIFFERENCES_SHOWN:
-        yield f"  and {len(found) - DIFFERENCES_SHOWN} more; see --full"
+        yield f"  and {len(found) - DIFFERENCES_SHOWN} more; see --verbose"
 
 
 def entries_of(verdict: Verdict) -> list[str]:

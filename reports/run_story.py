@@ -55,7 +55,7 @@ def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
         yield "     (times go back and forth, since each is by the clock of its node)"
     skipped = 0 if last is None else max(story.steps - last, 0)
     if skipped:
-        yield f"     (--full shows the first {skipped:,}, too)"
+        yield f"     (--verbose shows the first {skipped:,}, too)"
     for line in dropwhile(lambda line: (line.number or 0) <= skipped and skipped > 0, story.lines):
         start = "" if line.number is None else f"{line.number:>4} {line.at:>6} ms"
         yield from wrap(

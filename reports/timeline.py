@@ -25,7 +25,7 @@ from logproof.reports.text_table import wrap
 PROCESS_MAX = 16
 """The maximum width of the name of a process. It is also limited to a quarter of the total width."""
 CORE_SHOWN = 20
-"""The number of operations of a core that are drawn without --all."""
+"""The number of operations of a core that are drawn without --verbose."""
 LABEL_ROOM = len("|-- ") + len(" --|")
 LABEL_MIN = 6
 """Long labels are truncated, but left out entirely if they would be shorter than this."""

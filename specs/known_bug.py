@@ -18,6 +18,6 @@ class KnownBug:
     simulated_by: tuple[tuple[str, str], ...] = ()
     """If no spec shows it alone: the simulated systems that do, each with the name of its mutant.
 
-    Random runs of `logproof simulate SYSTEM --mutant NAME` find the bug."""
+    Random runs of `logproof simulate SYSTEM --bug NAME` find the bug."""
     reason_not_shown: str = ""
     """If neither a spec nor a simulated system shows it: why."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import gc
 import os
 import tempfile
@@ -87,10 +88,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="write the output of the scenarios, and the drawings in docs/",
     )
     parser.addoption(
-        "--mutant",
+        "--bug",
+        dest="mutant",
         metavar="NAME",
-        help="in tests/guarantees: plant a known bug, by its id or the name of its ablation, and see the tests fail",
+        help="in tests/guarantees: inject a bug, by its id or its name, and see the tests fail",
     )
+    parser.addoption("--mutant", dest="mutant", help=argparse.SUPPRESS)  # the spelling of release 0.3
     broker = parser.getgroup("broker", "in tests/guarantees: check any broker, with the options of `logproof verify`")
     kinds = {"start": str, "bootstrap": str, "nodes": int, "patience": float}
     for name, kind in (kinds | dict.fromkeys(("command-config", "expected-failures", "scripts"), Path)).items():

@@ -183,7 +183,7 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
     run(project, command, "explore", "replication")
     run(project, command, "replay", "replication-kip_279-strong_isr", "--html", "lost.html", code=1)
     if kind in ("wheel", "editable clone without links"):  # pip builds the same wheel from the others
-        run(project, command, "verify", "--quick", "--fresh", "--workers", 2, "QUO-4")
+        run(project, command, "verify", "--quick", "--fresh", "--jobs", 2, "QUO-4")
     run(project, command, "findings", "returning-leader", "--html", "finding.html")
     run(project, command, "init")
     assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")

@@ -112,7 +112,7 @@ def violation_check(expected: ExpectedViolation, evidence: tuple[Evidence, ...])
     return Check(
         name=expected.name,
         group=compiled_group(expected.instance),
-        command=f"logproof explore {expected.spec} --variant {expected.variant}{options_for(expected)}",
+        command=f"logproof explore {expected.spec} --bug {expected.variant}{options_for(expected)}",
         evidence=tuple(e for e in evidence if e.property == breaks),
         run=partial(explore_variant, expected),
     )

@@ -26,7 +26,7 @@ PROPERTY = "every_step_of_the_spec_is_one_of_the_cluster"
 BOUNDS: Mapping[str, int] = {
     "max_partition_epoch": 2, "max_leader_epoch": 1, "max_fences": 1, "max_lossy_restarts": 0, "max_clean_restarts": 0,
 }  # fmt: skip
-"""A part of the graph that `logproof simulate cluster --schedule cover` takes."""
+"""A part of the graph that `logproof simulate cover` takes."""
 
 
 def take_every_step() -> Outcome:
@@ -61,13 +61,13 @@ def checks() -> Iterator[Check]:
         if expected.variant in MUTANTS:
             found.setdefault(expected.variant, expected)
     evidence = tuple(Evidence(guarantee, "S", SUBJECT, PROPERTY, tuple(found)) for guarantee in GUARANTEES)
-    command = f"logproof simulate {SUBJECT} --schedule"
+    command = "logproof simulate"
     yield Check(f"{SUBJECT}-{spec.name}-cover", spec.name, f"{command} cover", evidence, take_every_step, "default")
     for mutant, expected in found.items():
         yield Check(
             name=f"{SUBJECT}-{spec.name}-{mutant}",
             group=compiled_group(expected.instance),
-            command=f"{command} counterexample --mutant {mutant}",
+            command=f"{command} counterexamples --bug {mutant}",
             evidence=evidence,
             run=partial(follow_counterexample, expected),
             effort="default",

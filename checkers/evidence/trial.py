@@ -117,6 +117,6 @@ def bug_checks(subject: str, evidence: Iterable[Evidence], command: str = "") ->
     """For each bug that some evidence names, the check that it is found. `command` is the subject of `simulate`."""
     named = tuple(evidence)
     for mutant in dict.fromkeys(mutant for it in named for mutant in it.catches):
-        run = f"logproof simulate {command or subject} --seeds 1000 --mutant {mutant}"
+        run = f"logproof simulate {command or subject} --seeds 1000 --bug {mutant}"
         own = tuple(it for it in named if mutant in it.catches)
         yield Check(f"{subject}-{mutant}", subject, run, own, partial(find_bug, mutant))

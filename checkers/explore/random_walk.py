@@ -103,7 +103,7 @@ class Walker:
 
     def __init__(self, instance: Instance, seed: int, depth: int, properties: tuple[str, ...] | None) -> None:
         """Raises UserError for a property that can't be checked, and for a depth that is not positive."""
-        self.instance, self.depth = instance, require_positive("--depth", depth)
+        self.instance, self.depth = instance, require_positive("--max-steps", depth)
         chosen = choose_properties(instance, properties)
         if chosen.refinements:
             raise UserError(f"{chosen.refinements[0]}: random walks don't check refinements; explore does")

@@ -50,7 +50,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     on simulated disks.
     """
     if bug is not None and bug not in PARTS:
-        raise ValueError(f"bug={bug!r}: there is no such bug; `logproof simulate --help` lists them")
+        raise ValueError(f"bug={bug!r}: there is no such bug; `logproof bugs` lists them")
     require("acks", acks, ("all", 1, 0))
     require("protocol", protocol, (*ASSIGNORS, "classic"))
     require("controllers", controllers, (1, 3))

@@ -11,13 +11,13 @@ FaultRecipe = Literal[
 ]  # fmt: skip
 """One kind of fault, in place of those that a seed draws."""
 FAULT_RECIPES: Final[Mapping[FaultRecipe, str]] = {
-    "none": "messages take 1 to 10 ms, as they do with all of these recipes",
-    "bad-network": "of 16 messages, one is slow, one is lost, and one arrives twice",
+    "none": "messages take 1 to 10 ms, and nothing fails",
+    "bad-network": "one of 16 messages is slow, one is lost, and one arrives twice",
     "one-node-cut-off": "some node hears nobody for up to 1 s, and nobody hears it",
     "split-network": "the network falls into halves for up to 1 s, or into halves with a bridge",
     "one-way-links": "some node is unheard or deaf for up to 0.5 s",
     "flapping-links": "links are cut and connected every 40 ms",
-    "rolling-restarts": "controlled restarts of one broker after the other",
+    "rolling-restarts": "one broker after the other has a controlled restart",
     "crashes": "some node stops for up to 50 ms",
     "power-failures": "all nodes stop at once",
     "lost-disks": "a broker comes back without its disk, again and again",

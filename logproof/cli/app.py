@@ -27,17 +27,13 @@ SAVED = Path("logproof-scenario.json")
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "program",
-        nargs="*",
-        metavar="-- COMMAND",
-        help="starts the application, with KAFKA_BOOTSTRAP_SERVERS; {bootstrap} and {directory} are replaced",
-    )
     add = parser.add_argument
+    text = "starts the application, with KAFKA_BOOTSTRAP_SERVERS; {bootstrap} and {directory} are replaced"
+    add("program", nargs="*", metavar="-- COMMAND", help=text)
     add("--input", action="append", metavar="TOPIC", help="a topic that it reads; repeatable")
     add("--output", action="append", metavar="TOPIC", help="a topic that it writes; repeatable")
     add("--effects", metavar="COMMAND", help="prints what it has stored elsewhere, one record on each line")
-    add("--promise", action="append", choices=PROMISES, help="repeatable (at-least-once)")
+    add("--promise", action="append", choices=PROMISES, help="what it guarantees; repeatable (at-least-once)")
     add("--expect", choices=EXPECTATIONS, help="outputs are like the input, or like those without faults (input)")
     add("--records", type=Path, metavar="FILE", help="the input: a payload on each line, or the output of kcat -J")
     add("--id", metavar="FIELD", help="the field that an output has in common with its input")
@@ -46,14 +42,13 @@ def add(parser: ArgumentParser) -> None:
     add("--port", type=int, default=0, metavar="N", help="serve at this port and the next two, one scenario at a time")
     add("--scenario", type=Path, metavar="FILE", help="repeat a saved scenario instead of searching")
     add("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({SAVED})")
-    add("--thorough", action="store_true", help="faults at every request, and outages of five minutes")
-    add("--budget", type=float, metavar="SECONDS", help="end the search then, and say what is left")
+    add("--deep", action="store_true", help="faults at every request, and outages of five minutes")
+    add("--max-seconds", type=float, metavar="N", help="end the search then, and say what is left")
     add("--keep-going", action="store_true", help="go on after a violation, and show one for each cause")
-    add("--keep", type=Path, metavar="DIR", help="keep the logs, files and topics of each trial there")
+    add("--keep", type=Path, metavar="DIRECTORY", help="keep the logs, files and topics of each run there")
     add("--jobs", type=int, metavar="N", help="how many scenarios run at once (6 or 12 for each core)")
-    add("--patience", type=float, default=15.0, metavar="SECONDS", help="so long behind its own pace, it is stuck (15)")
+    add("--patience", type=float, default=15.0, metavar="SECONDS", help="the timeout, beyond its usual pace (15)")
     add("--html", type=Path, metavar="FILE", help="also write a page")
-    add("--json", action="store_true", help="print one JSON object")
 
 
 def task_of(arguments: Namespace) -> tuple[Task, Script | None]:
@@ -61,7 +56,7 @@ def task_of(arguments: Namespace) -> tuple[Task, Script | None]:
     from logproof.systems.applications.scenario_file import load_scenario  # noqa: PLC0415 - --help starts without
 
     if arguments.scenario is not None:
-        for name in ("input", "output", "promise", "expect", "records", "id", "key", "topic", "thorough"):
+        for name in ("input", "output", "promise", "expect", "records", "id", "key", "topic", "deep"):
             if getattr(arguments, name):
                 raise UserError(f"--{name} does not go with --scenario, whose file has all but the command")
         return load_scenario(arguments.scenario)
@@ -142,7 +137,7 @@ def run(arguments: Namespace) -> int:
             show(text)
 
         on_interrupt(lambda: result.interrupted(latest()))
-        limits = arguments.jobs, arguments.thorough, script, arguments.budget, arguments.keep_going, arguments.keep
+        limits = arguments.jobs, arguments.deep, script, arguments.max_seconds, arguments.keep_going, arguments.keep
         search = search_application(application, task, SearchOptions(*limits, progress))
     result.see(search)
     try:

@@ -13,52 +13,53 @@ from typing import TYPE_CHECKING
 
 from logproof.checkers.audit.settings.risks import HARMS
 from logproof.checkers.conclusion import NotExamined, Scope
-from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.connection import add_command_config, connection_settings
+from logproof.cli.help_text import Values
+from logproof.cli.options import (
+    add_list,
+    add_number,
+    add_output,
+    refuse_unknown,
+)
 
 if TYPE_CHECKING:
     from logproof.checkers.audit.settings.clients import Client
     from logproof.checkers.audit.settings.cluster import ClusterFacts
 
 TIMEOUT_MS = 900_000
+LOSS = ("lost", "repeated")
+FAIL_ON = {
+    "loss": LOSS, "isolation": LOSS, "order": HARMS, "staleness": HARMS,
+    "lost_write": ("lost",), "duplicate": ("repeated",), "nonmonotonic_send": ("reordered",),
+    "int_nonmonotonic_send": ("reordered",), "lost-by-settings": ("lost-by-settings",),
+}  # fmt: skip
+"""The harms that each name of `check --fail-on` means. Only the last name is the audit's own."""
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "directories",
-        nargs="*",
-        type=Path,
-        metavar="PATH",
-        help="a log directory, a partition or a folder with some; or a file with the output of kafka-topics --describe",
-    )
-    parser.add_argument("--html", type=Path, metavar="FILE", help="also write a page")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
+    text = "a log directory, a partition or a folder with some; or a file with the output of kafka-topics --describe"
+    parser.add_argument("directories", nargs="*", type=Path, metavar="PATH", help=text)
+    add_output(parser, "--html", "also write a page")
     settings = parser.add_argument_group("settings")
     settings.add_argument("--bootstrap", metavar="HOST:PORT", help="audit the settings of this running cluster")
-    settings.add_argument(
-        "--client", action="extend", nargs="+", default=[], metavar="[LIBRARY:]FILE",
-        help="the file of a client, Spring Boot, Quarkus, Connect or Streams, or a library for its defaults (java)",
-    )  # fmt: skip
+    text = "the file of a client, Spring Boot, Quarkus, Connect or Streams, or a library for its defaults (java)"
+    settings.add_argument("--client", action="extend", nargs="+", default=[], metavar="[LIBRARY:]FILE", help=text)
     add_command_config(settings)
-    settings.add_argument("--topic", action="append", default=[], metavar="NAME", help="only this topic; repeatable")
-    settings.add_argument(
-        "--fail-on",
-        metavar="HARMS",
-        help=f"what makes the exit code 1 ({','.join(HARMS)}); lost-by-settings leaves out what only KIP-966 prevents",
-    )
+    add_list(settings, "--topic", "NAME", "only this topic")
+    text = "what makes the exit code 1, as for `logproof check`; lost-by-settings leaves out what only KIP-966 prevents"
+    settings.add_argument("--fail-on", metavar="LIST", help=f"{text} (order)")
     disks = parser.add_argument_group("disks")
-    disks.add_argument(
-        "--compacted", action="append", default=[], metavar="TOPIC", help="gaps in this topic are no fault; repeatable"
-    )
-    disks.add_argument(
-        "--transaction-max-timeout-ms", type=int, default=TIMEOUT_MS, metavar="N", help="the brokers' setting (900000)"
-    )
+    add_list(disks, "--compacted", "TOPIC", "this topic is compacted, so gaps in it are expected")
+    add_number(disks, "--transaction-max-timeout-ms", TIMEOUT_MS, "the setting of the brokers")
+
+
+def values(_subcommand: str) -> Values:
+    return {"--fail-on": {"": " ".join(FAIL_ON)}}
 
 
 def run(arguments: Namespace) -> int:
-    """Returns 0 if all is well, 1 if something is wrong, and 2 if something could not be read or decided."""
-    refuse_unwritable(arguments.html)
     directories = [path for path in arguments.directories if path.is_dir() or not (path.exists() or str(path) == "-")]
     has_files = len(directories) < len(arguments.directories)
     of_disks = directories or arguments.compacted or arguments.transaction_max_timeout_ms != TIMEOUT_MS
@@ -75,15 +76,16 @@ def run(arguments: Namespace) -> int:
 
 
 def audit_cluster(arguments: Namespace) -> int:
-    from logproof.checkers.audit.settings.audit import FAIL_ON, audit_settings  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.audit.settings.audit import audit_settings  # noqa: PLC0415 - --help starts without
     from logproof.checkers.audit.settings.client_files import read_clients  # noqa: PLC0415
     from logproof.checkers.audit.settings.clients import client_of  # noqa: PLC0415
     from logproof.reports import settings_audit  # noqa: PLC0415
     from logproof.reports.paragraphs import text_width  # noqa: PLC0415
 
-    asked = HARMS if arguments.fail_on is None else arguments.fail_on.split(",")
-    if not set(asked) <= set(FAIL_ON):
-        raise UserError(f"--fail-on {arguments.fail_on}: choose from {', '.join(FAIL_ON)}, with commas between them")
+    names = ["order"] if arguments.fail_on is None else arguments.fail_on.split(",")
+    for name in names:
+        refuse_unknown("--fail-on", name, FAIL_ON)
+    asked = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
     files = [read_clients(argument) for argument in arguments.client]
     clients = [client for own, _ in files for client in own]
     cluster = cluster_of(arguments, clients)
@@ -124,8 +126,6 @@ def audit_directories(arguments: Namespace) -> int:
         from logproof.reports import disk_audit  # noqa: PLC0415
         from logproof.reports.progress import byte_progress  # noqa: PLC0415
 
-    if arguments.transaction_max_timeout_ms < 1:
-        raise UserError(f"--transaction-max-timeout-ms {arguments.transaction_max_timeout_ms}: must be 1 or more")
     with byte_progress() as progress:
         options = AuditOptions(arguments.compacted, arguments.transaction_max_timeout_ms, progress)
         result = audit_disks(arguments.directories, options)

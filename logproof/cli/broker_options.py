@@ -9,51 +9,37 @@ from typing import Final
 from logproof.checkers.verdict import UserError
 from logproof.cli.connection import add_command_config
 
-NEED_A_BROKER: Final = (
-    "nodes",
-    "in_memory",
-    "patience",
-    "command_config",
-    "seed",
-    "strict",
-    "expected_failures",
-    "scripts",
-)
+NEED_A_BROKER: Final = "nodes in_memory patience command_config seed strict expected_failures scripts"
 SCRIPTS: Final = Path("logproof-scripts")
 
 
 def add_target(parser: ArgumentParser) -> _ArgumentGroup:
     """Declare how the broker is started or reached."""
     group = parser.add_argument_group("any broker that speaks Kafka's protocol")
-    group.add_argument(
-        "--start", metavar="COMMAND", help="run this, with {port} and {directory} filled in, and kill and restart it"
-    )
-    group.add_argument("--bootstrap", metavar="HOST:PORT", help="use a cluster that runs already, without faults")
-    group.add_argument("--nodes", type=int, metavar="N", help="start so many, each with its {node} and {peers} (1)")
-    group.add_argument("--in-memory", action="store_true", help="it promises no durability, so it is not restarted")
-    group.add_argument(
-        "--patience", type=float, metavar="SECONDS", help="its time for a request (15, and twice that of its start)"
-    )
+    add = group.add_argument
+    add("--start", metavar="COMMAND", help="run this, with {port} and {directory} filled in, and kill and restart it")
+    add("--bootstrap", metavar="HOST:PORT", help="use a cluster that runs already, without faults")
+    add("--nodes", type=int, metavar="N", help="start so many, each with its {node} and {peers} (1)")
+    add("--in-memory", action="store_true", help="it promises no durability, so it is not restarted")
+    add("--patience", type=float, metavar="SECONDS", help="the timeout of a request (15, and twice the time to start)")
     add_command_config(group)
     return group
 
 
 def add_for_verify(parser: ArgumentParser) -> None:
     """Also declare what is checked and accepted."""
-    group = add_target(parser)
-    group.add_argument("--seed", type=int, help="that of the random scripts (0)")
-    group.add_argument("--strict", action="store_true", help="fail if responses differ from those of Apache Kafka")
-    group.add_argument(
-        "--expected-failures", type=Path, metavar="FILE", help="accept what it lists, and fail if that is out of date"
-    )
-    group.add_argument("--scripts", type=Path, metavar="DIRECTORY", help=f"where violations are saved ({SCRIPTS})")
+    add = add_target(parser).add_argument
+    add("--seed", type=int, metavar="N", help="that of the random scripts (0)")
+    add("--strict", action="store_true", help="fail if responses differ from those of Apache Kafka")
+    add("--expected-failures", type=Path, metavar="FILE", help="accept what it lists, and fail if that is out of date")
+    add("--scripts", type=Path, metavar="DIRECTORY", help=f"where violations are saved ({SCRIPTS})")
 
 
 def is_named(arguments: Namespace) -> bool:
     """Whether a broker is. Raises UserError for options that need one."""
     if arguments.start is not None or arguments.bootstrap is not None:
         return True
-    for name in NEED_A_BROKER:
+    for name in NEED_A_BROKER.split():
         if (value := getattr(arguments, name, None)) is not None and value is not False:
             raise UserError(f"--{name.replace('_', '-')} needs --start COMMAND or --bootstrap HOST:PORT")
     return False

@@ -13,9 +13,8 @@ if TYPE_CHECKING:
 
 def add_command_config(parser: ArgumentParser | _ArgumentGroup) -> None:
     """Declare the option, which Kafka's tools have under the same name."""
-    parser.add_argument(
-        "--command-config", type=Path, metavar="FILE", help="SASL and TLS, as properties of Java's client or librdkafka"
-    )
+    text = "SASL and TLS, as properties of Java's client or librdkafka"
+    parser.add_argument("--command-config", type=Path, metavar="FILE", help=text)
 
 
 def connection_settings(file: Path | None, clients: Iterable[Properties] = ()) -> dict[str, str]:

@@ -19,16 +19,23 @@ from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.breadth_first import CHUNKS_PER_ROUND
 from logproof.checkers.explore.search.memory import peak_rss_bytes
-from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.load_spec import describe_ablations, further_ablations
 from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import EXIT_CODES, Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.checkers.worker_processes import processors
+from logproof.cli.help_text import Values
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.spec_arguments import add_properties, add_subject, instance_of, requested_properties
+from logproof.cli.options import (
+    add_executor,
+    add_flag,
+    add_number,
+    add_output,
+)
+from logproof.cli.spec_arguments import add_subject, instance_of, requested_properties
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.progress import progress_line
+from logproof.specs.catalogue import all_specs
 from logproof.specs.language.instance import Instance
 
 INTERRUPTED = Unknown("interrupted (Ctrl-C)")
@@ -39,41 +46,26 @@ ADDRESSES = 1 << 45
 
 def add(parser: ArgumentParser) -> None:
     add_subject(parser)
-    add_properties(parser)
-    parser.add_argument("--liveness", action="append", nargs="?", const="*", metavar="NAME",
-                        help="check liveness properties (all, or those named) on the whole state graph")  # fmt: skip
-    parser.add_argument(
-        "--deadlock", action="store_true", help="report a state without any enabled action as a violation"
-    )
-    parser.add_argument("--symmetry", action=BooleanOptionalAction, default=None, help="treat ids as interchangeable")
-    parser.add_argument("--workers", type=int, metavar="N", help="threads that search (one for each processor)")
-    parser.add_argument("--max-states", type=int, metavar="N", help="stop with the verdict unknown after N states")
-    parser.add_argument(
-        "--max-memory",
-        metavar="SIZE",
-        help="the memory for states, such as 4G; beyond it, the verdict is unknown unless there is --spill",
-    )
-    parser.add_argument(
-        "--compact", type=int, choices=(64, 128), default=0, help="store only a hash of each state, of 64 or 128 bits"
-    )
-    parser.add_argument("--checkpoint", type=Path, metavar="FILE", help="save the search to FILE, or resume it")
-    parser.add_argument(
-        "--spill", type=Path, metavar="DIRECTORY", help="continue on disk when memory is full, or resume from there"
-    )
-    parser.add_argument("--executor", metavar="dask://HOST:PORT", help="share the states out to a Dask cluster")
-    parser.add_argument("--coverage", action="store_true", help="name the lines of the spec that never run")
-    parser.add_argument(
-        "--save", type=Path, metavar="FILE", help="save the counterexample to FILE for `logproof replay`"
-    )
-    parser.add_argument("--graph", type=Path, metavar="FILE", help="write the state graph, as .graphml or .dot")
-    parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
+    add = parser.add_argument
+    add("--liveness", action="append", nargs="?", const="*", metavar="NAME", help="check liveness: all, or those named")
+    add_flag(parser, "--deadlock", "report a state without any enabled action as a violation")
+    add("--symmetry", action=BooleanOptionalAction, default=None, help="treat ids as interchangeable")
+    add_number(parser, "--jobs", None, "how many threads search (default: one for each processor)")
+    add_number(parser, "--max-states", None, "stop with the verdict unknown after N states")
+    add("--max-memory", metavar="SIZE", help="for states, such as 4G; beyond it, the verdict is unknown unless --spill")
+    add("--compact", type=int, choices=(64, 128), default=0, help="store only a hash of each state, of so many bits")
+    add("--checkpoint", type=Path, metavar="FILE", help="save the search to FILE, or resume it")
+    add("--spill", type=Path, metavar="DIRECTORY", help="continue on disk when memory is full, or resume from there")
+    add_executor(parser, "states")
+    add_flag(parser, "--coverage", "name the lines of the spec that never run")
+    add_output(parser, "--graph", "write the state graph, as .graphml or .dot")
+
+
+def values(_subcommand: str) -> Values:
+    return {"--set": {spec.name: " ".join(f"{it.name}={it.default}" for it in spec.bounds) for spec in all_specs()}}
 
 
 def run(arguments: Namespace) -> int:
-    """Explore a spec. Returns 0 if it holds, 1 if it is violated, and 2 if this is unknown."""
-    for path in (arguments.save, arguments.graph):
-        refuse_unwritable(path)
     if arguments.graph is not None:
         from logproof.checkers.explore import export  # noqa: PLC0415 - networkx takes its time
 
@@ -105,8 +97,8 @@ def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
     return SearchOptions(
         properties=requested_properties(arguments, instance),
         symmetric=arguments.symmetry,
-        workers=usual_workers() if arguments.workers is None else require_positive("--workers", arguments.workers),
-        max_states=None if arguments.max_states is None else require_positive("--max-states", arguments.max_states),
+        workers=arguments.jobs or usual_workers(),
+        max_states=arguments.max_states,
         memory_bytes=None if arguments.max_memory is None else parse_size(arguments.max_memory),
         deadlock=arguments.deadlock,
         hash_bits=arguments.compact,
@@ -127,7 +119,7 @@ def as_text(arguments: Namespace, instance: Instance, result: Exploration) -> st
 
 def draw_violation(arguments: Namespace, instance: Instance, violated: Violated) -> list[str]:
     """The drawing of the counterexample for this terminal, and the command that replays it, if it is saved."""
-    drawing = draw(instance, violated, terminal_look(full=arguments.full)).rstrip("\n")
+    drawing = draw(instance, violated, terminal_look(full=arguments.verbose)).rstrip("\n")
     return ["", drawing, *([] if arguments.save is None else [f"saved: logproof replay {arguments.save}"])]
 
 
@@ -167,13 +159,6 @@ def run_search(arguments: Namespace, instance: Instance, options: SearchOptions)
 def usual_workers() -> int:
     """A thread for each processor, as far as a round has jobs for them."""
     return min(processors(), CHUNKS_PER_ROUND + PARTITIONS)
-
-
-def require_positive(argument: str, value: int) -> int:
-    """Return the value if it is at least 1. Raises UserError otherwise."""
-    if value < 1:
-        raise UserError(f"{argument} {value}: must be 1 or more")
-    return value
 
 
 def parse_size(text: str) -> int:

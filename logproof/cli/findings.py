@@ -13,18 +13,22 @@ import shutil
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from dataclasses import asdict
-from difflib import get_close_matches
 from io import StringIO
-from pathlib import Path
 from textwrap import wrap
 from typing import Any
 
 from rich.console import Console
 from rich.markdown import Markdown
 
-from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.verdict import UserError
 from logproof.cli.bugs import command_for
+from logproof.cli.options import (
+    add_flag,
+    add_number,
+    add_output,
+    refuse_unknown,
+)
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery.variants import counterexample_of
 from logproof.specs.findings import FINDINGS, Finding, unlinked
@@ -36,18 +40,16 @@ ROUNDS = 3
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument("name", nargs="?", help="the name of a finding; without it, all are listed")
-    parser.add_argument("--json", action="store_true", help="print JSON")
-    parser.add_argument(
-        "--html", type=Path, metavar="FILE", help="write it as a page, with a recording of the real system"
-    )
-    parser.add_argument("--reproduce", action="store_true", help="reproduce the bug on this machine")
-    parser.add_argument("--kafka", default=VERSION, metavar="V", help=f"the version of Apache Kafka ({VERSION})")
-    parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"the number of rounds ({ROUNDS})")
-    case = parser.add_mutually_exclusive_group()
-    case.add_argument("--control", action="store_true", help="leave out the step that triggers the bug")
-    case.add_argument("--remedy", action="store_true", help="play all steps with the remedy")
-    parser.add_argument("--out", type=Path, metavar="FILE", help="keep the history of each round")
+    parser.add_argument("name", nargs="?", metavar="NAME", help="a finding (default: list all)")
+    add_output(parser, "--html", "write it as a page, with a recording of the real system")
+    group = parser.add_argument_group("on the real system")
+    add_flag(group, "--reproduce", "reproduce the bug on this machine")
+    group.add_argument("--kafka", default=VERSION, metavar="V", help=f"the version of Apache Kafka ({VERSION})")
+    add_number(group, "--rounds", ROUNDS, "how many rounds")
+    case = group.add_mutually_exclusive_group()
+    add_flag(case, "--control", "leave out the step that triggers the bug")
+    add_flag(case, "--remedy", "take all steps, with the workaround")
+    add_output(group, "--out", "keep the history of each round")
 
 
 def run(arguments: Namespace) -> int:
@@ -62,9 +64,9 @@ def run(arguments: Namespace) -> int:
         else:
             print("\n".join(line for finding in FINDINGS for line in summary(finding)))
         return 0
-    finding = find(arguments.name)
-    for path in (arguments.html, arguments.out):
-        refuse_unwritable(path)
+    findings = {finding.name: finding for finding in FINDINGS}
+    refuse_unknown("findings", arguments.name, findings)
+    finding = findings[arguments.name]
     if arguments.reproduce:
         from logproof.cli.recording.reproduction import show_on_cluster  # noqa: PLC0415 - --help starts without
 
@@ -73,23 +75,9 @@ def run(arguments: Namespace) -> int:
         from logproof.reports.pages.finding_page import finding_page  # noqa: PLC0415 - few need pages
 
         write_atomically(arguments.html, finding_page(finding, facts(finding)).encode())
-        return 0
-    if arguments.json:
-        print(json.dumps(as_json(finding)))
-        return 0
-    for line in page(finding):
-        print(line)
+    if arguments.json or arguments.html is None:
+        print(json.dumps(as_json(finding)) if arguments.json else "\n".join(page(finding)))
     return 0
-
-
-def find(name: str) -> Finding:
-    """Find a finding by its name. Raises UserError, with similar names, if there is none."""
-    findings = {finding.name: finding for finding in FINDINGS}
-    if name not in findings:
-        near = ", ".join(get_close_matches(name, findings, cutoff=0.5))
-        hint = f"did you mean {near}?" if near else "`logproof findings` lists all names"
-        raise UserError(f"there is no finding {name!r}; {hint}")
-    return findings[name]
 
 
 def summary(finding: Finding) -> Iterator[str]:

@@ -1,7 +1,8 @@
-"""`logproof gallery`: lists the committed counterexamples, or writes a page for each."""
+"""`logproof gallery`: lists the included counterexamples, or writes a page for each."""
 
 from __future__ import annotations
 
+import json
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
@@ -9,41 +10,51 @@ from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.quantity import quantity
+from logproof.cli.options import (
+    add_verbose,
+    text_aside,
+)
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import variants
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "--long", action="store_true", help="also say what each version does wrong, and in how many steps"
-    )
+    add_verbose(parser, "also say what each bug is, and in how many steps it shows")
     parser.add_argument("--html", type=Path, metavar="DIRECTORY", help="write a page for each, and an index")
 
 
-def describe(name: str) -> str:
-    """A counterexample in two lines."""
+def describe(name: str) -> dict[str, object]:
     found = load(FOLDER / f"{name}.json")
-    version = " ".join(variants(find_spec(found.subject))[found.variant].doc.split())
-    return f"{name}: {quantity(found.depth, 'step')}{'' if found.loop is None else ', and a loop'}\n    {version}"
+    bug = " ".join(variants(find_spec(found.subject))[found.variant].doc.split())
+    length = f"{quantity(found.depth, 'step')}{'' if found.loop is None else ', and a loop'}"
+    return {"name": name, "spec": found.subject, "property": found.broken, "length": length, "bug": bug}
 
 
 def run(arguments: Namespace) -> int:
     names = sorted(path.stem for path in FOLDER.glob("*.json"))
-    if arguments.html is None:
-        print("\n".join(map(describe, names) if arguments.long else names))
-        return 0
+    if arguments.html is not None:
+        with text_aside(arguments):
+            write_pages(arguments.html, names)
+    if arguments.json:
+        print(json.dumps(list(map(describe, names))))
+    elif arguments.html is None:
+        entries = ("{name}: {length}\n    {bug}".format_map(describe(name)) for name in names)
+        print("\n".join(entries if arguments.verbose else names))
+    return 0
+
+
+def write_pages(folder: Path, names: list[str]) -> None:
     from logproof.reports.pages.counterexample import counterexample_page, index_page  # noqa: PLC0415 - few need pages
 
-    arguments.html.mkdir(parents=True, exist_ok=True)
-    refuse_unwritable(arguments.html / "index.html")
+    folder.mkdir(parents=True, exist_ok=True)
+    refuse_unwritable(folder / "index.html")
     entries = []
     for name in names:
         found = replay(load(FOLDER / f"{name}.json"))
         assert isinstance(found, Replayed), f"{name}: {found}"
         page = counterexample_page(found.instance, found.violated, f"logproof replay {name}")
-        write_atomically(arguments.html / f"{name}.html", page.encode())
+        write_atomically(folder / f"{name}.html", page.encode())
         entries.append((name, found.instance, found.violated))
-    write_atomically(arguments.html / "index.html", index_page(entries).encode())
-    print(f"wrote {quantity(len(names), 'page')} and {arguments.html / 'index.html'}")
-    return 0
+    write_atomically(folder / "index.html", index_page(entries).encode())
+    print(f"wrote {quantity(len(names), 'page')} and {folder / 'index.html'}")

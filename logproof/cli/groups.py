@@ -14,7 +14,10 @@ from pathlib import Path
 
 from logproof.checkers.clock import now
 from logproof.checkers.quantity import quantity
-from logproof.checkers.verdict import UserError
+from logproof.checkers.verdict import EXIT_CODES, UserError
+from logproof.cli.options import (
+    add_number,
+)
 from logproof.reports.progress import status_line
 from logproof.specs.known_bugs import KNOWN_BUGS
 from logproof.systems.brokers.kafka_install import VERSION
@@ -38,24 +41,13 @@ EXAMPLES = 3
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "folder",
-        nargs="?",
-        type=Path,
-        metavar="DIRECTORY",
-        help="that of a partition of __consumer_offsets, or a copy of it",
-    )
-    parser.add_argument("--seed", type=int, default=0, metavar="N", help="the first random seed (0)")
-    parser.add_argument("--seeds", type=int, default=SEEDS, metavar="N", help=f"run N seeds ({SEEDS})")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
+    text = "that of a partition of __consumer_offsets, or a copy of it"
+    parser.add_argument("folder", nargs="?", type=Path, metavar="DIRECTORY", help=text)
+    add_number(parser, "--seed", 0, "the same seed gives the same run", 0)
+    add_number(parser, "--seeds", SEEDS, "run N seeds, from --seed on")
 
 
 def run(arguments: Namespace) -> int:
-    """Read a folder or run all seeds. Returns 1 if anything went wrong."""
-    if arguments.seed < 0:
-        raise UserError(f"--seed {arguments.seed}: must be at least 0")
-    if arguments.seeds < 1:
-        raise UserError(f"--seeds {arguments.seeds}: must be at least 1")
     if arguments.folder is None:
         return run_seeds(arguments)
     if (arguments.seed, arguments.seeds) != (0, SEEDS):
@@ -70,16 +62,11 @@ def read_folder(arguments: Namespace) -> int:
     if arguments.json:
         incomplete = contents.incomplete and contents.incomplete._asdict()
         unreadable = [record._asdict() for record in contents.unreadable]
-        print(
-            json.dumps(
-                {"verdict": contents.verdict}
-                | contents._asdict()
-                | {"unreadable": unreadable, "incomplete": incomplete}
-            )
-        )
+        parts = {"unreadable": unreadable, "incomplete": incomplete}
+        print(json.dumps({"verdict": contents.verdict} | contents._asdict() | parts))
     else:
         print("\n".join(contents_lines(arguments.folder, contents)))
-    return {"holds": 0, "violated": 1, "unknown": 2}[contents.verdict]
+    return EXIT_CODES[contents.verdict]
 
 
 def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:

@@ -59,14 +59,8 @@ jobs:
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "folder",
-        nargs="?",
-        type=Path,
-        default=FOLDER,
-        metavar="DIRECTORY",
-        help=f"where the example goes ({FOLDER.as_posix()})",
-    )
+    text = f"where the example goes ({FOLDER.as_posix()})"
+    parser.add_argument("folder", nargs="?", type=Path, default=FOLDER, metavar="DIRECTORY", help=text)
     parser.add_argument("--app", action="store_true", help="write tests for an application that uses Kafka instead")
 
 
@@ -89,7 +83,10 @@ def run(arguments: Namespace) -> int:
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text.encode())
-        print(f"wrote {path.as_posix()}")
+    if arguments.json:
+        print(json.dumps({"wrote": [path.as_posix() for path in files], "remark": remark or None}))
+        return 0
+    print(*(f"wrote {path.as_posix()}" for path in files), sep="\n")
     finds = f"finds one bug in five ways. With BATCH = 1 in {FILES[0]}"
     if arguments.app:
         finds = (

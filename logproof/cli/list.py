@@ -1,4 +1,4 @@
-"""`logproof list`: lists the specs, with their bounds, properties and variants."""
+"""`logproof list`: lists the specs, with their bounds, properties and bugs."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from logproof.specs.language.instance import variants
 from logproof.specs.renamed_properties import PROPERTIES
 
 
-def add(parser: ArgumentParser) -> None:
-    parser.add_argument("--json", action="store_true", help="print a JSON list")
+def add(_parser: ArgumentParser) -> None:
+    """It has no arguments of its own."""
 
 
 def run(arguments: Namespace) -> int:
@@ -38,7 +38,7 @@ def describe(spec: Spec) -> Iterator[str]:
     for promise in properties(spec).values():
         yield f"{promise.kind:<10} {promise.name}: {promise.first_sentence}"
     for variant in list(variants(spec).values())[1:]:
-        yield f"{'variant':<10} {variant.name}: {first_sentence(variant.doc)}"
+        yield f"{'bug':<10} {variant.name}: {first_sentence(variant.doc)}"
 
 
 def format_bound(bound: Bound) -> str:

@@ -9,29 +9,45 @@ import json
 import signal
 import sys
 from argparse import ArgumentParser, Namespace
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 from types import FrameType
 
-from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.printable import printable
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.connection import add_command_config, connection_settings
+from logproof.cli.group_settings import possible_settings
+from logproof.cli.help_text import Values
 from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.model.units import positive_seconds
-from logproof.cli.recording import SIMULATION
+from logproof.cli.options import (
+    add_flag,
+    add_list,
+    add_output,
+    parse_settings,
+)
+from logproof.cli.recipes import refuse_other_recipe
+from logproof.cli.recording import SIMULATION, SOUND_WORKLOAD
 from logproof.cli.recording.figures import as_json, as_text
 from logproof.systems.brokers.existing_cluster import Cluster
 from logproof.systems.catalogue import SYSTEMS, find_system
 from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in
 from logproof.systems.system import System
-from logproof.systems.workload.recipes import RECIPES, Recipe, find_recipe
+from logproof.systems.workload.recipes import RECIPES, Recipe
 from logproof.systems.workload.record import HEALED, Duration, Recording, record
 from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
-from logproof.systems.workload.settings import KAFKA_NAMES, LIMITS, Workload, check_acks, draw_workload, format_workload
+from logproof.systems.workload.settings import (
+    DRAWS,
+    KAFKA_NAMES,
+    LIMITS,
+    Workload,
+    check_acks,
+    draw_workload,
+    format_workload,
+)
 
 OPERATIONS = 1_000
 PAUSE_MS_MAX = 200
@@ -41,43 +57,32 @@ INCOMPLETE = 2
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "system",
-        nargs="?",
-        metavar="SYSTEM",
-        help=f"{SIMULATION} (the simulated reference cluster), {', '.join(SYSTEMS)}, or one of your own as {EXAMPLE}",
-    )
-    parser.add_argument("--bootstrap", metavar="HOST:PORT", help="record a cluster that you run yourself")
-    parser.add_argument(
-        "--client", action="append", default=[], metavar="NAME=VALUE", help="a setting of librdkafka for --bootstrap"
-    )
-    add_command_config(parser)
-    parser.add_argument(
-        "--duration", type=positive_seconds, metavar="TIME",
-        help="with --bootstrap: record at a gentle rate for so long, such as 20min; Ctrl-C ends early, with a verdict",
-    )  # fmt: skip
-    parser.add_argument(
-        "--recipe", metavar="NAME", help=f"answer a question: {', '.join(RECIPES)} (see `logproof recipes`)"
-    )
-    parser.add_argument(
-        "--out", type=Path, metavar="FILE", help="write the history to FILE, as JSON Lines (with --recipe: NAME.jsonl)"
-    )
-    parser.add_argument(
-        "--seed", type=int, default=0, metavar="N", help="the random seed for all settings that --set does not give (0)"
-    )
-    parser.add_argument(
-        "--operations", type=int, metavar="N", help=f"the total number of operations ({OPERATIONS}, or the recipe's)"
-    )
-    parser.add_argument(
-        "--set",
-        action="append",
-        default=[],
-        dest="settings",
-        metavar="NAME=VALUE",
-        help="set a setting instead of drawing it at random",
-    )
-    parser.add_argument("--plan", action="store_true", help="print the plan as lines of JSON and record nothing")
-    parser.add_argument("--json", action="store_true", help="print the figures as one JSON object")
+    add = parser.add_argument
+    add("system", nargs="?", metavar="SYSTEM", help=f"`{SIMULATION}` is the simulated one; your own is {EXAMPLE}")
+    add("--recipe", metavar="NAME", help="answer a question (see `logproof recipes`)")
+    add_output(parser, "--out", "write the history, as JSON Lines (with --recipe: NAME.jsonl)")
+    add("--seed", type=int, default=0, metavar="N", help="generates the settings that --set does not give (0)")
+    add("--operations", type=int, metavar="N", help=f"the number of operations ({OPERATIONS}, or the recipe's)")
+    add_list(parser, "--set", "NAME=VALUE", "a setting that is otherwise random")
+    add("--bug", metavar="NAME", help="inject a bug of clients or groups into the simulated cluster")
+    add_flag(parser, "--plan", "print the operations and faults as lines of JSON, and record nothing")
+    own = parser.add_argument_group("a cluster that you run yourself")
+    own.add_argument("--bootstrap", metavar="HOST:PORT", help="record it, in the place of SYSTEM")
+    add_list(own, "--client", "NAME=VALUE", "a setting of librdkafka")
+    add_command_config(own)
+    text = "record at a low rate for so long, such as 20min; Ctrl-C ends early, with a verdict"
+    own.add_argument("--duration", type=positive_seconds, metavar="TIME", help=text)
+
+
+def values(_subcommand: str) -> Values:
+    sound = draw_workload(0, 1, SOUND_WORKLOAD, ("kill",)).as_json() | {"fault_kinds": "all"}
+    workload = " ".join(f"{name}={str(sound[name]).lower()}" for name in DRAWS)
+    group = " ".join(f"{name}={value}" for name, value in possible_settings().items())
+    return {
+        "SYSTEM": {"": " ".join((SIMULATION, *SYSTEMS))},
+        "--recipe": {"": " ".join(RECIPES)},
+        "--set": {"": workload, f"{SIMULATION} (a consumer group)": group},
+    }
 
 
 def run(arguments: Namespace) -> int:
@@ -86,8 +91,8 @@ def run(arguments: Namespace) -> int:
     With a recipe, it is also 1 or 2 if the history does not show what the recipe promises (see `Outcome`). Without one,
     the code for a user's cluster is that of the verdict on its history.
     """
-    refuse_unwritable(arguments.out)
-    recipe = None if arguments.recipe is None else find_recipe(arguments.recipe)
+    refuse_other_recipe(arguments.recipe, "record")
+    recipe = RECIPES.get(arguments.recipe)
     _refuse_misplaced_options(arguments)
     if arguments.operations is None:
         arguments.operations = recipe.operations if recipe else OPERATIONS
@@ -126,6 +131,8 @@ def run(arguments: Namespace) -> int:
 def _refuse_misplaced_options(arguments: Namespace) -> None:
     if arguments.bootstrap is None and (arguments.duration or arguments.command_config):
         raise UserError("--duration and --command-config can be used only with --bootstrap")
+    if arguments.bug is not None and (arguments.system != SIMULATION or arguments.bootstrap or arguments.recipe):
+        raise UserError(f"--bug {arguments.bug}: is for `logproof record {SIMULATION}` without a recipe")
     if arguments.duration and arguments.operations is not None:
         raise UserError(f"--operations {arguments.operations}: give either this or --duration")
 
@@ -157,19 +164,11 @@ def _judge(result: Recording, arguments: Namespace) -> int:
 def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording | None:
     """Record the requested system. Returns None if only the plan was to be printed."""
     _refuse_real_system(arguments, recipe)
-    given = parse_settings("--set", arguments.settings)
+    given = parse_settings("--set", arguments.set)
     if arguments.system == SIMULATION and arguments.bootstrap is None:
-        from logproof.cli.recording.simulation import (  # noqa: PLC0415 - --help starts without
-            record_recipe,
-            record_simulation,
-        )
+        from logproof.cli.recording.simulation import record_simulation  # noqa: PLC0415 - --help starts without
 
-        if recipe is not None:
-            return record_recipe(arguments, {**recipe.settings, **given})
-        result, configuration = record_simulation(arguments, given)
-        if not arguments.json:
-            print("the simulated reference cluster, with", *configuration, sep="\n")
-        return result
+        return record_simulation(arguments, given, recipe)
     system, settings, file = _requested_system(arguments)
     asked = {**(recipe.settings if recipe else {}), **given}
     asked = {**settings, **_defaults_of(system, arguments, asked), **asked}
@@ -231,8 +230,7 @@ def _print_figures(result: Recording, arguments: Namespace, more: Mapping[str, o
     if arguments.json:
         print(json.dumps(as_json(result, arguments.seed) | dict(more)))
         return
-    for line in as_text(result):
-        print(line)
+    print(*as_text(result), sep="\n")
 
 
 def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
@@ -271,17 +269,6 @@ def _requested_system(arguments: Namespace) -> tuple[System, Mapping[str, object
     if not arguments.plan:
         entry.check_ready()
     return entry.make(), entry.settings, None
-
-
-def parse_settings(option: str, texts: Sequence[str]) -> dict[str, str]:
-    """Parse settings of the form NAME=VALUE. Raises UserError for any other."""
-    result = {}
-    for text in texts:
-        name, equals, value = text.partition("=")
-        if not equals or not name:
-            raise UserError(f"{option} {text}: must be NAME=VALUE")
-        result[name] = value
-    return result
 
 
 @contextmanager

@@ -12,39 +12,38 @@ from shlex import quote
 from logproof.checkers.counterexample.file_format import from_json
 from logproof.checkers.counterexample.itf import to_itf
 from logproof.checkers.counterexample.replay import Stale, replay
-from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.files.json_input import read_json
 from logproof.checkers.load_spec import relative_subject
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.checkers.verdict import UserError, Violated
 from logproof.cli import broker_options as broker
+from logproof.cli.options import (
+    add_flag,
+    add_output,
+    add_verbose,
+)
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import Instance
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "file",
-        type=Path,
-        help="a counterexample that `--save` wrote, the name of one in the gallery, or that of a known bug",
-    )
+    text = "a counterexample that --save wrote, the name of one in the gallery, or that of a bug"
+    parser.add_argument("file", type=Path, metavar="FILE", help=text)
     parser.add_argument("--spec", metavar="FILE:SPEC", help="where the spec's own file is now, if it was moved")
-    parser.add_argument("--html", type=Path, metavar="FILE", help="also draw it as a page, to be read step by step")
-    parser.add_argument("--svg", type=Path, metavar="FILE", help="also draw it as an image, for documents")
-    parser.add_argument("--itf", type=Path, metavar="FILE", help="also write it as ITF, the format of trace viewers")
-    parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
-    parser.add_argument("--json", action="store_true", help="print JSON")
+    add_output(parser, "--html", "also show it as a page, to be read step by step")
+    add_output(parser, "--svg", "also render it as an image, for documents")
+    add_output(parser, "--itf", "also write it as ITF, the format of trace viewers")
+    add_verbose(parser, "show whole states, and all events of a run")
     runs = parser.add_argument_group("saved runs of the reference cluster")
-    runs.add_argument("--evidence", action="store_true", help="judge the saved trace or history, and run no cluster")
-    runs.add_argument("--save", type=Path, metavar="FILE", help="save the run again, in the newest format")
+    add_flag(runs, "--evidence", "check the saved trace or history, and run no cluster")
+    add_output(runs, "--save", "save the run again, in the newest format")
     broker.add_target(parser)
 
 
 def run(arguments: Namespace) -> int:
     """Replay a counterexample. Returns 1 if it still violates the property, and 2 if it no longer applies."""
-    for path in (arguments.html, arguments.svg, arguments.itf, arguments.save):
-        refuse_unwritable(path)
     committed = (folder / f"{arguments.file}.json" for folder in (FOLDER, KNOWN_RUNS))
     node = read_json(next((path for path in committed if path.is_file()), arguments.file))
     is_script = isinstance(node.value, dict) and node.value.get("kind") == "broker"
@@ -78,7 +77,7 @@ def show(instance: Instance, violated: Violated, arguments: Namespace) -> None:
             json.dumps({"verdict": "violated", "property": violated.broken, "found": violated.detail, "steps": steps})
         )
     else:
-        print(draw(instance, violated, terminal_look(full=arguments.full)), end="")
+        print(draw(instance, violated, terminal_look(full=arguments.verbose)), end="")
     if arguments.itf is not None:
         write_atomically(arguments.itf, json.dumps(to_itf(instance, violated), indent=1).encode())
     if arguments.svg is not None:

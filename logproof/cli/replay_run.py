@@ -48,7 +48,7 @@ def repeat(saved: SavedRun, arguments: Namespace) -> int:
         found = {"property": saved.broken, "violation": story.violation.as_json(), "story": story_as_json(story)}
         print(json.dumps({"verdict": "violated", **found}))
     else:
-        lines = story_lines(story, None if arguments.full else TOLD_MAX)
+        lines = story_lines(story, None if arguments.verbose else TOLD_MAX)
         print(*describe_violation(story.violation), "", *lines, sep="\n")
     write_drawings(failure, story, arguments, f"logproof replay {quote(str(arguments.file))}")
     if arguments.save is not None:

@@ -7,6 +7,13 @@ from argparse import ArgumentParser, Namespace, _ActionsContainer
 from logproof.checkers.explore.symmetry.scalarsets import check_code
 from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import UserError
+from logproof.cli.options import (
+    add_flag,
+    add_list,
+    add_output,
+    add_verbose,
+    refuse_unknown,
+)
 from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.renamed_properties import current_property
@@ -15,35 +22,34 @@ DIGITS_MAX = 19
 """The number of digits of the largest 64-bit integer."""
 
 
-def add_subject(parser: ArgumentParser, others: str = "") -> None:
-    """Declare the arguments for the spec, its variant and its bounds. `others` are the subjects that are no specs."""
-    parser.add_argument("subject", help=f"{others}a spec by name (see `logproof list`), or path/to/own_spec.py:SPEC")
-    add_version(parser)
+def add_subject(parser: ArgumentParser) -> None:
+    parser.add_argument("subject", metavar="SPEC", help="a spec that `logproof list` shows, or path/to/own.py:SPEC")
+    add_spec_options(parser)
+    add_flag(parser, "--refine", "also check that every step refines the more abstract specs")
 
 
-def add_version(parser: _ActionsContainer) -> None:
-    """Declare the arguments for the variant of a spec and its bounds."""
-    parser.add_argument("--variant", default=FIXED, help="a historic or broken version (see `logproof list`)")
-    parser.add_argument(
-        "--ablate", action="append", default=[], metavar="NAME", help="add a bug or remove a guard; repeatable"
-    )
-    parser.add_argument("--set", action="append", default=[], metavar="BOUND=N", help="set a bound; repeatable")
-
-
-def add_properties(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "--invariant", "--property", action="append", dest="properties", metavar="NAME",
-        help="check only this invariant, step property, or refinement (as 'refines log_order'); repeatable",
-    )  # fmt: skip
-    parser.add_argument(
-        "--refine", action="store_true", help="also check that every step refines the more abstract specs"
-    )
+def add_spec_options(parser: _ActionsContainer) -> None:
+    """Add the options for the bugs, bounds and properties of a spec, and for its counterexample."""
+    add_list(parser, "--bug", "NAME", "inject a bug of the spec, or use a historic version (see `logproof list`)")
+    add_list(parser, "--set", "BOUND=N", "set a bound")
+    add_list(parser, "--property", "NAME", "check only this property")
+    add_output(parser, "--save", "save the counterexample, for `logproof replay`")
+    add_verbose(parser, "show whole states, not only what changes")
+    parser.set_defaults(variant=FIXED, ablate=[])
 
 
 def instance_of(arguments: Namespace) -> Instance:
-    """The instance that the arguments describe. Raises UserError."""
-    spec = load_spec(arguments.subject)
-    instance = instantiate(spec, dict(parse_bound(text) for text in arguments.set), arguments.variant, arguments.ablate)
+    """Raises UserError. One of the bugs may be a variant of the spec, and all others are its ablations."""
+    spec, variant, bugs = load_spec(arguments.subject), arguments.variant, list(dict.fromkeys(arguments.bug))
+    ablations, named = [it.name for it in spec.ablations], [it.name for it in spec.variants]
+    for bug in bugs:
+        refuse_unknown("--bug", bug, dict.fromkeys((*named, *ablations)))
+    for bug in sorted(filter(named.__contains__, bugs), key=ablations.__contains__):
+        if variant == FIXED:
+            variant = bugs.pop(bugs.index(bug))
+        elif bug not in ablations:
+            raise UserError(f"--bug {bug}: is a whole version of {spec.name}, and so is {variant}; choose one")
+    instance = instantiate(spec, dict(map(parse_bound, arguments.set)), variant, (*arguments.ablate, *bugs))
     if spec.name not in NAMES or find_spec(spec.name) is not spec:
         check_code(instance)
     return instance
@@ -61,7 +67,7 @@ def parse_bound(text: str) -> tuple[str, int]:
 def requested_properties(arguments: Namespace, instance: Instance) -> tuple[str, ...] | None:
     """The names of the properties to check, or None for the default ones."""
     spec = instance.spec
-    names = [current_property(name, properties(spec)) for name in arguments.properties or ()]
+    names = [current_property(name, properties(spec)) for name in arguments.property]
     if arguments.refine:
         if not names:
             names = [p.__name__ for p in (*spec.invariants, *spec.step_properties)]

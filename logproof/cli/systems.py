@@ -6,23 +6,28 @@ import json
 from argparse import ArgumentParser, Namespace
 
 from logproof.checkers.verdict import UserError
+from logproof.cli.options import (
+    text_aside,
+)
 from logproof.systems.catalogue import SYSTEMS, find_system
 
 
 def add(parser: ArgumentParser) -> None:
-    actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
-    listing = actions.add_parser("list", help="the systems, their faults, and what is missing")
-    listing.add_argument("--json", action="store_true", help="print a JSON list")
-    install = actions.add_parser("install", help="install what a system needs")
+    actions = parser.add_subparsers(dest="action", required=True, metavar="SUBCOMMAND")
+    text = "list the systems, their faults, and what is missing"
+    actions.add_parser("list", help=text, description=text)
+    install = actions.add_parser("install", help=(text := "install what a system needs"), description=text)
     install.add_argument("name", choices=list(SYSTEMS), help="the system")
-    install.add_argument(
-        "--version", metavar="V", help="a version other than the default; several versions can be installed"
-    )
+    install.add_argument("--version", metavar="V", help="a version other than the default; several can be installed")
 
 
 def run(arguments: Namespace) -> int:
     if arguments.action == "install":
-        return _install(arguments.name, arguments.version)
+        with text_aside(arguments):
+            _install(arguments.name, arguments.version)
+        if arguments.json:
+            print(json.dumps({"name": arguments.name, "version": arguments.version, "ready": True}))
+        return 0
     missing = {name: _missing_requirement(name) for name in SYSTEMS}
     faults = {name: list(entry.make().faults) for name, entry in SYSTEMS.items()}
     if arguments.json:
@@ -48,16 +53,15 @@ def _missing_requirement(name: str) -> str | None:
     return None
 
 
-def _install(name: str, version: str | None) -> int:
+def _install(name: str, version: str | None) -> None:
     entry = find_system(name)
     if version is not None:
         if entry.install is None:
             raise UserError(f"--version {version}: {name} has no versions that can be installed")
         entry.install(print, version)
         print(f"{name} {version}: ready")
-        return 0
+        return
     if entry.install is not None:
         entry.install(print)
     entry.check_ready()
     print(f"{name}: ready")
-    return 0

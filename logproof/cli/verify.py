@@ -18,11 +18,18 @@ from logproof.checkers.evidence.check import EFFORTS, Check, Evidence
 from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage, refuted_evidence
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_checks
-from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
+from logproof.cli.options import (
+    add_executor,
+    add_flag,
+    add_number,
+    add_output,
+    add_verbose,
+)
 from logproof.cli.terminal import print_command
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
 from logproof.reports.evidence.live_lines import LiveLines
@@ -38,37 +45,26 @@ RESULTS: Final = "results"
 def add(parser: ArgumentParser) -> None:
     parser.add_argument("ids", nargs="*", metavar="ID", help="a guarantee such as REP-3, or an area such as REP")
     effort = parser.add_mutually_exclusive_group()
-    effort.add_argument(
-        "--quick", action="store_const", const="quick", dest="effort", help="some evidence for each, quickly"
-    )
-    effort.add_argument(
-        "--deep", action="store_const", const="deep", dest="effort", help="also the checks that take minutes each"
-    )
-    parser.add_argument(
-        "--fresh", action="store_true", help="repeat all checks, not only those for which something has changed"
-    )
-    parser.add_argument("--full", action="store_true", help="show all evidence, as for a guarantee that is named")
+    for name, text in (("quick", "some evidence for each, quickly"), ("deep", "also the checks that take minutes")):
+        effort.add_argument(f"--{name}", action="store_const", const=name, dest="effort", help=text)
+    add_flag(parser, "--fresh", "repeat all checks, not only those for which something has changed")
+    add_verbose(parser, "show all evidence, as for a guarantee that is named")
     parser.add_argument("--max-seconds", type=float, metavar="N", help="what is not done by then is unknown")
-    parser.add_argument("--workers", type=int, metavar="N", help="the number of processes (default: all processors)")
-    parser.add_argument("--executor", metavar="dask://HOST:PORT", help="run the checks on a Dask cluster instead")
-    parser.add_argument("--html", type=Path, metavar="FILE", help="also write a page with everything that was checked")
-    parser.add_argument("--junit", type=Path, metavar="FILE", help="also write a JUnit report")
-    parser.add_argument(
-        "--format",
-        choices=("text", "json", "github"),
-        default="text",
-        help="github: text, annotations for what has failed, and a job summary",
-    )
-    parser.add_argument("--json", action="store_const", const="json", dest="format", help="short for --format json")
+    add_number(parser, "--jobs", None, "how many processes run checks (default: one for each processor)")
+    add_executor(parser, "checks")
+    add_output(parser, "--html", "also write a page with everything that was checked")
+    add_output(parser, "--junit", "also write a JUnit report")
+    text = "github adds annotations for what has failed, and a job summary (text)"
+    parser.add_argument("--format", choices=("text", "json", "github"), default="text", help=text)
     parser.set_defaults(effort="default")
     broker.add_for_verify(parser)
 
 
 def run(arguments: Namespace) -> int:
     """Run the checks. Returns 0 if all have the expected result, 1 if some don't, and 2 if some are unknown."""
-    refuse_bad_limits(arguments)
-    refuse_unwritable(arguments.junit)
-    refuse_unwritable(arguments.html)
+    if arguments.max_seconds is not None and not arguments.max_seconds > 0:
+        raise UserError(f"--max-seconds {arguments.max_seconds:g}: must be more than 0")
+    arguments.format = "json" if arguments.json else arguments.format
     ids = select_guarantees(arguments.ids)
     if broker.is_named(arguments):
         from logproof.cli.verify_broker import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
@@ -76,19 +72,36 @@ def run(arguments: Namespace) -> int:
         return verify_broker(arguments, ids)
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
     checks, others = select_checks(ids, arguments.effort)
-    detailed = ids if arguments.full else {name.upper() for name in arguments.ids}
+    detailed = ids if arguments.verbose else {name.upper() for name in arguments.ids}
     cover = partial(coverage_of, all_evidence(others) if arguments.effort == "quick" else ())
     is_live = arguments.format == "text" and sys.stdout.isatty()
     live = LiveLines(checks, ids - detailed if is_live else (), cover)
-    results = run_all(checks, Resources(arguments.workers, arguments.executor, arguments.max_seconds), kept, live.add)
+    results = run_all(checks, Resources(arguments.jobs, arguments.executor, arguments.max_seconds), kept, live.add)
     covered = [one for one in cover(results) if one.guarantee.id in ids]
-    if arguments.junit is not None:
-        write_atomically(arguments.junit, as_junit(results))
-    if arguments.html is not None:
-        from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
+    if arguments.format == "json":
+        lines = [json.dumps({"guarantees": [as_json(one, results) for one in covered]})]
+    else:
+        lines = list(report(covered, results, detailed, live.shown))
+    return publish(arguments, lines, covered, results)
 
-        write_atomically(arguments.html, guarantees_page(covered, results).encode())
-    print_results(arguments.format, covered, results, detailed, live.shown)
+
+def publish(arguments: Namespace, lines: Sequence[str], covered: Sequence[Coverage], results: Sequence[Result]) -> int:
+    """Write the files, print the lines, and for GitHub the annotations and the summary. Returns the exit code."""
+    try:
+        if arguments.junit is not None:
+            write_atomically(arguments.junit, as_junit(results))
+        if arguments.html is not None:
+            from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
+
+            write_atomically(arguments.html, guarantees_page(covered, results).encode())
+    finally:  # after the files, which a closed pipe must not prevent
+        print("\n".join(lines))
+    if arguments.format == "github":
+        for line in annotate(results):
+            print_command(line)
+        if os.environ.get(SUMMARY_VARIABLE):
+            with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8") as file:
+                file.write(job_summary(covered, results))
     codes = {result.outcome.exit_code for result in results}
     return next((code for code in (1, 2) if code in codes), 0)
 
@@ -97,12 +110,6 @@ def coverage_of(left_out: Collection[Evidence], results: Sequence[Result]) -> Se
     """The evidence that some results give to each guarantee."""
     refuted = refuted_evidence([(result.check, result.outcome) for result in results])
     return coverage(all_evidence([result.check for result in results]), refuted, left_out)
-
-
-def refuse_bad_limits(arguments: Namespace) -> None:
-    for name, value in (("max-seconds", arguments.max_seconds), ("workers", arguments.workers)):
-        if value is not None and not value > 0:
-            raise UserError(f"--{name} {value:g}: must be more than 0")
 
 
 def results_folder() -> Path:
@@ -158,19 +165,3 @@ def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:
     """The number of checks that were run before Ctrl-C, and the failed ones."""
     counts = f"{len(results)} of {quantity(checks, 'check')} done, {count_problems(results)}"
     return "\n".join([*failures(results), f"interrupted (Ctrl-C): {counts}"])
-
-
-def print_results(
-    form: str, covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str], shown: Collection[str]
-) -> None:
-    """Print the results as JSON or text, and for GitHub also the annotations and the summary of the job."""
-    if form == "json":
-        print(json.dumps({"guarantees": [as_json(one, results) for one in covered]}))
-        return
-    print("\n".join(report(covered, results, detailed, shown)))
-    if form == "github":
-        for line in annotate(results):
-            print_command(line)
-        if os.environ.get(SUMMARY_VARIABLE):
-            with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8") as file:
-                file.write(job_summary(covered, results))

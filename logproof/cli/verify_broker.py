@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import json
 import math
-import os
 import shlex
 import sys
 from argparse import Namespace
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import NamedTuple
 
 from logproof.checkers.evidence.results.runner import Result
@@ -21,10 +19,9 @@ from logproof.checkers.verdict import UserError
 from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.connection import connection_settings
 from logproof.cli.interruption import interrupt_on_sigterm
-from logproof.cli.terminal import print_command
+from logproof.cli.verify import publish
 from logproof.reports import broker_verdicts as told
-from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
-from logproof.reports.evidence.machine_readable import as_json, as_junit
+from logproof.reports.evidence.machine_readable import as_json
 from logproof.specs.guarantees import GUARANTEES
 from logproof.systems.blackbox.expected import Expected, read_expected
 from logproof.systems.blackbox.protocol import Comparison, compare_protocol
@@ -46,11 +43,6 @@ class Checked(NamedTuple):
 
 def tell(text: str) -> None:
     print(printable(text), file=sys.stderr, flush=True)
-
-
-def show(lines: Iterable[str]) -> None:
-    """Print lines that may have a broker's words."""
-    print("\n".join(map(printable, lines)))
 
 
 @contextmanager
@@ -118,8 +110,8 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
     """Returns 1 if something is violated or out of date, and 2 if a verdict lacks without an excuse, or all do."""
-    if arguments.executor is not None or arguments.workers is not None:
-        raise UserError("--workers and --executor don't apply to a broker: one process plays all scripts")
+    if arguments.executor is not None or arguments.jobs is not None:
+        raise UserError("--jobs and --executor don't apply to a broker: one process plays all scripts")
     checked = check_broker(arguments, ids)
     pairs = [pair for pair in zip(checked.verdicts, checked.results, strict=True) if pair[0].guarantee in GUARANTEES]
     covered, results = [told.coverage_of(*pair) for pair in pairs], checked.results
@@ -128,24 +120,10 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
         others = {it.guarantee: status_of(it) for it in checked.verdicts if it.guarantee not in GUARANTEES}
         if checked.comparison is not None:
             others["protocol"]["differences"] = [it._asdict() for it in checked.comparison.differences]
-        print(json.dumps({"guarantees": rows, **others}))
+        lines = [json.dumps({"guarantees": rows, **others})]
     else:
-        show(text_lines(checked, everything=arguments.full))
-    if arguments.format == "github":
-        for line in annotate(results):
-            print_command(line)
-        if os.environ.get(SUMMARY_VARIABLE):
-            with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8") as file:
-                file.write(job_summary(covered, results))
-    if arguments.junit is not None:
-        write_atomically(arguments.junit, as_junit(results))
-    if arguments.html is not None:
-        from logproof.reports.pages.guarantees import guarantees_page  # noqa: PLC0415 - few need pages
-
-        write_atomically(arguments.html, guarantees_page(covered, results).encode())
-    codes = {result.outcome.exit_code for result in results}
-    is_empty = all(verdict.is_excused for verdict, _ in pairs)
-    return next((code for code in (1, 2) if code in codes), 2 if is_empty else 0)
+        lines = list(map(printable, text_lines(checked, everything=arguments.verbose)))
+    return publish(arguments, lines, covered, results) or (2 if all(verdict.is_excused for verdict, _ in pairs) else 0)
 
 
 def status_of(verdict: Verdict) -> dict[str, object]:
@@ -163,17 +141,12 @@ def text_lines(checked: Checked, *, everything: bool) -> Iterator[str]:
     yield from ("", *told.summary_lines(checked.verdicts, checked.expected))
 
 
-def refuse_others(arguments: Namespace, names: Sequence[str]) -> None:
-    """Raise UserError for options of other kinds of files."""
-    for name in names:
-        if getattr(arguments, name):
-            raise UserError(f"--{name} is not for a script of a broker")
-
-
 def replay_script(node: Node, arguments: Namespace) -> int:
     """Returns 1 if the script violates a property, 0 if all its steps are right, and otherwise 2."""
     saved = read_script(node)
-    refuse_others(arguments, ("spec", "html", "svg", "itf", "evidence", "save"))
+    for name in ("spec", "html", "svg", "itf", "evidence", "save"):
+        if getattr(arguments, name):
+            raise UserError(f"--{name} is not for a script of a broker")
     with running(arguments, saved.nodes) as runner:
         if found := obstacle(runner, saved.script):
             raise UserError(f"{node.file}: can't be played: {found[1]}")
@@ -187,5 +160,5 @@ def replay_script(node: Node, arguments: Namespace) -> int:
         print(json.dumps(head | {"steps": list(map(str, saved.script)), "story": played.story}))
     else:
         last = f"{verdict}: {found_text or f'every response is right, in {REPEATS} runs'}"
-        show((*told.story_lines(saved.script, played.story), *last.splitlines()))
+        print(*map(printable, (*told.story_lines(saved.script, played.story), *last.splitlines())), sep="\n")
     return {"holds": 0, "violated": 1}.get(verdict, 2)

@@ -120,9 +120,9 @@ def command_for(instance: Instance, spec: Spec | str) -> str:
     if subject is None:
         return ""
     words = ["logproof", "explore", subject]
-    words += [] if instance.variant.name == FIXED else ["--variant", instance.variant.name]
-    words += [word for name in further_ablations(instance) for word in ("--ablate", name)]
+    words += [] if instance.variant.name == FIXED else ["--bug", instance.variant.name]
+    words += [word for name in further_ablations(instance) for word in ("--bug", name)]
     words += [word for name, value in instance.bounds.items() for word in ("--set", f"{name}={value}")]
     words += ["--refine"] if instance.spec.refines else []
     words += ["--liveness"] if instance.spec.liveness else []
-    return f"see whole states: {shlex.join([*words, '--full'])}"
+    return f"see whole states: {shlex.join([*words, '--verbose'])}"

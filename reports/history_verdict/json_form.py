@@ -20,7 +20,7 @@ from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.reports.loss_story import follow
 
 SHOWN_JSON = 32
-"""The number of pieces of evidence that are printed for each anomaly without --all."""
+"""The number of pieces of evidence that are printed for each anomaly without --verbose."""
 
 
 def doubts(found: CheckResult) -> Iterator[str]:
@@ -32,7 +32,7 @@ def as_json(
     history: History | None, found: CheckResult, judgement: Judgement, losses: Losses | None, arguments: Namespace
 ) -> dict[str, Any]:
     """What --json prints. There is no history for several files, or for the output of tools."""
-    shown = None if arguments.all else SHOWN_JSON
+    shown = None if arguments.verbose else SHOWN_JSON
     result: dict[str, Any] = {
         "verdict": judgement.verdict,
         **judgement.scope(found).as_json(),
@@ -63,7 +63,7 @@ def as_json(
     if found.level is not None:
         result["consistency"] = consistency(history, found, shown)
     return result | (
-        {"figures": figures(found.analysis or analyse(history, found.settings))} if arguments.figures else {}
+        {"figures": figures(found.analysis or analyse(history, found.settings))} if arguments.verbose else {}
     )
 
 
@@ -135,7 +135,7 @@ def acknowledged(history: History | None, losses: Losses | None) -> dict[str, An
 
 
 def figures(analysis: Analysis) -> dict[str, Any]:
-    """What --figures adds. Times and lags are in ns."""
+    """What --verbose adds. Times and lags are in ns."""
     lag = worst_realtime_lag(analysis)
     return {
         "worst_realtime_lag": lag and asdict(lag),

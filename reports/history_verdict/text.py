@@ -34,7 +34,7 @@ from logproof.reports.loss_story import describe_groups, follow, headline
 from logproof.reports.text_table import wrap
 
 SHOWN = 5
-"""The number of pieces of evidence that are shown for each anomaly without --all."""
+"""The number of pieces of evidence that are shown for each anomaly without --verbose."""
 LIST_MAX = 8
 """The number of values of a list that are shown."""
 LOST = frozenset({"lost_write", "unseen", "inconsistent_offsets"})
@@ -89,7 +89,7 @@ def tell_account(account: Account, *, everything: bool) -> Iterator[str]:
             yield "  " + "  ".join(
                 cell.ljust(width) if at < 2 else cell.rjust(width) for at, (cell, width) in enumerate(cells)
             )
-        yield from [f"  and {quantity(table.more, 'more row')} (--all shows them)"] if table.more else []
+        yield from [f"  and {quantity(table.more, 'more row')} (--verbose shows them)"] if table.more else []
         yield ""
     yield from explain_table(account, everything=everything)
 
@@ -202,7 +202,7 @@ def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Ite
             yield from indent(f"{title(finding)} ({finding.count:,}){tolerated}: {finding.explanation}", width)
             yield from (f"    {format_evidence(one)}" for one in evidence[:shown])
             if shown is not None and len(evidence) > shown:
-                yield f"    and {len(evidence) - shown:,} more (--all shows them)"
+                yield f"    and {len(evidence) - shown:,} more (--verbose shows them)"
     allowed = [name for name in found.anomalies if name not in {finding.name for finding in wrong}]
     if allowed:
         yield from ("", "allowed by the settings")

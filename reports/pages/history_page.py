@@ -27,9 +27,9 @@ from logproof.reports.pages.run_charts import charts_of
 from logproof.reports.timeline import Timeline, timeline_of_core
 
 EVIDENCE_MAX, EVIDENCE_ALL = 10, 500
-"""The number of pieces of evidence that are listed for each finding, and the largest one with --all."""
+"""The number of pieces of evidence that are listed for each finding, and the largest one with --verbose."""
 DRAWN_MAX, DRAWN_ALL = 2, 25
-"""The number of pieces of evidence of each finding whose operations are drawn, and the largest one with --all."""
+"""The number of pieces of evidence of each finding whose operations are drawn, and the largest one with --verbose."""
 LOST = frozenset({"lost_write", "unseen"})
 """The findings of which the story shows an example."""
 VALUES_MAX = 8

@@ -1,7 +1,7 @@
 """The guards of ISR replication that can be switched off: the bug that each one prevents, and the property that breaks.
 
 The expected violations use only two sets of bounds, so the default tests compile two forms of the spec instead of six.
-Most of these bugs show at smaller bounds, as in `logproof explore replication --ablate unfenced_fetch --set log_size=1
+Most of these bugs show at smaller bounds, as in `logproof explore replication --bug unfenced_fetch --set log_size=1
 --set max_records=1`.
 
 Source: the bugs R01 to R11 of `specs/known_bugs.py`, with the KIPs and JIRA issues named below.

@@ -11,10 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from difflib import get_close_matches
 from typing import Final
-
-from logproof.checkers.verdict import UserError
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,19 +165,6 @@ RECIPES: Final[Mapping[str, Recipe]] = {
     ),
 }  # fmt: skip
 """The recipes of `logproof record SYSTEM --recipe NAME`."""
-
-
-def find_recipe(name: str) -> Recipe:
-    """Find a recipe by name. Raises UserError, with the names that there are."""
-    if name not in RECIPES:
-        from logproof.checkers.simulator.scenarios.questions import QUESTIONS  # noqa: PLC0415 - only for this text
-
-        if name in QUESTIONS:
-            raise UserError(f"--recipe {name}: is for `logproof simulate cluster`; see `logproof recipes {name}`")
-        near = get_close_matches(name, RECIPES, 1)
-        hint = f"did you mean {near[0]}?" if near else f"choose from {', '.join(RECIPES)}"
-        raise UserError(f"--recipe {name}: {hint}")
-    return RECIPES[name]
 
 
 def missing_parts(settings: Mapping[str, object]) -> list[str]:

@@ -34,7 +34,7 @@ def test_it_only_reads_and_prints_what_the_manual_shows(audit, monkeypatch, tmp_
     page = Path("page.html").read_text("utf-8")
     assert ("logproof model failure last-replica" in page, "hunter2" in page + "".join(lines)) == (True, False)
     assert logproof_json(*audit, "--topic", "missing")[1]["unknown"][0]["topics"] == ["missing"]
-    assert logproof(*audit, "--topic", "orders", "--client", "librdkafka", "--fail-on", "lost")[0] == 0
+    assert logproof(*audit, "--topic", "orders", "--client", "librdkafka", "--fail-on", "lost_write")[0] == 0
     assert len(logproof_json(*audit)[1]["answers"][1]["topics"]) == 2, "no topic was created by asking for it"
 
 
@@ -61,7 +61,7 @@ def test_with_the_right_settings_a_failure_does_no_harm(tmp_path):
         ("audit", "name the log directories"),
         ("audit . --bootstrap 127.0.0.1:1", "or else a cluster"),
         ("audit . --client java", "or else a cluster"),
-        ("audit --bootstrap 127.0.0.1:1 --fail-on loss", "--fail-on loss: choose from lost, repeated, reordered"),
+        ("audit --bootstrap 127.0.0.1:1 --fail-on all", "--fail-on all: choose from loss, isolation, order"),
         ("audit --bootstrap 127.0.0.1:1 --client none.properties", "none.properties: can't be read"),
         ("audit --bootstrap 127.0.0.1:1 --client sasl.password=hunter2", "sasl.password=...: put the setting into"),
         ("audit README.md", "neither a log directory nor the output of kafka-topics"),

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from logproof.cli.simulate.arguments import CONTROLLER_MUTANTS, GROUP_MUTANTS, MUTANTS
+from logproof.checkers.simulator.bugs import PARTS, bug_names
 from logproof.specs.catalogue import all_specs, find_spec, properties
 from logproof.specs.known_bugs import KNOWN_BUGS
 from logproof.specs.language.instance import variants
@@ -47,16 +47,16 @@ def test_a_bug_is_explained_with_the_command_that_shows_it() -> None:
     assert text.startswith("R06: A follower fetches from a leader of another epoch\n")
     assert text.splitlines()[-2:] == [
         (
-            "  logproof explore replication --ablate unfenced_fetch --set replicas=3 --set log_size=1"
+            "  logproof explore replication --bug unfenced_fetch --set replicas=3 --set log_size=1"
             " --set max_records=2 --set max_leader_epoch=2 --property weak_isr"
         ),
-        "  logproof explore replication_messages --ablate unfenced_fetch --property follower_prefix",
+        "  logproof explore replication_messages --bug unfenced_fetch --property follower_prefix",
     ]
 
 
 def test_a_bug_that_ends_no_election_is_shown_as_liveness() -> None:
     assert run_command("bugs", "K11")[1].endswith(
-        "  logproof explore quorum_availability --ablate follower_refuses_pre_votes --liveness majority_has_a_leader"
+        "  logproof explore quorum_availability --bug follower_refuses_pre_votes --liveness majority_has_a_leader"
     )
 
 
@@ -65,9 +65,9 @@ def test_a_bug_that_no_spec_shows_is_found_by_random_runs() -> None:
     simulated = [shown_by for bug in KNOWN_BUGS for shown_by in bug.simulated_by]
     assert len(simulated) == 6
     for system, mutant in simulated:
-        assert mutant in {"cluster": MUTANTS, "groups": GROUP_MUTANTS, "controllers": CONTROLLER_MUTANTS}[system]
+        assert mutant in (set(PARTS) - set(bug_names("groups")) if system == "cluster" else bug_names(system))
     command = run_command("bugs", "K17")[1].splitlines()[-1]
-    assert command == "  logproof simulate cluster --mutant unfenced_only_at_log_end --seeds 100"
+    assert command == "  logproof simulate cluster --bug unfenced_only_at_log_end --seeds 1000"
     code, text = run_command(*command.split()[1:], "--events", "200")
     assert (code, "violated: REP-8 (isr_grows_back)" in text) == (1, True)
 
@@ -81,9 +81,17 @@ def test_a_bug_that_no_command_shows_says_why() -> None:
 
 def test_bugs_are_listed_as_text_and_as_json() -> None:
     assert "R06  A follower fetches from a leader of another epoch" in run_command("bugs")[1]
-    assert [bug["id"] for bug in json.loads(run_command("bugs", "--json")[1])] == [bug.id for bug in KNOWN_BUGS]
+    listed = [bug["id"] for bug in json.loads(run_command("bugs", "--json")[1])]
+    assert listed == [*(bug.id for bug in KNOWN_BUGS), *PARTS]
+
+
+def test_a_bug_that_can_be_injected_is_explained_by_its_name():
+    lines = logproof("bugs", "revocation_forgotten")[1]
+    assert "KAFKA-16147" in lines[0]
+    assert lines[-1] == "  logproof simulate groups --bug revocation_forgotten --seeds 1000"
+    assert "T01, KAFKA-14402" in run_command("bugs", "unverified_transaction")[1]
 
 
 def test_an_unknown_id_is_an_error_that_names_near_ones(capsys: pytest.CaptureFixture[str]) -> None:
     assert run_command("bugs", "R99") == (2, "")
-    assert "there is no known bug 'R99'; did you mean R" in capsys.readouterr().err
+    assert "bugs R99: did you mean R" in capsys.readouterr().err

@@ -48,7 +48,7 @@ def test_findings_are_listed_as_text_and_as_json() -> None:
 
 def test_an_unknown_finding_is_an_error_that_names_near_ones(capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof("findings", "returning-leadr") == (2, [])
-    assert "there is no finding 'returning-leadr'; did you mean returning-leader" in capsys.readouterr().err
+    assert "findings returning-leadr: did you mean returning-leader" in capsys.readouterr().err
 
 
 def check_recorded_round(name: str, file: str) -> Round:

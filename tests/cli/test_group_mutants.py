@@ -1,4 +1,4 @@
-"""`logproof simulate groups --mutant all`: which judge finds each known bug of groups, and how small the run becomes.
+"""`logproof simulate bugs groups`: which judge finds each known bug of groups, and how small the run becomes.
 
 Which runs show a bug depends on what they draw. So no test expects certain seeds.
 """
@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.simulator.bugs import PARTS
+from logproof.checkers.simulator.bugs import PARTS, bug_names
 from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.saved.file import known_run
-from logproof.cli.simulate import mutants
-from logproof.cli.simulate.arguments import GROUP_MUTANTS
-from logproof.cli.simulate.mutants import Found, sources
+from logproof.cli.injected_bugs import descriptions
+from logproof.cli.simulate import bugs
+from logproof.cli.simulate.bugs import Found
 from tests.command_line import logproof, logproof_json
 
 EASY, RUNS = "revocation_forgotten", 50
@@ -21,14 +21,14 @@ EASY, RUNS = "revocation_forgotten", 50
 
 @pytest.mark.slow
 def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
-    assert [mutant for mutant in GROUP_MUTANTS if known_run(mutant) is None] == []
-    assert all(mutant in sources(PARTS[mutant]) for mutant in GROUP_MUTANTS)
+    assert [mutant for mutant in bug_names("groups") if known_run(mutant) is None] == []
+    assert all(mutant in descriptions(PARTS[mutant]) for mutant in bug_names("groups"))
 
 
 @pytest.mark.slow
 def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mutants, "bug_names", lambda _: (EASY,))
-    code, measured = logproof_json("simulate", "groups", "--mutant", "all", "--seeds", RUNS)
+    monkeypatch.setattr(bugs, "bug_names", lambda _: (EASY,))
+    code, measured = logproof_json("simulate", "bugs", "groups", "--seeds", RUNS)
     (found,) = (Found(**one) for one in measured["found"])
     assert (code, measured["missed"]) == (0, [])
     assert (found.mutant, found.published_as) == (EASY, "KAFKA-16147")
@@ -38,12 +38,12 @@ def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_bugs_that_no_run_shows_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mutants, "bug_names", lambda _: (EASY,))
-    code, lines = logproof("simulate", "groups", "--mutant", "all", "--events", 1)
+    monkeypatch.setattr(bugs, "bug_names", lambda _: (EASY,))
+    code, lines = logproof("simulate", "bugs", "groups", "--events", 1)
     assert (code, lines[-1]) == (1, f"nothing is wrong in 1 run with {EASY}")
 
 
 @pytest.mark.deep
 def test_every_bug_is_found_and_shrunk() -> None:
-    _, measured = logproof_json("simulate", "groups", "--mutant", "all", "--seeds", 1000, "--workers", 2)
+    _, measured = logproof_json("simulate", "bugs", "groups", "--seeds", 1000, "--jobs", 2)
     assert measured["missed"] == []

@@ -1,4 +1,4 @@
-"""`logproof simulate cluster --recipe`: what happens to a consumer group is drawn, and docs/ has the same numbers."""
+"""`logproof simulate rebalance`: what happens to a consumer group is drawn, and docs/ has the same numbers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.command_line import logproof, logproof_json
 from tests.reports.pages.parsed_page import Page
 
 DOCS = Path(__file__).parents[2] / "docs" / "rebalances.md"
-RECIPE = "simulate", "cluster", "--recipe"
+RECIPE = "simulate", "rebalance", "--recipe"
 DRAWING = re.compile(r"```text\n.*?```", re.DOTALL)
 
 
@@ -65,7 +65,10 @@ REFUSED = [
     (("--recipe", "rebalances"), "--recipe rebalances: did you mean rebalance?"),
     (("--set", "members=3"), "--set members=3: must be NAME=VALUE, with one of these names: topics"),
     (("--recipe", "protocols", "--html", "page.html"), "--html: the recipe `protocols` has no page"),
-    (("--recipe", "rebalance", "--save", "run.json"), "--save: only specs, runs of the cluster"),
+    (
+        ("--recipe", "rebalance", "--save", "run.json"),
+        "--save: `logproof simulate rebalance` does not have this option",
+    ),
     (("--recipe", "rebalances", "--seeds", "3"), "--recipe rebalances: did you mean rebalance?"),
     (("--recipe", "rolling-restart"), "--recipe rolling-restart: did you mean rolling-restarts or members-restart?"),
     (("--recipe", "acks-1"), "--recipe acks-1: is for `logproof record`; see `logproof recipes acks-1`"),
@@ -109,4 +112,4 @@ def test_a_recorded_group_loses_nothing_unless_it_has_a_bug(tmp_path: Path) -> N
 def test_a_recorded_group_has_no_bugs_of_other_clusters(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     options = "--set", "members=3", "--set", "mutant=stale_fetch_response"
     assert logproof("record", "cluster", "--out", tmp_path / "group.jsonl", *options) == (2, [])
-    assert "--set mutant=stale_fetch_response: for a group, choose from " in capsys.readouterr().err
+    assert "--bug stale_fetch_response: choose from " in capsys.readouterr().err

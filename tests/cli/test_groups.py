@@ -61,8 +61,8 @@ def test_a_log_that_ends_within_a_batch_has_no_verdict(monkeypatch: pytest.Monke
 @pytest.mark.parametrize(
     ("options", "error"),
     [
-        (("--seeds", 0), "--seeds 0: must be at least 1"),
-        (("--seed", -1), "--seed -1: must be at least 0"),
+        (("--seeds", 0), "--seeds 0: must be 1 or more"),
+        (("--seed", -1), "--seed -1: must be 0 or more"),
         (("offsets-7", "--seeds", 3), "--seed and --seeds: the log in offsets-7 is read once; leave them out"),
     ],
 )

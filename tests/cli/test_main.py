@@ -28,7 +28,7 @@ from tests.command_line import logproof, logproof_json
 BOUNDS = ("replicas=2", "log_size=2", "max_records=2", "max_leader_epoch=1")
 SMALL = (*(argument for bound in BOUNDS for argument in ("--set", bound)), "--no-symmetry")
 REPLICATION = ("explore", "replication", *SMALL)
-BROKEN = (*REPLICATION, "--variant", BREAKS_STRONG_ISR, "--invariant", "strong_isr")
+BROKEN = (*REPLICATION, "--bug", BREAKS_STRONG_ISR, "--property", "strong_isr")
 
 
 # -------------------------------------------------------------------------------------------------------------- explore
@@ -78,7 +78,7 @@ def test_a_search_without_a_verdict_exits_with_2() -> None:
 
 
 def test_ablations_are_named() -> None:
-    code, found = logproof_json(*REPLICATION, "--ablate", "unfenced_isr_expand", "--ablate", "kip_101_lookup")
+    code, found = logproof_json(*REPLICATION, "--bug", "unfenced_isr_expand", "--bug", "kip_101_lookup")
     assert (found["variant"], found["ablation"]) == ("fixed", "kip_101_lookup+unfenced_isr_expand")
     assert {"holds": 0, "violated": 1}[found["verdict"]] == code
 
@@ -90,7 +90,7 @@ def test_results_are_printed_as_text() -> None:
     assert lines[1].startswith("holds: strong_isr, weak_isr, ")
     assert lines[2] == "957 distinct states, 1,800 transitions, depth 14"
     assert lines[-1].startswith("reachable: record_is_committed at depth ")
-    code, lines = logproof(*BROKEN, "--full", "--compact", "64", "--workers", "1")
+    code, lines = logproof(*BROKEN, "--verbose", "--compact", "64", "--jobs", "1")
     assert code == 1
     assert lines[1] == f"violated: strong_isr, by a counterexample of {BREAKS_DEPTH} steps"
     assert any(line.startswith("compact: a state was missed with a probability of at most ") for line in lines)
@@ -106,7 +106,7 @@ def test_a_counterexample_is_saved_and_replayed(tmp_path: Path) -> None:
     assert saved.depth == BREAKS_DEPTH
     code, lines = logproof("replay", str(path))
     assert (code, lines[1]) == (1, f"strong_isr is violated after {BREAKS_DEPTH} steps")
-    assert len("".join(logproof("replay", str(path), "--full")[1])) > len("".join(lines))
+    assert len("".join(logproof("replay", str(path), "--verbose")[1])) > len("".join(lines))
     path.write_text(path.read_text().replace(BREAKS_STRONG_ISR, "fixed"))
     code, lines = logproof("replay", str(path))
     assert code == 2
@@ -242,19 +242,21 @@ def test_an_error_in_a_custom_spec_is_reported_with_its_line(
         (("replication", "--set", "replicas=0"), "bound replicas=0: must be an integer from 1 to 6 (replicas of the"),
         (("replication", "--set", "replicas=7"), "bound replicas=7: must be an integer from 1 to 6"),
         (("replication", "--set", "brokers=3"), "replication has no bound 'brokers'; it has replicas, log_size, "),
+        (("replication", "--bug", "kip_1"), "--bug kip_1: did you mean kip_101"),
+        (("replication", "--bug", "kip_101", "--bug", "kip_279"), "--bug kip_279: is a whole version of replication"),
         (("replication", "--variant", "kip_1"), "replication has no variant 'kip_1'; it has fixed, truncate_to_high"),
         (
             ("replication", "--ablate", "all"),
             "replication has no ablation 'all'; it has truncate_to_own_high_watermark",
         ),
         (
-            (*REPLICATION[1:], "--invariant", "safe"),
+            (*REPLICATION[1:], "--property", "safe"),
             "replication has no property 'safe'; it has strong_isr, weak_isr, ",
         ),
         (("raft",), "unknown spec 'raft'; choose from replication, "),
         (("gone.py:SPEC",), "gone.py: there is no such file"),
         (("gone.py",), "gone.py: name the spec in the file, as in path/to/own_spec.py:SPEC"),
-        (("replication", "--workers", "0"), "--workers 0: must be 1 or more"),
+        (("replication", "--jobs", "0"), "--jobs 0: must be 1 or more"),
         (("replication", "--max-states", "0"), "--max-states 0: must be 1 or more"),
         (("replication", "--max-states", "-5"), "--max-states -5: must be 1 or more"),
         (("replication", "--max-memory", "lots"), "--max-memory lots: write a number of bytes, or one with K, M or G"),
@@ -292,8 +294,8 @@ def test_input_that_cannot_be_used_exits_with_2_and_a_line_that_says_why(
     [
         ((), "the following arguments are required: COMMAND"),
         (("improve",), "invalid choice: 'improve'"),
-        (("explore",), "the following arguments are required: subject"),
-        (("explore", "replication", "--workers", "two"), "argument --workers: invalid int value: 'two'"),
+        (("explore",), "the following arguments are required: SPEC"),
+        (("explore", "replication", "--jobs", "two"), "argument --jobs: invalid int value: 'two'"),
         (("explore", "replication", "--compact", "32"), "argument --compact: invalid choice: 32"),
         (("explore", "replication", "--fast"), "unrecognized arguments: --fast"),
     ],
@@ -385,7 +387,7 @@ def test_list_shows_every_spec_with_its_bounds_properties_and_variants() -> None
     assert code == 0
     assert [line.partition(":")[0] for line in lines if line and not line.startswith(" ")] == list(NAMES)
     assert "replicas=3 (1 to 6)" in text
-    assert "  variant    kip_279: Kafka with KIP-279: " in text
+    assert "  bug        kip_279: Kafka with KIP-279: " in text
     assert "  invariant  strong_isr: " in text
 
 
@@ -417,6 +419,6 @@ def test_the_program_runs() -> None:
 
 
 def test_help_imports_no_engine() -> None:
-    program = "import sys; from logproof.cli.main import make_parser; make_parser(None); print(*sys.modules)"
+    program = "import sys; from logproof.cli.main import make_parser; make_parser(); print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)  # noqa: S603
     assert set() == {"numba", "scipy", "z3", "hypothesis", "rich"} & set(done.stdout.split())

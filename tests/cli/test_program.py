@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import io
-import shlex
 import sys
 
 import pytest
 
 from logproof.cli import program
-from logproof.cli.main import COMMANDS, EXAMPLES, make_parser
 
 COUNTEREXAMPLE = "replication-kip_279-strong_isr"
 
@@ -39,20 +37,3 @@ def test_drawings_are_printed_in_any_encoding(monkeypatch: pytest.MonkeyPatch) -
     assert drawn["latin-1"] == drawn["ascii"]
     assert drawn["ascii"][1] == drawn["utf-8"][1].translate(program.LOOK_ALIKES)
     assert "é \udc80".encode("ascii", "look-alikes") == rb"\xe9 \udc80"
-
-
-@pytest.mark.parametrize("command", COMMANDS)
-def test_the_examples_of_each_command_are_accepted(command: str) -> None:
-    assert command in EXAMPLES, f"`logproof {command} --help` shows no example"
-    for example in EXAMPLES[command]:
-        assert example.split()[0] == command
-        assert make_parser(command).parse_args(shlex.split(example)).command == command
-
-
-def test_the_help_has_examples_exit_codes_and_the_names_to_set(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit):
-        make_parser("explore").parse_args(["explore", "--help"])
-    said = capsys.readouterr().out
-    assert "examples:\n  logproof explore replication\n" in said
-    assert "  replication: replicas=3 log_size=2 max_records=2 max_leader_epoch=2\n" in said
-    assert "\n  1    something is violated, or not as expected\n" in said

@@ -30,6 +30,7 @@ def test_the_recipe_of_the_readme_tells_the_story_that_stands_there(
     ]
     story = lines[lines.index("") + 1 : -4]
     assert len(story) > 8
+    assert story[0].startswith("as expected: "), "a command that prints `violated` exits with 1"
     assert "\n".join(f"    {line}" if line else "" for line in story) in text
     assert Path("acks-1.jsonl").is_file()
 
@@ -48,13 +49,14 @@ def test_recipes_are_listed_with_their_commands() -> None:
     _, lines = logproof("recipes", "acks-all")
     assert lines[0] == "acks-all: Does acks=all keep them?"
     assert "  --set acks=all" in lines
+    assert logproof("recipes", "crashes")[1][-1] == "    logproof simulate cluster --seeds 20 --recipe crashes"
 
 
 def test_an_unknown_recipe_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof("recipes", "acks_1")[0] == 2
     assert "--recipe acks_1: did you mean acks-1?" in capsys.readouterr().err
     assert logproof("record", "cluster", "--recipe", "rebalance")[0] == 2
-    assert "--recipe rebalance: is for `logproof simulate cluster`" in capsys.readouterr().err
+    assert "--recipe rebalance: is for `logproof simulate rebalance`" in capsys.readouterr().err
 
 
 def test_a_check_says_that_planned_faults_are_missing(tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from logproof.model.cluster.settings import Settings
 from tests.command_line import logproof, logproof_json
 
 RELEASED = Path(__file__).parents[1] / "released" / "5e26a40" / "files"
-COMMAND = "simulate", "cluster", "--seeds", 20, "--mutant", "stale_fetch_response"
+COMMAND = "simulate", "cluster", "--seeds", 20, "--bug", "stale_fetch_response"
 
 
 @pytest.fixture(scope="module")
@@ -100,7 +100,7 @@ def test_damaged_evidence_is_refused(
 @pytest.mark.deep
 def test_a_run_with_a_complaint_of_clients_can_be_saved(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
-    mutant = "--mutant", "one_batch_remembered"
+    mutant = "--bug", "one_batch_remembered"
     assert logproof("simulate", "cluster", "--seeds", 60, "--events", 600, *mutant, "--save", file)[0] == 1
     assert json.loads(file.read_bytes())["judge"] == "clients"
     assert logproof("replay", file)[0] == 1
@@ -109,7 +109,7 @@ def test_a_run_with_a_complaint_of_clients_can_be_saved(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
-    command = "simulate", "cluster", "--events", 200, "--mutant", "unfenced_only_at_log_end", "--seeds", 20
+    command = "simulate", "cluster", "--events", 200, "--bug", "unfenced_only_at_log_end", "--seeds", 20
     assert logproof(*command, "--save", file)[0] == 1
     run = json.loads(file.read_bytes())
     assert run["judge"] in ("convergence", "time")
@@ -169,4 +169,4 @@ def test_a_damaged_file_is_refused(
 @pytest.mark.slow
 def test_two_workers_print_the_same_as_one() -> None:
     command = "simulate", "cluster", "--seeds", 4, "--events", 200
-    assert logproof_json(*command, "--workers", 2) == logproof_json(*command)
+    assert logproof_json(*command, "--jobs", 2) == logproof_json(*command)

@@ -1,4 +1,4 @@
-"""`logproof simulate cluster --schedule counterexample` tells which judge finds which bug."""
+"""`logproof simulate counterexamples` tells which judge finds which bug."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from tests.command_line import logproof, logproof_json
 
-COMMAND = "simulate", "cluster", "--schedule", "counterexample", "--mutant"
+COMMAND = "simulate", "counterexamples", "--bug"
 
 
 def test_a_bug_that_only_the_spec_finds_is_a_gap() -> None:
@@ -28,4 +28,4 @@ def test_a_bug_that_both_judges_find() -> None:
 
 def test_a_bug_without_a_counterexample_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof(*COMMAND, "high_watermark_is_furthest") == (2, [])
-    assert "--mutant high_watermark_is_furthest: the spec has no counterexample of it" in capsys.readouterr().err
+    assert "--bug high_watermark_is_furthest: the spec has no counterexample of it" in capsys.readouterr().err

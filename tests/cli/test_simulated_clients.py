@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -20,10 +21,10 @@ def test_the_same_seed_records_the_same_bytes_and_they_hold(tmp_path: Path) -> N
 
 
 def test_a_cluster_with_a_bug_records_a_history_that_shows_it(tmp_path: Path) -> None:
-    file, mutant = tmp_path / "history", "mutant=one_batch_remembered"
+    file, mutant = tmp_path / "history", "one_batch_remembered"
 
     def is_seen(seed: int) -> bool:
-        logproof("record", "cluster", "--out", file, "--operations", 200, "--seed", seed, "--set", mutant)
+        logproof("record", "cluster", "--out", file, "--operations", 200, "--seed", seed, "--bug", mutant)
         code, found = logproof_json("check", file)
         return code == 1 and "duplicate" in found["anomalies"]
 
@@ -45,9 +46,12 @@ def test_messages_that_a_leader_alone_has_acknowledged_can_be_gone(tmp_path: Pat
     ("arguments", "message"),
     [
         (("--set", "acks=2"), "--set acks=2: must be 0, 1, all"),
-        (("--set", "mutant=none"), "--set mutant=none: choose from in_flight_limit_per_connection, "),
-        (("--set", "linger_ms=3"), "--set linger_ms=3: the simulated cluster has only acks and mutant"),
-        (("--operations", 0), "--operations 0: must be at least 1"),
+        (("--bug", "none"), "--bug none: choose from in_flight_limit_per_connection, "),
+        (("--set", "linger_ms=3"), "--set linger_ms: unknown setting; choose from clients, "),
+        (("--bug", "one_batch_remembered", "--set", "clients=3"), "with a bug of clients, --set has only acks"),
+        (("--bug", "one_batch_remembered", "--set", "members=3"), "for a group, choose from "),
+        (("--bug", "one_batch_remembered", "--recipe", "acks-1"), "without a recipe"),
+        (("--operations", 0), "--operations 0: must be 1 or more"),
         (("--plan",), "--plan and --client: the simulated cluster has neither"),
     ],
 )
@@ -60,6 +64,13 @@ def test_what_the_simulated_cluster_does_not_have_is_refused(
 
 @pytest.mark.slow
 def test_a_bug_of_the_clients_is_found() -> None:
-    code, found = logproof_json("simulate", "cluster", "--mutant", "one_batch_remembered", "--seeds", 10)
+    code, found = logproof_json("simulate", "cluster", "--bug", "one_batch_remembered", "--seeds", 10)
     assert (code, found["judge"]) == (1, "service")
     assert found["violation"]["guarantee"] == "TXN-1"
+
+
+def test_the_settings_of_a_workload_have_an_effect_without_a_recipe(tmp_path):
+    options = "--set", "clients=3", "--set", "faults=0", "--operations", 60
+    assert logproof("record", "cluster", "--out", tmp_path / "history", *options)[0] == 0
+    events = map(json.loads, (tmp_path / "history").read_text().splitlines())
+    assert len({event["process"] for event in events if event["f"] == "send"}) == 2  # and one consumer

@@ -12,14 +12,12 @@ COMMAND = "simulate", "cluster", "--events", 300
 
 @pytest.mark.slow
 def test_runs_that_go_wrong_in_the_same_way_are_one_group() -> None:
-    code, found = logproof_json(
-        "simulate", "cluster", "--seeds", 12, "--mutant", "stale_fetch_response", "--keep-going"
-    )
+    code, found = logproof_json("simulate", "cluster", "--seeds", 12, "--bug", "stale_fetch_response", "--keep-going")
     assert (code, found["runs"]) == (1, 12)
     (bucket,) = found["buckets"]
     assert (bucket["judge"], bucket["broken"], bucket["guarantee"]) == ("spec", "follower_take_response", "REP-4")
     assert found["wrong"] == bucket["runs"] > 1
-    code, again = logproof_json("simulate", "cluster", "--seed", bucket["seed"], "--mutant", "stale_fetch_response")
+    code, again = logproof_json("simulate", "cluster", "--seed", bucket["seed"], "--bug", "stale_fetch_response")
     assert (code, again["step"].partition("(")[0]) == (1, bucket["broken"])
 
 
@@ -39,13 +37,13 @@ def test_the_kinds_of_faults_are_told_with_their_sizes() -> None:
     ("command", "error"),
     [
         ("group --seeds 3", "group: did you mean groups?"),
-        ("controllers --recipe none", "--recipe: only runs of the cluster have this option"),
-        ("cluster --ablate stale_fetch_response", "--ablate: only specs have this option"),
+        ("controllers --recipe none", "--recipe: `logproof simulate controllers` does not have this option"),
+        ("cluster --ablate stale_fetch_response", "--ablate: `logproof simulate cluster` does not have this option"),
         ("groups --set members=4", "--set members=4: must be NAME=VALUE, with one of these names: topics, "),
         ("cluster --set topics=0", "--set topics=0: must be a number from 1 to 20"),
         (
-            "consumer_group --mutant revocation_forgotten",
-            "--mutant: only runs of the cluster, runs of the controllers and runs of groups have this option",
+            "consumer_group --seeds 3 --mutant revocation_forgotten",
+            "--seeds: `logproof simulate spec` does not have this option",
         ),
     ],
 )

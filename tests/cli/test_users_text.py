@@ -36,7 +36,7 @@ RECORDINGS = {
 def test_no_line_has_an_escape_or_a_command(name, tmp_path):
     path = tmp_path / "a\x1b[2J\n::error::b"
     path.write_text("".join(f"{json.dumps(line)}\n" for line in RECORDINGS[name]), encoding="utf-8")
-    code, lines = logproof("check", path, "--all", "--html", tmp_path / "page.html")
+    code, lines = logproof("check", path, "--verbose", "--html", tmp_path / "page.html")
     assert code
     assert any("::error::" in line for line in lines)
     assert [] == [line for line in lines if not line.isprintable() or line.lstrip().startswith("::") or "##[" in line]

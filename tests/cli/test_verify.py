@@ -266,7 +266,7 @@ def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeyp
     lines = logproof("verify")[1]
     assert [line.split()[0] for line in lines[: len(GUARANTEES)]] == list(GUARANTEES)
     assert lines[list(GUARANTEES).index("REP-3")].startswith(begins)
-    asked = (["REP"], ["REP-3"], ["--full"])
+    asked = (["REP"], ["REP-3"], ["--verbose"])
     assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in asked] == [0, 1, 1]
 
 
@@ -287,7 +287,7 @@ def test_a_run_fails_only_the_guarantee_that_its_violation_names(monkeypatch):
         (["LOG-99"], "unknown guarantee LOG-99; choose from LOG, PART, "),
         (["--max-seconds", "0"], "--max-seconds 0: must be more than 0"),
         (["--max-seconds", "nan"], "--max-seconds nan: must be more than 0"),
-        (["--workers", "-1"], "--workers -1: must be more than 0"),
+        (["--jobs", "-1"], "--jobs -1: must be 1 or more"),
     ],
 )
 def test_bad_input_is_refused(capsys: pytest.CaptureFixture[str], arguments: list[str], said: str) -> None:

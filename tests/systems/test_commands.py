@@ -6,7 +6,6 @@ import json
 import os
 import signal
 import socket
-from argparse import ArgumentParser
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
@@ -18,6 +17,7 @@ from logproof import check_history
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.verdict import UserError
 from logproof.cli import record, systems
+from logproof.cli.main import parse
 from logproof.systems import catalogue
 from logproof.systems.brokers import kafka_install
 from logproof.systems.catalogue import SystemEntry
@@ -51,9 +51,7 @@ def toy(monkeypatch: pytest.MonkeyPatch) -> ToyLog:
 
 
 def call(module: Any, *arguments: str) -> tuple[int, list[str]]:
-    parser = ArgumentParser()
-    module.add(parser)
-    return capture(lambda: module.run(parser.parse_args(arguments)))
+    return capture(lambda: module.run(parse([module.__name__.rpartition(".")[2], *arguments])))
 
 
 def test_a_recording_is_written_and_its_figures_printed(toy: ToyLog, tmp_path: Path) -> None:

@@ -26,7 +26,7 @@ step │ action    │ state
 
 below_two is false after step 2
 
-see whole states: logproof explore tests/checkers/toys.py:COUNTER --set limit=3 --refine --full"""
+see whole states: logproof explore tests/checkers/toys.py:COUNTER --set limit=3 --refine --verbose"""
 
 
 def test_the_example_runs() -> None:

@@ -25,7 +25,6 @@ from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
 BY_SETTINGS: Final = "lost-by-settings"
 """The losses that a setting can prevent, and not only eligible leader replicas."""
-FAIL_ON: Final = (*HARMS, BY_SETTINGS)
 WRITTEN_BY_BROKERS: Final = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__share_group_state"})
 """Coordinators wait for all replicas in sync, and neither repeat nor reorder what they write."""
 
@@ -84,7 +83,7 @@ class SettingsAudit:
     scope: Scope
 
     def topics_where(self, harm: str) -> set[str]:
-        """The topics to which one of `FAIL_ON` can happen with some producer."""
+        """The topics to which a harm, or `BY_SETTINGS`, can happen with some producer."""
         lines = (line for section in self.sections for line in section.topics.items())
         if harm == BY_SETTINGS:
             return {name for found, names in lines if found.failures("lost") and not found.needs_elr for name in names}

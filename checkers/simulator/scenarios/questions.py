@@ -132,7 +132,7 @@ SCENARIOS: Final[Mapping[str, Question]] = {
         lose_coordinator,
     ),
 }
-"""The recipes of `logproof simulate cluster --recipe` that are about consumer groups."""
+"""The recipes of `logproof simulate rebalance`."""
 COMPARISON: Final = "protocols"
 """One more recipe: it compares the protocols in all others."""
 QUESTIONS: Final[Mapping[str, tuple[str, str]]] = {

@@ -9,11 +9,9 @@ from logproof.cli.model.arguments import TOPICS
 
 
 def add(parser: ArgumentParser) -> None:
-    topics = parser.add_subparsers(dest="topic", required=True, metavar="TOPIC")
+    topics = parser.add_subparsers(dest="topic", required=True, metavar="SUBCOMMAND")
     for name, topic in TOPICS.items():
-        subparser = topics.add_parser(name, help=topic.question, description=topic.question)
-        topic.add(subparser)
-        subparser.add_argument("--json", action="store_true", help="print JSON")
+        topic.add(topics.add_parser(name, help=topic.question, description=topic.question))
 
 
 def run(arguments: Namespace) -> int:

@@ -68,7 +68,7 @@ def add_throughput(parser: ArgumentParser) -> None:
     sizes = ("batch", "16KiB", "batch.size; the batches are full"), ("fetch", "1MiB", "max.partition.fetch.bytes")
     add_amounts(parser, size, "SIZE", *sizes, *RATES)
     add_amounts(parser, seconds, "TIME", *DELAYS, ("linger", "5ms", "linger.ms, for the latency at low load"))
-    parser.add_argument("--plot", type=Path, metavar="FILE", help="draw the limits by batch size, as .svg or .png")
+    parser.add_argument("--plot", type=Path, metavar="FILE", help="plot the limits by batch size, as .svg or .png")
 
 
 def add_causality(parser: ArgumentParser) -> None:
@@ -132,7 +132,7 @@ def add_latency(parser: ArgumentParser) -> None:
         "--refused", type=float, metavar="SHARE", help="share of requests that must be retried (0.001, 0.01 and 0.05)"
     )
     parser.add_argument("--no-simulation", action="store_true", help="only the formulas, which take no time")
-    parser.add_argument("--plot", type=Path, metavar="FILE", help="draw the parts by linger.ms, as .svg or .png")
+    parser.add_argument("--plot", type=Path, metavar="FILE", help="plot the parts by linger.ms, as .svg or .png")
 
 
 def add_amounts(parser: ArgumentParser, kind: Callable[[str], float], metavar: str, *options: tuple[str, ...]) -> None:

@@ -15,19 +15,14 @@ from logproof.cli.prove import traces
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "names",
-        nargs="*",
-        metavar="NAME",
-        help="the proofs to run (default: all that are not deep); with --steps, a spec",
-    )
-    parser.add_argument("--deep", action="store_true", help="larger sizes and every negative control")
-    parser.add_argument("--json", action="store_true", help="print JSON")
+    text = "the proofs to run (default: all that are not deep); with --max-steps, a spec"
+    parser.add_argument("names", nargs="*", metavar="NAME", help=text)
+    parser.add_argument("--deep", action="store_true", help="larger sizes, and every injected bug")
     traces.add(parser)
 
 
 def run(arguments: Namespace) -> int:
-    if arguments.steps is not None:
+    if arguments.max_steps is not None:
         return traces.run(arguments)
     traces.refuse_options_without_steps(arguments)
     return run_proofs(arguments)

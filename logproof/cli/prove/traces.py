@@ -1,4 +1,4 @@
-"""`logproof prove SPEC --steps N`: search all traces of up to N steps with Z3, and try to prove longer ones.
+"""`logproof prove SPEC --max-steps N`: search all traces of up to N steps with Z3, and try to prove longer ones.
 
 The verdict is "violated" with a shortest counterexample, "holds" if k-induction proves the properties for traces of any
 length, and "unknown" if no trace of up to N steps breaks them but longer ones might.
@@ -8,18 +8,19 @@ from __future__ import annotations
 
 import json
 from argparse import ArgumentParser, Namespace
-from pathlib import Path
 from typing import Any
 
 from logproof.checkers.clock import now
 from logproof.checkers.counterexample.file_format import from_violation, save
-from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.prove.induction.bounded import BoundedResult, SafetyProperties, k_induction
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import EXIT_CODES, Holds, UserError, Violated
-from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, require_positive, title
+from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, title
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.spec_arguments import add_version, instance_of
+from logproof.cli.options import (
+    add_number,
+)
+from logproof.cli.spec_arguments import add_spec_options, instance_of
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.renamed_properties import current_property
 
@@ -27,48 +28,30 @@ from logproof.specs.renamed_properties import current_property
 def add(parser: ArgumentParser) -> None:
     group = parser.add_argument_group(
         "all traces of a spec up to a length",
-        "With --steps, NAME is a spec (see `logproof list`) or path/to/own_spec.py:SPEC. The verdict is `holds` if "
+        "With --max-steps, NAME is a spec (see `logproof list`) or path/to/own.py:SPEC. The verdict is `holds` if "
         "k-induction proves the properties for traces of any length, and `unknown` if it does not, but no trace of up "
         "to N steps breaks them.",
     )
-    group.add_argument("--steps", type=int, metavar="N", help="search all traces of up to N steps with Z3")
-    add_version(group)
-    group.add_argument(
-        "--invariant", "--property", action="append", default=[], dest="properties", metavar="NAME",
-        help="check only this invariant or step property; repeatable",
-    )  # fmt: skip
-    group.add_argument(
-        "--save", type=Path, metavar="FILE", help="save the counterexample to FILE for `logproof replay`"
-    )
-    group.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
+    add_number(group, "--max-steps", None, "search all traces of up to N steps with Z3")
+    add_spec_options(group)
 
 
 def refuse_options_without_steps(arguments: Namespace) -> None:
-    """Raise UserError for an option that needs --steps."""
-    given = {
-        "--variant": arguments.variant != FIXED,
-        "--ablate": arguments.ablate,
-        "--set": arguments.set,
-        "--property": arguments.properties,
-        "--save": arguments.save,
-        "--full": arguments.full,
-    }
-    for option, is_given in given.items():
-        if is_given:
-            raise UserError(f"{option} can be used only with --steps")
+    given = vars(arguments) | {"variant": arguments.variant != FIXED}
+    for name in ("bug", "variant", "ablate", "set", "property", "save", "verbose"):
+        if given[name]:
+            raise UserError(f"--{name} can be used only with --max-steps")
 
 
 def run(arguments: Namespace) -> int:
     """Search all traces. Returns 0 if the properties hold, 1 if one is violated, and 2 if this is unknown."""
     if len(arguments.names) != 1:
-        raise UserError(f"--steps needs one spec, not {len(arguments.names)}: logproof prove SPEC --steps N")
+        raise UserError(f"--max-steps needs one spec, not {len(arguments.names)}: logproof prove SPEC --max-steps N")
     if arguments.deep:
-        raise UserError("--deep can't be used with --steps")
-    refuse_unwritable(arguments.save)
+        raise UserError("--deep can't be used with --max-steps")
     arguments.subject = arguments.names[0]
-    steps_max = require_positive("--steps", arguments.steps)
     instance = instance_of(arguments)
-    properties = select_properties(instance, arguments.properties)
+    properties = select_properties(instance, arguments.property)
     started, searched = now(), [-1]
 
     def describe(result: BoundedResult) -> str:
@@ -78,7 +61,7 @@ def run(arguments: Namespace) -> int:
         return as_text(arguments, instance, result, seconds)
 
     on_interrupt(lambda: describe(BoundedResult(INTERRUPTED, searched[-1], None, 0)))
-    result = k_induction(instance, properties, steps_max, progress=searched.append)
+    result = k_induction(instance, properties, arguments.max_steps, progress=searched.append)
     if isinstance(result.verdict, Violated) and arguments.save is not None:
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
     print(describe(result))

@@ -22,21 +22,19 @@ FAULT_MS: Final = 15_000
 """It is longer than the session of a broker, so another one takes over."""
 
 
-def asks_for_group(given: Mapping[str, str]) -> bool:
-    """Whether some settings are those of a consumer group, or a bug of one."""
-    return not given.keys().isdisjoint(NAMES) or given.get("mutant") in GROUP_MUTANTS
+def asks_for_group(given: Mapping[str, str], bug: str | None) -> bool:
+    """Whether the settings or the bug are those of a consumer group. Other workloads have partitions, too."""
+    return bug in GROUP_MUTANTS or given.keys() == {"partitions"} or any((given.keys() & NAMES) - {"partitions"})
 
 
-def record_requested_group(given: Mapping[str, str], operations: int, seed: int) -> Recording:
+def record_requested_group(given: Mapping[str, str], operations: int, seed: int, bug: str | None) -> Recording:
     """Record the history of a group in which so many polls return records. Raises UserError for a wrong setting."""
-    texts = [f"{name}={value}" for name, value in given.items() if name != "mutant"]
+    if bug not in (None, *GROUP_MUTANTS):
+        raise UserError(f"--bug {bug}: for a group, choose from {', '.join(GROUP_MUTANTS)}")
+    texts = [f"{name}={value}" for name, value in given.items()]
     if PROTOCOL not in given and STRATEGY not in given:
         texts.append(f"{STRATEGY}=range")
-    settings = settings_of(texts)[0]
-    if "mutant" in given:
-        if given["mutant"] not in GROUP_MUTANTS:
-            raise UserError(f"--set mutant={given['mutant']}: for a group, choose from {', '.join(GROUP_MUTANTS)}")
-        settings = replace(settings, switches=bugs_of(given["mutant"]).group)
+    settings = replace(settings_of(texts)[0], switches=bugs_of(bug).group)
     faults = PlannedFault("kill", operations // 3, FAULT_MS), PlannedFault("pause", 2 * operations // 3, FAULT_MS)
     return record_group(settings, seed, (operations, operations // POLLS_PER_CRASH), faults)
 

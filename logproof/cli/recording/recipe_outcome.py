@@ -70,7 +70,8 @@ def tell_story(recipe: Recipe, history: History, outcome: Outcome) -> Iterator[s
         yield from report(history, found, judgement, everything=False)
         return
     losses = losses_in(found)
-    yield verdict_line(found, judgement, losses)
+    # The word of a verdict would promise its exit code, and a recipe's says whether the outcome is the expected one.
+    yield f"as expected: {verdict_line(found, judgement, losses).partition(': ')[2] or recipe.outcome}"
     if losses is not None:
         yield from tell_losses(history, losses, is_headline=not judgement.failures)
     if losses is None or not losses.gone:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from argparse import Namespace
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -10,6 +11,9 @@ from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
 from logproof.cli.interruption import interrupt_on_sigterm
+from logproof.cli.options import (
+    text_aside,
+)
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.reproductions.catalogue import STORIES
 from logproof.reproductions.story import reproduce_story
@@ -21,13 +25,20 @@ from logproof.systems.findings.stage import Case
 
 def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
     """Reproduce a finding, and report in how many rounds it was seen. Returns the exit code."""
-    if arguments.rounds < 1:
-        raise UserError(f"--rounds {arguments.rounds}: must be 1 or more")
     case: Case = "control" if arguments.control else "remedy" if arguments.remedy else "bug"
     request = Request(arguments.kafka, arguments.rounds, case, arguments.out)
     kind = finding.name if case == "bug" else f"{finding.name}, {case}"
-    if finding.scripts:
-        return show_script(finding, request, kind)
+    with text_aside(arguments):
+        code, rounds, seen, clean, unknown = (show_script if finding.scripts else show_rounds)(finding, request, kind)
+        print(f"{kind}: seen in {seen} of {quantity(rounds, 'round')}; clean: {clean}; without a verdict: {unknown}")
+    if arguments.json:
+        counts = {"rounds": rounds, "seen": seen, "clean": clean, "unknown": unknown}
+        print(json.dumps({"name": finding.name, "case": case, "as_expected": code == 0, **counts}))
+    return code
+
+
+def show_rounds(finding: Finding, request: Request, kind: str) -> tuple[int, int, int, int, int]:
+    """Returns the exit code, and the numbers of all rounds, and of those seen, clean and without a verdict."""
     subject, playing = prepare(finding.name, request)
     print(f"{kind}: {subject}")
     rounds = []
@@ -37,12 +48,10 @@ def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
             print("\n    ".join([f"  round {len(rounds)}:", *describe_round(played)]))
     seen, clean = sum(each.was_seen for each in rounds), sum(each.is_clean for each in rounds)
     unknown = sum(each.result is None for each in rounds)
-    counts = f"seen in {seen} of {quantity(len(rounds), 'round')}; clean: {clean}"
-    print(f"{kind}: {counts}; without a verdict: {unknown}")
-    return exit_code(rounds, expects_clean=case != "bug")
+    return exit_code(rounds, expects_clean=request.case != "bug"), len(rounds), seen, clean, unknown
 
 
-def show_script(finding: Finding, request: Request, kind: str) -> int:
+def show_script(finding: Finding, request: Request, kind: str) -> tuple[int, int, int, int, int]:
     """The same for a finding in another broker."""
     from logproof.reports.broker_verdicts import story_lines  # noqa: PLC0415 - they need the extra `wire`
     from logproof.reproductions.other_brokers import play_finding  # noqa: PLC0415
@@ -56,10 +65,9 @@ def show_script(finding: Finding, request: Request, kind: str) -> int:
     clean, shown = sum(not it.violation for it in rounds) - len(unknown), (seen or unknown or rounds)[0]
     lines = *story_lines(shown.script, shown.story), shown.violation or shown.stuck or shown.skipped
     print("\n".join(printable(line) for line in (f"{kind}: {finding.system}, one broker", *lines) if line))
-    counts = f"seen in {len(seen)} of {quantity(len(rounds), 'round')}; clean: {clean}"
-    print(f"{kind}: {counts}; without a verdict: {len(unknown)}")
     is_as_expected = bool(seen) if request.case == "bug" else clean == len(rounds)
-    return 0 if is_as_expected else 2 if unknown and not any(it.violation for it in rounds) else 1
+    code = 0 if is_as_expected else 2 if unknown and not any(it.violation for it in rounds) else 1
+    return code, len(rounds), len(seen), clean, len(unknown)
 
 
 def prepare(name: str, request: Request) -> tuple[str, Iterator[Round]]:

@@ -18,68 +18,63 @@ from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomic
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
-from logproof.checkers.simulator.bugs import Bugs, bug_names, bugs_of
+from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.profiles import draw_recording
 from logproof.checkers.simulator.scenarios import recording
 from logproof.checkers.verdict import UserError
-from logproof.cli.group_settings import NAMES
-from logproof.cli.recording import SIMULATION
+from logproof.cli.injected_bugs import refuse_unknown_bug
+from logproof.cli.recording import SIMULATION, SOUND_WORKLOAD
 from logproof.cli.recording.group import GROUP_MUTANTS, asks_for_group, describe_group, record_requested_group
-from logproof.cli.simulate.arguments import refuse_below_one
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings
-from logproof.model.protocol import ACKS_ALL
-from logproof.systems.workload.recipes import find_recipe
+from logproof.systems.workload.recipes import Recipe
 from logproof.systems.workload.record import Recording
 from logproof.systems.workload.settings import draw_workload
-from logproof.systems.workload.simulated import record_workload
+from logproof.systems.workload.simulated import ACKS, record_workload
 
-ACKS: Final = {"0": 0, "1": 1, "all": ACKS_ALL}
 WORKLOAD: Final = "workload"
 NO_CLIENTS: Final = (FAULTS, WORKLOAD)
 """The processes that only note something."""
 
 
-def record_simulation(arguments: Namespace, given: dict[str, str]) -> tuple[Recording, list[str]]:
-    """Record a history. Returns its figures, and the configuration in lines of text."""
-    refuse_options(arguments)
-    refuse_below_one(arguments, "operations")
+def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recipe | None) -> Recording:
+    """Record a recipe, a consumer group, a workload with given settings, or else random clients. Raises UserError."""
+    if arguments.plan or arguments.client:
+        raise UserError("--plan and --client: the simulated cluster has neither a plan nor librdkafka's settings")
+    if arguments.operations < 1:
+        raise UserError(f"--operations {arguments.operations}: must be 1 or more")
     if arguments.out is None:
         raise UserError("--out FILE is missing: it names the file to which the history is written")
     refuse_unwritable(arguments.out)
-    if asks_for_group(given):
-        started = now()
-        group = record_requested_group(given, arguments.operations, arguments.seed)
-        write_atomically(arguments.out, group.recorder.as_lines())
-        return figures_of(group, now() - started), list(describe_group(group))
-    unknown = sorted(set(given) - {"acks", "mutant"})
-    if unknown:
-        names = f"acks and mutant, and for a consumer group {', '.join(NAMES)}"
-        raise UserError(f"--set {unknown[0]}={given[unknown[0]]}: the simulated cluster has only {names}")
-    bugs, acks, started = requested_bugs(given), requested_acks(given), now()
-    recorded = recording.record(
-        draw_recording(arguments.seed, bugs, acks),
-        arguments.seed,
-        lambda run: recording.count_operations(run) >= arguments.operations,
-    )
+    refuse_unknown_bug(arguments.bug, (*bug_names("cluster"), *GROUP_MUTANTS))
+    if recipe is not None:
+        return record_settings(arguments, {**recipe.settings, **given}, recipe.mutant)
+    started = now()
+    if asks_for_group(given, arguments.bug):
+        recorded = record_requested_group(given, arguments.operations, arguments.seed, arguments.bug)
+        configuration = list(describe_group(recorded))
+    elif given.keys() - {"acks"}:
+        if arguments.bug is not None:
+            raise UserError(f"--bug {arguments.bug}: with a bug of clients, --set has only acks")
+        return record_settings(arguments, SOUND_WORKLOAD | given, None)
+    else:
+        scenario = draw_recording(arguments.seed, bugs_of(arguments.bug), requested_acks(given))
+        recorded = recording.record(
+            scenario, arguments.seed, lambda run: recording.count_operations(run) >= arguments.operations
+        )
+        configuration = configuration_of(recorded)
     write_atomically(arguments.out, recorded.recorder.as_lines())
-    return figures_of(recorded, now() - started), configuration_of(recorded)
+    if not arguments.json:
+        print("the simulated reference cluster, with", *configuration, sep="\n")
+    return figures_of(recorded, now() - started)
 
 
-def refuse_options(arguments: Namespace) -> None:
-    """Raise UserError for options that only real systems have."""
-    if arguments.plan or arguments.client:
-        raise UserError("--plan and --client: the simulated cluster has neither a plan nor librdkafka's settings")
-
-
-def record_recipe(arguments: Namespace, given: Mapping[str, object]) -> Recording:
-    """Record the workload of a recipe, and print the faults. `given` are its settings."""
-    refuse_options(arguments)
-    refuse_unwritable(arguments.out)
+def record_settings(arguments: Namespace, given: Mapping[str, object], bug: str | None) -> Recording:
+    """Record the workload that has some settings, and print the faults."""
     workload, started = draw_workload(arguments.seed, arguments.operations, given, tuple(recording.FAULTS)), now()
-    recorded = record_workload(workload, arguments.seed, find_recipe(arguments.recipe).mutant)
+    recorded = record_workload(workload, arguments.seed, bug)
     if not arguments.json:
         for now_ms, event in recorded.recorder.events():
             if event.process == FAULTS and event.function != FAULT_BEGINS:
@@ -88,15 +83,6 @@ def record_recipe(arguments: Namespace, given: Mapping[str, object]) -> Recordin
     header = -1, 0, Event("info", WORKLOAD, WORKLOAD, settings)
     write_atomically(arguments.out, Recorder((header, *recorded.recorder.entries)).as_lines())
     return figures_of(recorded, now() - started)
-
-
-def requested_bugs(given: dict[str, str]) -> Bugs:
-    """The bug that --set mutant=NAME gives the cluster."""
-    if given.get("mutant") not in (None, *bug_names("cluster")):
-        raise UserError(
-            f"--set mutant={given['mutant']}: choose from {', '.join((*bug_names('cluster'), *GROUP_MUTANTS))}"
-        )
-    return bugs_of(given.get("mutant"))
 
 
 def requested_acks(given: dict[str, str]) -> int:

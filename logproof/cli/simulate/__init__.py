@@ -1,27 +1,119 @@
-"""`logproof simulate`: random walks through a spec, or random runs of a reference system."""
+"""`logproof simulate`: its subcommands and their arguments. What runs one of them is imported only then."""
 
 from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
+from collections.abc import Callable, Mapping
+from functools import partial
 from importlib import import_module
+from typing import Final
 
-from logproof.cli.simulate import arguments as simulated
-from logproof.cli.simulate import random_walks
-from logproof.cli.simulate.used_options import RUNS, refuse_unused
+from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.options import EVENTS, SHRINK_BUDGET
+from logproof.checkers.simulator.scenarios.questions import QUESTIONS
+from logproof.cli.group_settings import possible_settings
+from logproof.cli.help_text import Values
+from logproof.cli.options import add_executor, add_flag, add_list, add_number, add_output, add_verbose
+from logproof.cli.spec_arguments import add_subject
+
+SYSTEMS: Final = {
+    "cluster": "the reference cluster",
+    "controllers": "the controller quorum",
+    "groups": "a consumer group",
+}
+SIZES: Final[Mapping[str, tuple[int, int]]] = {
+    "topics": (1, 20),
+    "partitions": (1, 200),
+    "groups": (0, 10),
+    "brokers": (1, 7),
+    "transactions": (0, 2),
+    "share_groups": (0, 10),
+}
+"""What --set can name, with the smallest and the largest value. The last two are only for `cluster`."""
+
+
+def add_seeds(parser: ArgumentParser) -> None:
+    parser.add_argument("--seed", type=int, default=0, metavar="N", help="the same seed gives the same run (0)")
+    add_number(parser, "--seeds", 1, "run N seeds, from --seed on")
+    add_number(parser, "--events", EVENTS, "the events of a run before its faults are healed")
+    add_number(parser, "--jobs", 1, "how many processes run seeds")
+    add_executor(parser, "seeds")
+
+
+def add_bug(parser: ArgumentParser) -> None:
+    parser.add_argument("--bug", metavar="NAME", help="inject a bug (see `logproof bugs`)")
+
+
+def add_shrinking(parser: ArgumentParser) -> None:
+    add_number(parser, "--max-shrink-events", SHRINK_BUDGET, "spend about N events on shrinking a failing run", 0)
+
+
+def add_failing_run(parser: ArgumentParser) -> None:
+    add_bug(parser)
+    add_shrinking(parser)
+    add_output(parser, "--save", "save the failing run, for `logproof replay`")
+    add_output(parser, "--html", "also show the failing run as a page")
+    add_verbose(parser, "show all its events, and the states of the spec")
+
+
+def add_runs(system: str, parser: ArgumentParser) -> None:
+    add_seeds(parser)
+    add_flag(parser, "--keep-going", "run all seeds, and group those that fail")
+    parser.set_defaults(subject=system, set=[], recipe=None)
+    if system != "controllers":
+        add_list(parser, "--set", "NAME=N", "set a size that is otherwise random")
+    if system == "cluster":
+        parser.add_argument("--recipe", metavar="NAME", help="inject only one kind of fault (see `logproof recipes`)")
+    add_failing_run(parser)
+
+
+def add_rebalance(parser: ArgumentParser) -> None:
+    parser.add_argument("--recipe", default="rebalance", metavar="NAME", help="what happens to the group (rebalance)")
+    add_list(parser, "--set", "NAME=VALUE", "a setting of the group")
+    add_output(parser, "--html", "also show it as a page")
+
+
+def add_walks(parser: ArgumentParser) -> None:
+    add_subject(parser)
+    parser.add_argument("--seed", type=int, default=0, metavar="N", help="the same seed gives the same walks (0)")
+    add_number(parser, "--walks", 10_000, "how many walks")
+    add_number(parser, "--max-steps", 100, "end a walk after N steps")
+
+
+def add_bug_search(parser: ArgumentParser) -> None:
+    text = "whose bugs are injected; the runs of `cluster` have a fixed length, and are not shrunk"
+    parser.add_argument("subject", choices=SYSTEMS, help=text)
+    add_seeds(parser)
+    add_shrinking(parser)
+
+
+SUBCOMMANDS: Final[Mapping[str, tuple[str, Callable[[ArgumentParser], None], str]]] = {
+    **{name: ("runs", partial(add_runs, name), f"run {it} under random faults") for name, it in SYSTEMS.items()},
+    "rebalance": ("group_recipes", add_rebalance, "show what a rebalance costs a consumer group, with each protocol"),
+    "spec": ("random_walks", add_walks, "take random walks through a spec that is too large to explore"),
+    "counterexamples": ("schedules", add_bug, "let clusters with injected bugs follow the counterexamples of the spec"),
+    "cover": ("schedules", add_failing_run, "let the cluster take every step of a small state graph of the spec"),
+    "bugs": ("bugs", add_bug_search, "inject each bug in turn, and show which checker finds it"),
+}
+"""Each with the module that runs it, the function that adds its arguments, and its help."""
 
 
 def add(parser: ArgumentParser) -> None:
-    random_walks.add(parser)
-    simulated.add_cluster(parser)
+    subcommands = parser.add_subparsers(dest="subcommand", required=True, metavar="SUBCOMMAND")
+    for name, (_, add_arguments, text) in SUBCOMMANDS.items():
+        add_arguments(subcommands.add_parser(name, help=text, description=text))
+
+
+def values(subcommand: str) -> Values:
+    sizes = [f"{name}={least}..{most}" for name, (least, most) in SIZES.items()]
+    settings = [f"{name}={value}" for name, value in possible_settings().items()]
+    lists: dict[str, dict[str, list[str]]] = {
+        "cluster": {"--set": sizes, "--recipe": list(FAULT_RECIPES)},
+        "groups": {"--set": sizes[:-2]},
+        "rebalance": {"--set": settings, "--recipe": list(QUESTIONS)},
+    }
+    return {option: {"": " ".join(names)} for option, names in lists.get(subcommand, {}).items()}
 
 
 def run(arguments: Namespace) -> int:
-    """Run the system that is named in place of a spec, or else walk through the spec.
-
-    What runs systems is imported only then.
-    """
-    refuse_unused(arguments, add)
-    if arguments.subject not in RUNS:
-        return random_walks.run(arguments)
-    code: int = import_module(f"{__name__}.runs").run(arguments)
-    return code
+    return int(import_module(f"{__name__}.{SUBCOMMANDS[arguments.subcommand][0]}").run(arguments))

@@ -1,4 +1,4 @@
-"""`logproof simulate cluster --recipe ...`, for recipes about consumer groups: what something costs your group.
+"""`logproof simulate rebalance`: what something that happens to a consumer group costs it.
 
 It draws who reads which partition, once for each protocol, and compares what this costs. The recipe `protocols`
 compares the protocols in all recipes, for groups of 3 to 50 consumers.
@@ -14,7 +14,7 @@ from shlex import quote
 from textwrap import wrap
 from typing import Final
 
-from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.simulator.scenarios.course import Cost, Course, cost_of, window_of
 from logproof.checkers.simulator.scenarios.questions import (
     COMPARISON,
@@ -27,6 +27,7 @@ from logproof.checkers.simulator.scenarios.questions import (
 from logproof.checkers.simulator.scenarios.rebalances import play
 from logproof.checkers.verdict import UserError
 from logproof.cli.group_settings import settings_of
+from logproof.cli.recipes import refuse_other_recipe
 from logproof.cli.simulate.group_drawing import LETTERS, disturbances_of, draw, legend
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
@@ -41,9 +42,9 @@ TIMES: Final = "Times are sums over all partitions. The longest stop is that of 
 
 def run(arguments: Namespace) -> int:
     """Play a recipe with each protocol, and print what it costs. Returns 0."""
+    refuse_other_recipe(arguments.recipe, "simulate rebalance")
     if arguments.recipe == COMPARISON:
         return compare_protocols(arguments)
-    refuse_unwritable(arguments.html)
     scenario = SCENARIOS[arguments.recipe]
     courses = [play(scenario, settings) for settings in settings_of(arguments.set)]
     rows = [("protocol", *HEADINGS), *((course.protocol, *cells_of(cost_of(course))) for course in courses)]
@@ -55,8 +56,8 @@ def run(arguments: Namespace) -> int:
     if arguments.html is not None:
         from logproof.reports.pages.rebalance_page import rebalance_page  # noqa: PLC0415 - starts without jinja2
 
-        options = "".join(f" --set {text}" for text in arguments.set)
-        command = f"logproof simulate cluster --recipe {arguments.recipe}{options} --html {quote(str(arguments.html))}"
+        options, html = "".join(f" --set {text}" for text in arguments.set), quote(str(arguments.html))
+        command = f"logproof simulate rebalance --recipe {arguments.recipe}{options} --html {html}"
         write_atomically(arguments.html, rebalance_page(scenario, courses, command, rows).encode())
     return 0
 

@@ -1,39 +1,20 @@
-"""`logproof simulate`: takes random walks through a spec whose state space is too large to search completely."""
+"""`logproof simulate spec`: random walks through a spec whose state space is too large to search completely."""
 
 from __future__ import annotations
 
 import json
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.explore.random_walk import Walker, WalkResult
-from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import EXIT_CODES, Unknown, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, title
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.spec_arguments import add_properties, add_subject, instance_of, requested_properties
+from logproof.cli.spec_arguments import instance_of, requested_properties
 from logproof.specs.language.instance import Instance
-
-
-def add(parser: ArgumentParser) -> None:
-    add_subject(parser, "`cluster`, the reference cluster; `controllers`, its quorum; `groups`, consumer groups; ")
-    add_properties(parser)
-    parser.add_argument(
-        "--seed", type=int, default=0, metavar="N", help="the random seed; the same seed gives the same walks (0)"
-    )
-    parser.add_argument("--walks", type=int, default=10_000, metavar="N", help="the number of walks (10000)")
-    parser.add_argument(
-        "--depth", type=int, default=100, metavar="N", help="the maximum number of steps in a walk (100)"
-    )
-    parser.add_argument(
-        "--save", type=Path, metavar="FILE", help="save the counterexample to FILE for `logproof replay`"
-    )
-    parser.add_argument("--full", action="store_true", help="draw whole states, not only what changes")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
 
 
 def run(arguments: Namespace) -> int:
@@ -41,11 +22,10 @@ def run(arguments: Namespace) -> int:
 
     Returns 1 if a property is violated, and otherwise 2, since walks can't prove that it holds.
     """
-    refuse_unwritable(arguments.save)
     instance = instance_of(arguments)
     nothing = WalkResult(INTERRUPTED, arguments.seed, 0, 0, {}, None, 0.0, 0.0)
     on_interrupt(lambda: as_text(arguments, instance, nothing))
-    walker = Walker(instance, arguments.seed, arguments.depth, requested_properties(arguments, instance))
+    walker = Walker(instance, arguments.seed, arguments.max_steps, requested_properties(arguments, instance))
     on_interrupt(lambda: as_text(arguments, instance, walker.result_so_far(INTERRUPTED)))
     result = walker.result(arguments.walks)
     if isinstance(result.verdict, Violated) and arguments.save is not None:

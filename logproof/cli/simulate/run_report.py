@@ -30,15 +30,15 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
         print(*describe_violation(violation), f"  after {quantity(violation.event, 'event')}", sep="\n", flush=True)
     with text_progress() as (tell, _):
         small = shrink(
-            plan, violation, arguments.shrink_budget,
-            lambda steps, used: tell(f"shrinking: {quantity(steps, 'event')} left, {used:.0%} of --shrink-budget used"),
+            plan, violation, arguments.max_shrink_events,
+            lambda steps, used: tell(f"shrinking: {quantity(steps, 'event')} left, at {used:.0%} of the limit"),
         )  # fmt: skip
     if small is None:
         print("its events alone do not show it, so there is no story and nothing is saved", file=sys.stderr)
         return plan
     story = tell_story(small)
     if not arguments.json:
-        print("", *story_lines(story, None if arguments.full else TOLD_MAX), sep="\n")
+        print("", *story_lines(story, None if arguments.verbose else TOLD_MAX), sep="\n")
         print(*describe_violation(story.violation, is_brief=True), sep="\n")
     if arguments.save is not None:
         save(small, arguments.save, origin)
@@ -49,7 +49,7 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
 
 
 def write_drawings(failure: Failure, story: Story, arguments: Namespace, command: str) -> None:
-    """Write the files that the user asks for. With --full, also print the trace of the spec that refuses a step."""
+    """Write the files that the user asks for. With --verbose, print the trace of the spec that refuses a step."""
     judge, asked = failure.simulation.judge_of(failure.violation), vars(arguments)
     if arguments.html or asked.get("svg"):
         from logproof.reports.pages.run_page import run_page, title_of  # noqa: PLC0415 - few need pages
@@ -61,9 +61,9 @@ def write_drawings(failure: Failure, story: Story, arguments: Namespace, command
             write_atomically(arguments.svg, as_svg(lay_out_story(story), title_of(story)).encode())
     if asked.get("itf") and judge is None:
         raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
-    if judge is not None and (asked.get("itf") or arguments.full):
+    if judge is not None and (asked.get("itf") or arguments.verbose):
         violated = Violated(story.violation.step or story.violation.property, judge.trace(), story.violation.found)
-        if arguments.full and not arguments.json:
+        if arguments.verbose and not arguments.json:
             print("\nThe same run as a trace of the spec, which counts its nodes from 0:")
             print(draw(judge.oracle.instance, violated, terminal_look(full=True)), end="")
         if asked.get("itf"):

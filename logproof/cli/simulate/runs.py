@@ -11,46 +11,27 @@ import json
 import sys
 from argparse import Namespace
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import cache, partial
-from importlib import import_module
 from typing import Final
 
 from logproof.checkers.clock import now
-from logproof.checkers.files.atomic_write import refuse_unwritable
 from logproof.checkers.quantity import quantity
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
-from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
 from logproof.checkers.simulator.options import EVENTS, RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario, simulate
 from logproof.checkers.simulator.result import IDLE, Result
 from logproof.checkers.simulator.saved.events import step_as_json
 from logproof.checkers.simulator.saved.file import Origin
-from logproof.checkers.simulator.scenarios.questions import QUESTIONS
 from logproof.checkers.verdict import EXIT_CODES, UserError
+from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.known_names import refuse_unknown
-from logproof.cli.simulate.arguments import ALL, refuse_below_one
+from logproof.cli.recipes import refuse_other_recipe
+from logproof.cli.simulate import SIZES, SYSTEMS
 from logproof.cli.simulate.run_report import report_violation
 from logproof.cli.simulate.shared_seeds import share_out
-from logproof.model.cluster.switches import Switches
-from logproof.systems.workload.recipes import RECIPES as RECORDED
 
-SIZES: Final[Mapping[str, tuple[int, int]]] = {
-    "topics": (1, 20),
-    "partitions": (1, 200),
-    "groups": (0, 10),
-    "brokers": (1, 7),
-    "transactions": (0, 2),
-    "share_groups": (0, 10),
-}
-"""What --set can name, with the smallest and the largest value."""
 TRANSACTION_PARTITIONS_MAX: Final = 40
-SYSTEMS: Final = {
-    "cluster": "the reference cluster",
-    "controllers": "the controller quorum",
-    "groups": "a consumer group",
-}
 
 
 class Progress:
@@ -85,7 +66,7 @@ class Progress:
         found = {"judge": "check", "step": "step", "problem": "found", "event": "event"}
         return {
             "verdict": total.verdict, "runs": total.runs, "seeds": [self.arguments.seed, self.seed],
-            "events": total.events, "steps": total.steps, "batches": total.batches, "mutant": self.arguments.mutant,
+            "events": total.events, "steps": total.steps, "batches": total.batches, "mutant": self.arguments.bug,
             **{key: violation and getattr(violation, name) for key, name in found.items()},
             "violation": violation and violation.as_json(), "shrunk": None, "followed_share": total.followed_share,
             "not_judged_to_the_end": total.stopped_runs, "not_converged": total.stalled_runs, **total.scope.as_json(),
@@ -94,11 +75,8 @@ class Progress:
 
 def run(arguments: Namespace) -> int:
     """Run all seeds, up to the first that is wrong. Returns the exit code of the verdict."""
-    refuse_bad_options(arguments)
-    if (other := other_command(arguments)) is not None:
-        more = (switches_of(arguments.mutant),) if other == "schedules" else ()
-        code: int = import_module(f"{__package__}.{other}").run(arguments, *more)
-        return code
+    refuse_unknown_bug(arguments.bug, PARTS if arguments.subject == "cluster" else bug_names(arguments.subject))
+    refuse_other_recipe(arguments.recipe, "simulate cluster")
     progress, options = Progress(arguments), options_of(arguments)
     on_interrupt(progress.so_far)
     for result in share_out(
@@ -116,7 +94,7 @@ def run(arguments: Namespace) -> int:
         print(*describe_runs(progress, options), sep="\n")
     if total.violation and total.plan is not None:
         origin = Origin(
-            progress.seed, arguments.events, arguments.mutant, arguments.recipe, arguments.subject, tuple(arguments.set)
+            progress.seed, arguments.events, arguments.bug, arguments.recipe, arguments.subject, tuple(arguments.set)
         )
         small = report_violation(total.plan, total.violation, arguments, origin)
         found["shrunk"] = list(map(step_as_json, small.steps))
@@ -125,33 +103,6 @@ def run(arguments: Namespace) -> int:
     if arguments.json:
         print(json.dumps(found))
     return EXIT_CODES[total.verdict]
-
-
-def other_command(arguments: Namespace) -> str | None:
-    """The module that does what is asked for, unless that is random runs. It is imported only then."""
-    if arguments.recipe in QUESTIONS:
-        return "group_recipes"
-    other = "judges" if arguments.subject == "cluster" else "mutants"
-    other = other if arguments.mutant == ALL else "" if arguments.schedule == "random" else "schedules"
-    if other and arguments.set:
-        raise UserError(f"--set {arguments.set[0]}: only random runs with one bug or none have a size")
-    return other or None
-
-
-def refuse_bad_options(arguments: Namespace) -> None:
-    refuse_below_one(arguments, "seeds", "events", "workers")
-    if arguments.shrink_budget < 0:
-        raise UserError(f"--shrink-budget {arguments.shrink_budget}: must be 0 or more")
-    refuse_unknown(
-        arguments.mutant, (ALL, *(PARTS if arguments.subject == "cluster" else bug_names(arguments.subject)))
-    )
-    for path in (arguments.save, arguments.html):
-        refuse_unwritable(path)
-    if arguments.recipe in RECORDED:
-        raise UserError(
-            f"--recipe {arguments.recipe}: is for `logproof record`; see `logproof recipes {arguments.recipe}`"
-        )
-    refuse_unknown(arguments.recipe, (*QUESTIONS, *FAULT_RECIPES), "--recipe")
 
 
 def options_of(arguments: Namespace) -> RunOptions:
@@ -166,18 +117,18 @@ def options_of(arguments: Namespace) -> RunOptions:
             raise UserError(f"--set {text}: must be a number from {least} to {most}")
         sizes[name] = int(value)
     size, profile = Size(**sizes), arguments.subject
-    if profile == "cluster" and arguments.mutant is not None:
-        profile = PROFILES[arguments.mutant].replace("controllers", "replication")
+    if profile == "cluster" and arguments.bug is not None:
+        profile = PROFILES[arguments.bug].replace("controllers", "replication")
         is_asked = size.transactions or size.share_groups or (profile == "groups" and size.groups)
         if profile in sizes and not sizes[profile]:
-            raise UserError(f"--set {profile}=0: the bug {arguments.mutant} needs them")
+            raise UserError(f"--set {profile}=0: the bug {arguments.bug} needs them")
         profile = "cluster" if is_asked and profile in ("replication", "groups") else profile
-        size = size._replace(groups=size.groups or 1) if PROFILES[arguments.mutant] == "groups" else size
+        size = size._replace(groups=size.groups or 1) if PROFILES[arguments.bug] == "groups" else size
     if profile == "groups" and (size.transactions or size.share_groups):
         raise UserError("transactions and share groups are for `simulate cluster`, which can have groups, too")
     if size.transactions and (size.partitions or 1) * ((size.topics or 1) + 1) > TRANSACTION_PARTITIONS_MAX:
         raise UserError(f"with transactions, all topics together may have {TRANSACTION_PARTITIONS_MAX} partitions")
-    return RunOptions(profile, bugs_of(arguments.mutant), arguments.events, arguments.recipe, size)
+    return RunOptions(profile, bugs_of(arguments.bug), arguments.events, arguments.recipe, size)
 
 
 def print_buckets(progress: Progress) -> int:
@@ -195,15 +146,6 @@ def print_buckets(progress: Progress) -> int:
         print("{}: {} ({}), found by {}; the first one has seed {}".format(quantity(count, "run"), *key, seeds[key]))
     print("to see a run: the same command with its --seed, without --seeds and --keep-going")
     return 1
-
-
-def switches_of(mutant: str | None) -> Switches:
-    """The bug of the replication that a schedule can show. Raises UserError for any other bug."""
-    if mutant is not None and PROFILES[mutant] != "replication":
-        raise UserError(
-            f"--mutant {mutant}: schedules have no clients; choose from {', '.join(bug_names('replication'))}"
-        )
-    return bugs_of(mutant).cluster
 
 
 def run_seed(seed: int, options: RunOptions) -> Result:
@@ -228,7 +170,7 @@ def describe_runs(progress: Progress, options: RunOptions) -> Iterator[str]:
             f"{name} of seed {progress.seed}: {text}" for name, text in draw_scenario(progress.seed, options).describe()
         )
     if total.violation:
-        named = [f"--{name} {value}" for name in ("mutant", "recipe") if (value := getattr(arguments, name))]
+        named = [f"--{name} {value}" for name in ("bug", "recipe") if (value := getattr(arguments, name))]
         named += [f"--events {arguments.events}"] * (arguments.events != EVENTS) + [
             f"--set {it}" for it in arguments.set
         ]

@@ -1,4 +1,4 @@
-"""`logproof simulate cluster --schedule ...`: runs of the reference cluster whose events come from its spec.
+"""`logproof simulate counterexamples` and `cover`: runs of the reference cluster whose events come from its spec.
 
 A schedule is a counterexample of the spec from the gallery, or one of the walks that cover the spec's state graph.
 """
@@ -14,10 +14,12 @@ from logproof.checkers.clock import now
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.quantity import quantity
+from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.scenarios.schedules.client_judgement import Complaint, complaint_after
 from logproof.checkers.simulator.scenarios.schedules.counterexamples import Followed, follow
 from logproof.checkers.simulator.scenarios.schedules.state_cover import SMALL, explore_and_cover
 from logproof.checkers.verdict import UserError
+from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.simulate.run_report import report_violation
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
@@ -42,15 +44,18 @@ class Judged:
     """What clients of the cluster with the bug see afterwards."""
 
 
-def run(arguments: Namespace, switches: Switches) -> int:
-    return run_cover(arguments, switches) if arguments.schedule == "cover" else run_counterexamples(arguments)
+def run(arguments: Namespace) -> int:
+    refuse_unknown_bug(arguments.bug, bug_names("replication"))
+    if arguments.subcommand == "cover":
+        return run_cover(arguments, bugs_of(arguments.bug).cluster)
+    return run_counterexamples(arguments)
 
 
 def run_counterexamples(arguments: Namespace) -> int:
     """Let clusters follow the counterexamples of a bug, or of all bugs. Returns 0 if all find what they should."""
-    rows = list(judge_counterexamples(arguments.mutant))
+    rows = list(judge_counterexamples(arguments.bug))
     if not rows:
-        raise UserError(f"--mutant {arguments.mutant}: the spec has no counterexample of it; try --schedule random")
+        raise UserError(f"--bug {arguments.bug}: the spec has no counterexample of it; try `logproof simulate cluster`")
     print(json.dumps([as_json(row) for row in rows]) if arguments.json else "\n".join(table(rows)))
     return 0 if all(is_as_expected(row) for row in rows) else 1
 

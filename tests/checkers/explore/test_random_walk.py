@@ -107,7 +107,7 @@ def test_the_same_seed_is_the_same_bytes_in_another_process() -> None:
 def test_numbers_and_properties_that_make_no_sense_are_refused() -> None:
     with pytest.raises(UserError, match="--walks 0"):
         walk(at(LAMP), 0, 0, 10)
-    with pytest.raises(UserError, match="--depth 0"):
+    with pytest.raises(UserError, match="--max-steps 0"):
         walk(at(LAMP), 0, 1, 0)
     with pytest.raises(UserError, match="don't check refinements"):
         walk(at(toys.COUNTER), 0, 1, 1, ("refines upper",))

@@ -226,12 +226,12 @@ def test_explaining_is_bounded_and_claims_no_more_than_it_knows(steps: int, tmp_
     pending = [(p, "invoke", "write", p % 5) for p in range(8)]
     values = [(9, kind, "write", value) for value in (6, 7, 8, 7, 8) for kind in ("invoke", "ok")]
     path = write_events(tmp_path / "stale.jsonl", *pending, *values, (9, "invoke", "read"), (9, "ok", "read", 6))
-    code, told = as_json(path, "--steps-max", steps)
+    code, told = as_json(path, "--max-steps", steps)
     assert code == 1
     cut_short = steps == 1
     failure = told["linearizability"]["failure"]
     assert (not cut_short, not cut_short) == (failure["prefix_is_longest"], failure["core_is_minimal"])
-    lines = "\n".join(check(path, "--steps-max", steps)[1])
+    lines = "\n".join(check(path, "--max-steps", steps)[1])
     assert cut_short == ("at most the first" in lines)
     assert cut_short == ("Fewer may be enough" in lines)
     assert cut_short != ("without any one of them" in lines)
@@ -244,7 +244,7 @@ def test_too_few_steps_leave_it_unknown(tmp_path: Path) -> None:
         (9, kind, "read", value if kind == "ok" else None) for value in (0, 1, 0, 1, 0) for kind in ("invoke", "ok")
     ]
     path = write_events(tmp_path / "stale.jsonl", *pending, *reads)
-    code, found = as_json(path, "--steps-max", 1)
+    code, found = as_json(path, "--max-steps", 1)
     assert (code, found["verdict"]) == (2, "unknown")
     assert "no verdict within 1 configurations" == found["linearizability"]["reason"]
     assert as_json(path)[0] == 1
@@ -262,13 +262,13 @@ def test_a_level_of_consistency_can_be_asked_for(tmp_path: Path) -> None:
 
 
 def test_figures_are_added_when_asked_for(tmp_path: Path) -> None:
-    figures = as_json(write_events(tmp_path / "lost.jsonl", *LOST), "--figures")[1]["figures"]
+    figures = as_json(write_events(tmp_path / "lost.jsonl", *LOST), "--verbose")[1]["figures"]
     assert set(figures) == {"worst_realtime_lag", "consume_counts", "unseen"}
 
 
 def test_figures_are_there_where_no_offset_is_known(tmp_path: Path) -> None:
     path = write_events(tmp_path / "w.jsonl", *call(0, "send", ("x", "a")))
-    assert as_json(path, "--figures")[1]["figures"] == {
+    assert as_json(path, "--verbose")[1]["figures"] == {
         "worst_realtime_lag": None,
         "consume_counts": {"distribution": {}, "repeated": []},
         "unseen": [{"time": None, "key": "x", "count": 1}],

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from argparse import ArgumentParser
 from collections import Counter
 from typing import Any
 
@@ -16,6 +15,7 @@ from logproof.checkers.history.history import History
 from logproof.checkers.history.settings import settings_of
 from logproof.checkers.verdict import UserError
 from logproof.cli import check
+from logproof.cli.main import parse
 from logproof.reports.history_verdict.json_form import as_json, losses_in
 from logproof.reports.history_verdict.text import report
 from tests.checkers.history.any_history import FAMILIES, MORE, OBJECTS, Chance
@@ -31,14 +31,7 @@ KINDS = (
 LEVELS = (None, None, "sequential", "causal", "prefix")
 
 
-def arguments() -> Any:
-    """The arguments of a check that shows all."""
-    parser = ArgumentParser()
-    check.add(parser)
-    return parser.parse_args(["-", "--all", "--json", "--figures"])
-
-
-ALL = arguments()
+ALL = parse(["check", "-", "--verbose", "--json"])
 STRICT = FailureRule("staleness")
 
 

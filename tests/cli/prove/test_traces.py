@@ -1,4 +1,4 @@
-"""`logproof prove SPEC --steps N`: verdicts, exit codes and counterexamples."""
+"""`logproof prove SPEC --max-steps N`: verdicts, exit codes and counterexamples."""
 
 from __future__ import annotations
 
@@ -8,30 +8,30 @@ import pytest
 
 from tests.command_line import logproof, logproof_json
 
-BROKEN = ("alter_partition", "--ablate", "high_watermark_over_current_isr", "--set", "replicas=2")
+BROKEN = ("alter_partition", "--bug", "high_watermark_over_current_isr", "--set", "replicas=2")
 
 
 def test_a_spec_holds_after_any_number_of_steps_if_the_induction_does() -> None:
-    code, found = logproof_json("prove", "log_order", "--steps", 7)
+    code, found = logproof_json("prove", "log_order", "--max-steps", 7)
     assert (0, "holds", 6, 7) == (code, found["verdict"], found["steps"], found["k"])
-    code, lines = logproof("prove", "log_order", "--steps", 7)
+    code, lines = logproof("prove", "log_order", "--max-steps", 7)
     assert (0, "holds after any number of steps, by induction over 7 states in a row") == (code, lines[1])
 
 
 def test_a_search_that_is_too_short_for_a_proof_is_unknown() -> None:
-    code, found = logproof_json("prove", "log_order", "--steps", 4)
+    code, found = logproof_json("prove", "log_order", "--max-steps", 4)
     reason = "no trace of up to 4 steps breaks it; longer ones were not searched"
     assert (2, "unknown", reason, 4) == (code, found["verdict"], found["reason"], found["steps"])
 
 
 def test_a_proof_of_a_spec_whose_goals_are_not_reached_is_vacuous() -> None:
-    code, found = logproof_json("prove", "log_order", "--steps", 4, "--property", "no_record_committed_twice")
+    code, found = logproof_json("prove", "log_order", "--max-steps", 4, "--property", "no_record_committed_twice")
     assert (2, "vacuous: no trace of up to 4 steps has log_is_full") == (code, found["reason"])
 
 
 def test_a_counterexample_is_drawn_saved_and_replayed(tmp_path: Path) -> None:
     path = tmp_path / "broken.json"
-    code, lines = logproof("prove", *BROKEN, "--steps", 6, "--save", path)
+    code, lines = logproof("prove", *BROKEN, "--max-steps", 6, "--save", path)
     assert (1, "violated: valid_high_watermark, by a counterexample of 5 steps") == (code, lines[2])
     drawing = logproof("replay", path)
     assert (1, lines[5:-1]) == drawing
@@ -42,12 +42,12 @@ def test_a_counterexample_is_drawn_saved_and_replayed(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("--set", "replicas=2"), "--set can be used only with --steps"),
-        (("--steps", "3"), "--steps needs one spec, not 0"),
-        (("log_order", "alter_partition", "--steps", "3"), "--steps needs one spec, not 2"),
-        (("log_order", "--steps", "0"), "--steps 0: must be 1 or more"),
-        (("log_order", "--steps", "3", "--deep"), "--deep can't be used with --steps"),
-        (("log_order", "--steps", "3", "--property", "refines x"), "log_order has no invariant or step property"),
+        (("--set", "replicas=2"), "--set can be used only with --max-steps"),
+        (("--max-steps", "3"), "--max-steps needs one spec, not 0"),
+        (("log_order", "alter_partition", "--max-steps", "3"), "--max-steps needs one spec, not 2"),
+        (("log_order", "--max-steps", "0"), "--max-steps 0: must be 1 or more"),
+        (("log_order", "--max-steps", "3", "--deep"), "--deep can't be used with --max-steps"),
+        (("log_order", "--max-steps", "3", "--property", "refines x"), "log_order has no invariant or step property"),
     ],
 )
 def test_a_wrong_call_says_what_is_right(

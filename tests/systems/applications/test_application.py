@@ -209,7 +209,7 @@ def test_transactions_of_version_2_are_also_tried_with_version_1():
         ("--input in --output out --records FILE -- true", '{"value_base64": "", "headers": [1]}', "headers is [1]"),
         ("--input in --output out --topic in:0 -- true", "", "must be 1 to 200"),
         ("--input in --output out --port 9092 --jobs 2 -- true", "", "must be 1 with a fixed port"),
-        ("--input in --output out --budget -1 -- true", "", "seconds above 0"),
+        ("--input in --output out --max-seconds -1 -- true", "", "seconds above 0"),
         ("--input in --output out --keep FILE -- true", "", "can't be made as a directory"),
         ("--input in --output out --expect last-per-key --promise order -- true", "", "needs the promise"),
         ("--scenario FILE -- true", json.dumps({"command": "true"}), "unknown field `command`"),

@@ -183,7 +183,7 @@ def test_a_dead_letter_keeps_the_promise(app):
 
 @deep
 def test_a_budget_says_what_is_left_and_a_note_tells_of_the_latest_offset(app):
-    result = app("copies", options=["--budget", "25"])
+    result = app("copies", options=["--max-seconds", "25"])
     assert result["verdict"] == "unknown"
     assert {"what": "stall (1)", "reason": "the budget of 25 s was used up", "cannot_matter": None} in result[
         "not_examined"
@@ -193,7 +193,7 @@ def test_a_budget_says_what_is_left_and_a_note_tells_of_the_latest_offset(app):
 
 @deep
 def test_an_application_that_never_commits_gets_no_verdict(app):
-    result = app("never_commits", options=["--patience", "2", "--budget", "50"])
+    result = app("never_commits", options=["--patience", "2", "--max-seconds", "50"])
     assert result["verdict"] == "unknown"
     assert "faults at a commit" in [it["what"] for it in result["not_examined"] if not it["cannot_matter"]]
 

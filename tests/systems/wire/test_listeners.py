@@ -198,7 +198,7 @@ def test_one_consumer_is_one_group_in_the_history_that_is_kept():
         (["--topic", "a b"], "letters, digits"),
         (["--port", "70000"], "port 70000: must be 1 to 65533"),
         (["--host", "::"], "--advertise"),
-        (["--set", "num.partitions"], "an equals sign"),
+        (["--set", "num.partitions"], "must be NAME=VALUE"),
         (["--user", "alice="], "needs a name and a password"),
     ],
 )

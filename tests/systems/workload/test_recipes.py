@@ -13,7 +13,7 @@ from logproof.checkers.simulator.scenarios.recording import FAULTS, Recording
 from logproof.checkers.verdict import UserError
 from logproof.cli.recording.recipe_outcome import Outcome, judge_recording
 from logproof.specs.findings import FINDINGS
-from logproof.systems.workload.recipes import RECIPES, find_recipe, missing_parts
+from logproof.systems.workload.recipes import RECIPES, missing_parts
 from logproof.systems.workload.settings import draw_workload
 from logproof.systems.workload.simulated import record_workload
 from tests.command_line import logproof
@@ -24,19 +24,19 @@ SIMULATED = [name for name, recipe in RECIPES.items() if not missing_parts(recip
 
 def run(name: str, seed: int = 0, **given: object) -> Recording:
     """Record a recipe, with other settings."""
-    settings: Mapping[str, object] = {**find_recipe(name).settings, "pause_milliseconds_max": 400, **given}
-    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(FAULTS)), seed, find_recipe(name).mutant)
+    settings: Mapping[str, object] = {**RECIPES[name].settings, "pause_milliseconds_max": 400, **given}
+    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(FAULTS)), seed, RECIPES[name].mutant)
 
 
 def judge(name: str, recorded: Recording) -> Outcome:
     """What a recording shows of the question of a recipe."""
-    return judge_recording(find_recipe(name), recorded.recorder.build())
+    return judge_recording(RECIPES[name], recorded.recorder.build())
 
 
 @pytest.mark.parametrize("name", SIMULATED)
 @pytest.mark.slow
 def test_a_recipe_shows_what_it_promises(name: str) -> None:
-    recorded, recipe = run(name), find_recipe(name)
+    recorded, recipe = run(name), RECIPES[name]
     outcome = judge(name, recorded)
     assert recorded.is_complete
     assert (outcome.code, outcome.sentence) == (0, f"as expected, {recipe.outcome}")
@@ -53,7 +53,7 @@ def test_the_command_of_a_recipe_gives_its_stated_answer(name: str, tmp_path) ->
 @pytest.mark.deep
 @pytest.mark.parametrize("name", SIMULATED)
 def test_a_recipe_does_so_with_every_seed(name: str) -> None:
-    recipe = find_recipe(name)
+    recipe = RECIPES[name]
     for seed in range(10):
         workload = draw_workload(seed, recipe.operations, recipe.settings, tuple(FAULTS))
         outcome = judge(name, recorded := record_workload(workload, seed, recipe.mutant))
@@ -70,7 +70,7 @@ def test_a_wrong_outcome_is_noticed() -> None:
 def test_a_control_differs_only_in_what_is_asked() -> None:
     for name, recipe in RECIPES.items():
         if recipe.control is not None:
-            control = find_recipe(recipe.control)
+            control = RECIPES[recipe.control]
             different = {key for key, value in recipe.settings.items() if control.settings[key] != value}
             assert different in ({"acks", "idempotent"}, {"unclean_elections"}, {"idempotent"})
             assert (control.control, control.operations) == (name, recipe.operations)

@@ -1,0 +1,134 @@
+"""The commands, their examples and their exit codes. Both --help and docs/commands.md are made from these tables."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+GROUPS: Final[Mapping[str, Mapping[str, str]]] = {
+    "your application": {
+        "app": "search for the fault that makes your application lose or repeat messages",
+        "serve": "run the reference cluster for real clients, without Java or Docker",
+        "init": "write an example of each kind of test, and a workflow for CI, into your repository",
+    },
+    "your recordings": {
+        "check": "check a recorded history: linearizability, consistency, Kafka's anomalies",
+    },
+    "your cluster": {
+        "audit": "say whether a cluster's settings can lose messages, or whether its log directories are intact",
+        "record": "record a history of a real system, for `logproof check`",
+        "groups": "check a copy of a group coordinator's log, or let random consumers use Apache Kafka's coordinator",
+        "systems": "list the systems that can be recorded, or install one",
+    },
+    "your design": {
+        "explore": "search every reachable state of a spec, and print exact counts or a shortest counterexample",
+        "prove": "run proofs of properties that hold for every input and any number of steps",
+        "simulate": "run the reference cluster under faults, or take random walks through a spec",
+        "list": "list the specs, with their bounds, properties and bugs",
+    },
+    "a counterexample": {
+        "replay": "replay a saved counterexample step by step, or show it as a page",
+        "gallery": "list the included counterexamples, or write them as pages",
+    },
+    "a question about Kafka": {
+        "verify": "run the checks for all guarantees, or for the named ones, and show which evidence is missing",
+        "recipes": "list recipes: questions of people who run Kafka, and the commands that answer them",
+        "model": "ask a mathematical model: durability, throughput, latency, partitions, queues, CAP",
+        "bugs": "list the known bugs of Kafka and those that can be injected, or explain one",
+        "findings": "list the bugs that logproof has found, or describe one",
+    },
+}
+"""The commands with their help texts, by what the user has in hand."""
+COMMANDS: Final = {name: text for group in GROUPS.values() for name, text in group.items()}
+"""A command is the module of the same name, which is imported only when needed."""
+
+EXAMPLES: Final = """\
+app --input in --output out --promise at-least-once -- python worker.py
+app --scenario logproof-scenario.json -- python worker.py
+serve --port 9092 --topic orders:3 --out history.jsonl
+init
+init --app tests/logproof
+check history.jsonl
+check producer.jsonl consumer.jsonl
+check history.jsonl --fail-on loss --html page.html
+audit --bootstrap localhost:9092 --client producer.properties
+audit topics.txt --client application.yml --fail-on lost-by-settings
+audit /copies/broker-1 /copies/broker-2 /copies/broker-3
+audit /var/kafka/orders-0 --html page.html
+record cluster --recipe acks-1
+record cluster --out history.jsonl --set clients=3
+record kafka --out history.jsonl --set acks=all
+record --bootstrap localhost:9092 --duration 20min --out history.jsonl
+groups --seeds 300
+groups /var/kafka/__consumer_offsets-13
+systems list
+systems install kafka
+explore replication
+explore replication --set replicas=2 --set log_size=3
+explore replication --bug kip_279 --set log_size=1 --property strong_isr --save lost.json
+explore lease.py:SPEC
+prove
+prove log_order
+prove lease.py:SPEC --bug unfenced --max-steps 5
+simulate cluster --seeds 20
+simulate cluster --seeds 20 --recipe one-node-cut-off
+simulate controllers --seeds 100
+simulate groups --seeds 100
+simulate rebalance --recipe member-pauses --set members=5
+simulate spec replication --bug kip_101 --set replicas=5 --seed 7
+simulate counterexamples
+simulate cover
+simulate bugs groups --seeds 1000
+list
+replay lost.json
+replay unverified_transaction
+gallery --verbose
+gallery --html pages
+verify
+verify --quick
+verify REP-3 txn
+verify --start './broker --port {port} --data {directory}'
+verify --format github --junit results.xml --max-seconds 900
+recipes
+recipes acks-1
+model durability
+model partitions --keys keys.txt
+model queue --rate 10 --service 5ms
+bugs
+bugs R05
+bugs stale_fetch_response
+findings
+findings returning-leader
+findings returning-leader --reproduce""".splitlines()
+"""Each follows `logproof`. The help of a command shows those that begin with its name."""
+
+
+class Role(NamedTuple):
+    """What some commands do, and what their exit codes 0, 1 and 2 mean. A command with an option counts first."""
+
+    meanings: tuple[str | None, str | None, str]
+    commands: tuple[str, ...]
+
+
+ROLES: Final[Mapping[str, Role]] = {
+    "judges": Role(
+        ("everything holds", "something is violated", "no verdict: a limit was reached, or too little was seen"),
+        ("app", "check", "audit", "groups", "explore", "prove", "verify", "model failure", "simulate cluster",
+         "simulate controllers", "simulate groups", "simulate cover", "record --bootstrap", "replay --start",
+         "replay --bootstrap"),
+    ),
+    "refutes": Role(
+        (None, "something is violated", "no verdict: no violation was seen, which does not show that there is none"),
+        ("simulate spec", "replay"),
+    ),
+    "demonstrates": Role(
+        ("the outcome is as expected, also if that is a loss", "it is not as expected", "nothing was shown"),
+        ("record --recipe", "findings --reproduce", "simulate counterexamples", "simulate bugs"),
+    ),
+    "informs": Role(
+        ("done", None, "not done, or not completely"),
+        ("init", "record", "systems", "list", "gallery", "recipes", "model", "bugs", "findings", "simulate rebalance"),
+    ),
+    "serves": Role((None, None, "the cluster has failed"), ("serve",)),
+}  # fmt: skip
+OTHER_CODES: Final = "Bad input and errors always give 2, and Ctrl-C gives 130."

@@ -1,0 +1,78 @@
+"""The text of --help: after the options come examples, the values of options, and the exit codes."""
+
+from __future__ import annotations
+
+import re
+from argparse import ArgumentParser, HelpFormatter
+from collections.abc import Iterator, Mapping
+from importlib import import_module
+from textwrap import TextWrapper
+from typing import Any
+
+from logproof.cli.catalogue import COMMANDS, EXAMPLES, GROUPS, OTHER_CODES, ROLES
+
+Values = Mapping[str, Mapping[str, str]]
+"""For each option, its values with blanks between them, under the argument that they need or under "".
+
+A command lists them with a function `values(subcommand)`. A test tries each: `x=1..3` stands for `x=1` and `x=3`, and
+`x=a|b` for both.
+"""
+
+
+class WrappedText(HelpFormatter):
+    """Breaks each line of a text between words. An indented line goes on in its last column, or further indented."""
+
+    def _fill_text(self, text: str, width: int, indent: str) -> str:
+        lines: list[str] = []
+        for line in text.splitlines():
+            margin = indent + " " * (len(line) - len(line.lstrip()))
+            columns = re.match(r" +\S+ {2,}", line)
+            rest = " " * columns.end() if columns else f"{margin}    " if margin else ""
+            wrapper = TextWrapper(width, margin, rest, break_on_hyphens=False)
+            wrapper.break_long_words = False
+            lines += wrapper.wrap(line.strip()) or [""]
+        return "\n".join(lines)
+
+
+class CommandParser(ArgumentParser):
+    """The parser of the program, of a command or of a subcommand. The end of its help is made only on request."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options, formatter_class=WrappedText)
+        self.name = self.prog.removeprefix("logproof").strip()
+
+    def format_help(self) -> str:
+        self.epilog = "\n\n".join((*describe(self.name), OTHER_CODES) if self.name else describe_program())
+        return super().format_help()
+
+
+def describe_program() -> Iterator[str]:
+    width = max(map(len, COMMANDS))
+    for title, group in GROUPS.items():
+        yield "\n".join([f"for {title}:", *(f"  {name:{width}}  {text}" for name, text in group.items())])
+    yield "The help of each command has examples and its exit codes."
+    yield f"A command that judges exits with 0 if everything holds, and with 1 if something is violated. {OTHER_CODES}"
+
+
+def describe(name: str) -> Iterator[str]:
+    """The paragraphs about a command such as "simulate cluster"."""
+    if examples := [f"  logproof {line}" for line in EXAMPLES if f"{line} ".startswith(f"{name} ")]:
+        yield "\n".join(["examples:", *examples])
+    for option, lists in values_of(name).items():
+        yield "\n  ".join([f"values of {option}:", *(f"{key}: {it}" if key else it for key, it in lists.items())])
+    for option, role in sorted(roles_of(name).items()):
+        codes = (f"  {code}  {meaning}" for code, meaning in enumerate(ROLES[role].meanings) if meaning)
+        yield "\n".join([f"exit codes{option and f' with {option}'} (it {role}):", *codes])
+
+
+def values_of(name: str) -> Values:
+    command, _, subcommand = name.partition(" ")
+    module = import_module(f"logproof.cli.{command}")
+    return dict(module.values(subcommand)) if hasattr(module, "values") else {}
+
+
+def roles_of(name: str) -> dict[str, str]:
+    """The role of a command under "", and under each option that changes it. A subcommand may have its parent's."""
+    forms = [(*form.partition(" --"), title) for title, role in ROLES.items() for form in role.commands]
+    own = {(dashes + option).strip(): title for command, dashes, option, title in forms if command == name}
+    return own or (roles_of(name.partition(" ")[0]) if " " in name else {})

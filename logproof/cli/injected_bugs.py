@@ -1,0 +1,39 @@
+"""The bugs that `--bug` can inject into the reference cluster."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator
+from functools import cache
+from inspect import getsource
+from itertools import pairwise
+
+from logproof.checkers.simulator.bugs import NO_BUGS, PARTS, PROFILES
+from logproof.cli.options import refuse_unknown
+from logproof.specs.catalogue import all_specs, first_sentence
+from logproof.specs.known_bug import KnownBug
+
+
+def refuse_unknown_bug(name: str | None, known: Collection[str]) -> None:
+    refuse_unknown("--bug", name, known, "; `logproof bugs` describes them all")
+
+
+def injected_bugs() -> Iterator[KnownBug]:
+    """A bug without a description of its own has that of the same bug in a spec."""
+    of_specs = {it.name: it.doc for spec in all_specs() for it in spec.ablations}
+    for name, part in PARTS.items():
+        text = " ".join(descriptions(part).get(name, of_specs.get(name, name.replace("_", " "))).split())
+        system = PROFILES[name] if PROFILES[name] in ("groups", "controllers") else "cluster"
+        yield KnownBug(name, first_sentence(text), text, (), simulated_by=((system, name),))
+
+
+@cache
+def descriptions(part: str) -> dict[str, str]:
+    """The docstrings of the fields that are the bugs of a part of the system."""
+    (bugs,) = ast.parse(getsource(type(getattr(NO_BUGS, part)))).body
+    assert isinstance(bugs, ast.ClassDef)
+    return {
+        ast.unparse(field.target): str(ast.literal_eval(text.value))
+        for field, text in pairwise(bugs.body)
+        if isinstance(field, ast.AnnAssign) and isinstance(text, ast.Expr)
+    }

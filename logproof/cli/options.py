@@ -1,0 +1,77 @@
+"""The kinds of option that commands share, so that one thing has one spelling and is refused in one way."""
+
+from __future__ import annotations
+
+import sys
+from argparse import Action, ArgumentParser, Namespace, _ActionsContainer
+from collections.abc import Collection, Iterable
+from contextlib import AbstractContextManager, nullcontext, redirect_stdout
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Any
+
+from logproof.checkers.files.atomic_write import refuse_unwritable
+from logproof.checkers.verdict import UserError
+
+
+class AtLeast(Action):
+    """Stores a number that is no smaller than `const`."""
+
+    def __call__(self, _parser: ArgumentParser, namespace: Namespace, value: Any, option: str | None = None) -> None:
+        if value < self.const:
+            raise UserError(f"{option} {value}: must be {self.const} or more")
+        setattr(namespace, self.dest, value)
+
+
+class Writable(Action):
+    """Stores the path of a file that can be written, so that nobody waits for a result that can't be saved."""
+
+    def __call__(self, _parser: ArgumentParser, namespace: Namespace, value: Any, _option: str | None = None) -> None:
+        refuse_unwritable(value)
+        setattr(namespace, self.dest, value)
+
+
+def add_flag(parser: _ActionsContainer, option: str, text: str) -> None:
+    parser.add_argument(option, action="store_true", help=text)
+
+
+def add_list(parser: _ActionsContainer, option: str, metavar: str, text: str) -> None:
+    parser.add_argument(option, action="append", default=[], metavar=metavar, help=f"{text}; repeatable")
+
+
+def add_number(parser: _ActionsContainer, option: str, default: int | None, text: str, least: int = 1) -> None:
+    text = text if default is None else f"{text} ({default})"
+    parser.add_argument(option, type=int, action=AtLeast, const=least, default=default, metavar="N", help=text)
+
+
+def add_output(parser: _ActionsContainer, option: str, text: str) -> None:
+    parser.add_argument(option, type=Path, action=Writable, metavar="FILE", help=text)
+
+
+def add_verbose(parser: _ActionsContainer, text: str) -> None:
+    parser.add_argument("-v", "--verbose", action="store_true", help=text)
+
+
+def add_executor(parser: _ActionsContainer, work: str) -> None:
+    parser.add_argument("--executor", metavar="dask://HOST:PORT", help=f"distribute the {work} over a Dask cluster")
+
+
+def parse_settings(option: str, texts: Iterable[str]) -> dict[str, str]:
+    """The value of each name. Raises UserError for a text that is not NAME=VALUE."""
+    for text in texts:
+        if text.find("=") < 1:
+            raise UserError(f"{option} {text}: must be NAME=VALUE")
+    return dict(text.split("=", 1) for text in texts)
+
+
+def refuse_unknown(option: str, name: str | None, known: Collection[str], more: str = "") -> None:
+    """Raise UserError for a name that is not known, with the nearest ones, or else with all and with `more`."""
+    if name is not None and name not in known:
+        near = get_close_matches(name, known, 3)
+        hint = f"did you mean {' or '.join(near)}?" if near else f"choose from {', '.join(known) or 'none'}{more}"
+        raise UserError(f"{option} {name}: {hint}")
+
+
+def text_aside(arguments: Namespace) -> AbstractContextManager[object]:
+    """With --json, what is printed within this context goes to standard error."""
+    return redirect_stdout(sys.stderr) if arguments.json else nullcontext()

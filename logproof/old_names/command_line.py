@@ -1,0 +1,103 @@
+"""The spellings that the command line had up to release 0.3. They work as they did, but no help shows them."""
+
+from __future__ import annotations
+
+from argparse import SUPPRESS, Action, ArgumentParser, Namespace
+from collections.abc import Mapping, Sequence
+from copy import copy
+from difflib import get_close_matches
+from typing import Any, Final
+
+from logproof.checkers.verdict import UserError
+from logproof.old_names.tables import pairs
+
+ALIASES: Final[Mapping[str, str]] = {
+    "app": "--thorough=--deep",
+    "check": "--steps-max=--max-steps --all=--verbose --figures=--verbose",
+    "explore": "--invariant=--property --workers=--jobs --full=--verbose",
+    "gallery": "--long=--verbose",
+    "prove": "--invariant=--property --steps=--max-steps --full=--verbose",
+    "replay": "--full=--verbose",
+    "simulate": "--invariant=--property --depth=--max-steps --workers=--jobs --mutant=--bug --full=--verbose",
+    "verify": "--workers=--jobs --full=--verbose",
+}
+HARMS: Final = {"lost": "lost_write", "repeated": "duplicate", "reordered": "nonmonotonic_send"}
+"""The names of `audit --fail-on`."""
+SYSTEMS: Final = ("cluster", "controllers", "groups")
+SIMULATE_FLAGS: Final = ("--refine", "--full", "--json", "--keep-going")
+SIMULATE_OPTIONS: Final = pairs(
+    "--variant=fixed --ablate= --set= --invariant= --property= --seed=0 --walks=10000 --depth=100 --save= --seeds=1 "
+    "--recipe= --html= --workers=1 --executor= --events=2000 --mutant= --schedule=random"
+)
+"""The options with a value that `simulate SUBJECT` had, with their defaults. Any subject took a default."""
+
+
+def add_aliases(name: str, parser: ArgumentParser) -> None:
+    """Let a command, such as "simulate spec", take the old spellings of its options."""
+    for old, new in pairs(ALIASES.get(name.partition(" ")[0], "")).items():
+        if alias := copy(parser._option_string_actions.get(new)):
+            alias.option_strings, alias.help = [old], SUPPRESS
+            parser._add_action(alias)
+    if parser.get_default("variant") is not None:  # --bug takes the names of both
+        parser.add_argument("--variant", help=SUPPRESS)
+        parser.add_argument("--ablate", action="append", help=SUPPRESS)
+
+
+def with_current_values(arguments: Namespace) -> Namespace:
+    if arguments.command == "audit" and arguments.fail_on is not None:
+        arguments.fail_on = ",".join(HARMS.get(name, name) for name in arguments.fail_on.split(","))
+    for text in [it for it in arguments.set if it.startswith("mutant=")] if arguments.command == "record" else ():
+        arguments.set.remove(text)
+        arguments.bug = text.removeprefix("mutant=")
+    return arguments
+
+
+def is_old_simulate(words: Sequence[str]) -> bool:
+    """Whether a line may be `simulate SUBJECT`, whose options chose what is now a subcommand, or stood before it."""
+    first, known = "".join(words[1:2]), (*SIMULATE_FLAGS, *SIMULATE_OPTIONS)
+    options = [word.partition("=")[0] for word in words if word.startswith("--") or word in ("-h", "-v")]
+    is_old = all(any(name.startswith(option) for name in known) for option in options) or first in ("-h", "--help")
+    return "simulate" in words[:1] and is_old and first not in ("spec", "rebalance", "counterexamples", "cover", "bugs")
+
+
+class Remember(Action):
+    """Keeps the options in their order, each with its value or None."""
+
+    def __call__(self, _parser: ArgumentParser, namespace: Namespace, value: Any, *_: object) -> None:
+        namespace.options = [*namespace.options, (self.option_strings[0], None if self.nargs == 0 else value)]
+
+
+def take_old_simulate(parser: ArgumentParser) -> None:
+    """Let `simulate` take a subject in the place of its subcommand, and all options of any subject."""
+    parser._actions[-1].required = False
+    parser.add_argument("old_subject", metavar="SUBCOMMAND", help=SUPPRESS)
+    parser._actions.insert(0, parser._actions.pop())
+    for option in (*SIMULATE_FLAGS, *SIMULATE_OPTIONS):
+        kind: dict[str, Any] = {"nargs": 0} if option in SIMULATE_FLAGS else {}
+        kind |= {"choices": ("random", "counterexample", "cover")} if option == "--schedule" else {}
+        parser.add_argument(option, action=Remember, dest="options", default=[], help=SUPPRESS, **kind)
+
+
+def current_simulate(arguments: Namespace, parsers: Mapping[str, ArgumentParser]) -> list[str]:
+    """Today's words for a line of `simulate SUBJECT`. Raises UserError for an option that the subject never had."""
+    from logproof.checkers.simulator.scenarios.questions import QUESTIONS  # noqa: PLC0415 - others start without
+
+    subject, given = arguments.old_subject, dict(arguments.options)
+    schedule = {"counterexample": "counterexamples", "cover": "cover"}.get(given.get("--schedule", ""))
+    words, ignored = [subject], set[str]()
+    if subject not in SYSTEMS:
+        if near := get_close_matches(subject, SYSTEMS, 1, 0.8):
+            raise UserError(f"{subject}: did you mean {near[0]}?")
+        words = ["spec", subject]
+    elif subject == "cluster" and given.get("--recipe") in QUESTIONS:
+        words = ["rebalance"]
+    elif given.get("--mutant") == "all" or (schedule and subject == "cluster"):
+        words = ["bugs", subject] if given.get("--mutant") == "all" else [str(schedule)]
+        ignored = {"--schedule", *parsers[f"simulate {subject}"]._option_string_actions} - {"--set"}
+    words += filter(None, [arguments.subcommand])  # a second subject, which is refused
+    for option, value in arguments.options:
+        if option in parsers[f"simulate {words[0]}"]._option_string_actions:
+            words.append(option if value is None else f"{option}={value}")
+        elif option not in ignored and value != (SIMULATE_OPTIONS.get(option) or False):
+            raise UserError(f"{option}: `logproof simulate {words[0]}` does not have this option")
+    return ["simulate", *words]

@@ -1,0 +1,220 @@
+"""Every command of logproof that the README, the docs, a help text or a recipe shows is run, and ends as expected.
+
+The commands are collected from the pages, of which docs/commands.md has all help texts. So a new one is run without an
+entry here, and must exit with 0. The tables say what differs. A name without values, such as `logproof audit
+--bootstrap`, is only a mention: its command and its options must exist.
+
+CI runs these tests after `logproof verify`, whose results the commands that verify some guarantees then reuse.
+"""
+
+import json
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+from contextlib import ExitStack, contextmanager
+
+import pytest
+
+from logproof.cli import recipes
+from logproof.cli.catalogue import COMMANDS
+from logproof.cli.init import APPLICATION
+from logproof.cli.main import main
+from logproof.reports.gallery import FOLDER as GALLERY
+from logproof.systems.workload.recipes import RECIPES
+from tests.checkers.audit.settings.test_files import SOUND
+from tests.checkers.test_dask_workers import cluster_of
+from tests.cli.model import test_models_page
+from tests.cli.test_help import options_of, parsers
+from tests.command_line import heed_ctrl_c
+from tests.released.promises import HERE as RELEASED
+from tests.tree import ROOT
+
+OFFSETS_LOG = ROOT / "tests" / "model" / "group" / "coordinator" / "__consumer_offsets-0"
+PLACEHOLDERS = {
+    r"findings NAME": "findings returning-leader",
+    r"failure NAME": "failure leader-cut-off",
+    r"--bug NAME(.*) \S+NAME.json": r"--bug stale_fetch_response\1 saved.json",
+    r"--html FILE": "--html page.html",
+    r"replay FILE": "replay run.json",
+    r"HISTORY": "history.jsonl",
+    r"-- COMMAND": "-- python worker.py",
+    r"groups (DIRECTORY|/var/\S+)": "groups __consumer_offsets-13",
+    r"/var/kafka/": "broker-1/",
+    r"/copies/|/data/|path/to/": "",
+    r"'\.\.\.'": "'./broker --port {port}'",
+    r"(--start '[^']*')": r"\1 --in-memory",
+    r"^serve( --port 9092)?": "serve --port 0",
+    r"--jobs 64": "--jobs 2",
+}
+"""What a reader would fill in. The addresses of clusters become those of clusters that the test starts."""
+EXIT_CODES = {
+    r"^replay \S+ --start": {0},
+    r"^replay|^app|^model failure last-replica|^groups --seeds": {1},
+    r"^(explore|prove|simulate (spec|cluster|controllers|groups)) .*--bug": {1},
+    r"^audit --bootstrap|--pipeline orders:invoices": {1},
+    r"^serve": {130},
+}
+NEED_OTHER_SOFTWARE = r"^groups|^record (kafka|tansu)|--reproduce|^systems install|--executor"
+TAKE_MINUTES = r"--deep|^simulate cover|^simulate bugs cluster|--checkpoint"
+SHORTER = {
+    r"^(simulate bugs .*)--seeds \d+": r"\1--events 1",
+    r"^(simulate .*)--seeds \d+": r"\1--events 300",
+    r"--recipe protocols": "--recipe protocols --set members=2",
+    r"--duration 20min": "--duration 1s",
+    r"^(record (?!.*--duration).*--out .*)": r"\1 --operations 100",
+    r"^(verify --(start|bootstrap).*)": r"\1 --quick OFF-5",
+    r"^prove$": "prove index_search",
+}
+"""These take up to minutes. CI runs the shorter form, and `-m deep` the one that is shown."""
+RUN_ELSEWHERE = {
+    *(f"record cluster --recipe {name}" for name in RECIPES),  # tests/systems/workload/test_recipes.py
+    *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
+    *re.findall(r"^logproof (verify) --jobs", (ROOT / ".ci" / "run").read_text(), re.MULTILINE),
+}
+"""CI runs these anyway."""
+
+
+def commands_in(text):
+    """Those in lines of code, also after a prompt or a label, and those between backticks."""
+    name = f"(?:{'|'.join(COMMANDS)}|--\\w+)(?![\\w-])"
+    fenced = "\n".join(re.findall(r"(?s)```(.*?)```", text))
+    code = "\n".join([fenced, *re.findall(r"^ {4}.*", text, re.MULTILINE)])
+    lines = re.findall(rf"(?:^ *|\$ |: |&& )logproof ({name}.*?)(?: +#.*)?$", code, re.MULTILINE)
+    spans = [" ".join(it.split()) for it in re.findall(rf"`logproof\s+({name}[^`]*)`", text)]
+    return lines, spans
+
+
+def is_mention(command):
+    words = command.split()
+    values = [it for it in words[1 + (words[0] in ("model", "simulate", "systems")) :] if not it.startswith("--")]
+    return not values or (words[0] == "app" and "--" not in words)
+
+
+def collect():
+    """The commands to run, and the mentions."""
+    texts = [page.read_text(encoding="utf-8") for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md"))]
+    texts += ["\n".join(recipes.describe(recipes.as_json(name))) for name in recipes.COMMAND_OF]
+    lines, spans = ({it for found in part for it in found} for part in zip(*map(commands_in, texts), strict=True))
+    return sorted(lines | {it for it in spans if not is_mention(it)}), sorted(filter(is_mention, spans))
+
+
+SHOWN, MENTIONED = collect()
+
+
+def replace_all(table, command):
+    for pattern, replacement in table.items():
+        command = re.sub(pattern, replacement, command)
+    return command
+
+
+def cases():
+    shortened = set()
+    for shown in (it for it in SHOWN if it not in RUN_ELSEWHERE):
+        command, short = (replace_all(PLACEHOLDERS, it) for it in (shown, replace_all(SHORTER, shown)))
+        codes = next((codes for pattern, codes in EXIT_CODES.items() if re.search(pattern, command)), {0})
+        if re.search(NEED_OTHER_SOFTWARE, command):
+            yield pytest.param(command, codes, id=shown, marks=pytest.mark.real)
+            continue
+        takes_minutes = re.search(TAKE_MINUTES, command)
+        is_long = takes_minutes or short != command
+        yield pytest.param(command, codes, id=shown, marks=pytest.mark.deep if is_long else pytest.mark.release)
+        if is_long and not takes_minutes and short not in shortened:
+            shortened.add(short)
+            may_miss_bugs = short.startswith("simulate") and " --bug " in short
+            codes = {1} if short.startswith("simulate bugs") else codes | ({0} if may_miss_bugs else set())
+            yield pytest.param(short, codes, id=f"shorter: {short}", marks=pytest.mark.release)
+
+
+@pytest.fixture
+def files(tmp_path, monkeypatch):
+    """The working directory has the files that the commands name."""
+    stored = RELEASED / "3793b38" / "files"
+    shutil.copytree(stored, tmp_path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("broker-2"))
+    copies = {
+        "history.jsonl": stored / "served.jsonl", "source.jsonl": stored / "kcat-orders.jsonl",
+        "mirror.jsonl": stored / "kcat-orders.jsonl", "run.json": stored / "run-cluster.json",
+        "logproof-scenario.json": stored / "scenario.json", "worker.py": APPLICATION / "worker.py",
+        "lost.json": GALLERY / "replication-kip_279-strong_isr.json",
+    }  # fmt: skip
+    for name, source in copies.items():
+        shutil.copy(source, tmp_path / name)
+    for name in ("broker-2", "broker-3"):
+        shutil.copytree(stored / "broker-1", tmp_path / name)
+    lease, register = (
+        re.search(r"(?s)```python\n(.*?)```", (ROOT / "docs" / page).read_text(encoding="utf-8"))[1]
+        for page in ("specs.md", "spec-language.md")
+    )
+    script = {"kind": "broker", "version": 1, "steps": ["plain send 0", "reader read"]}
+    texts = {
+        "lease.py": lease, "big.py": lease, "register.py": register, "topics.txt": SOUND, "known.txt": "",
+        "keys.txt": "alice\nbob\nalice\n", "application.yml": "spring:\n  kafka:\n    producer:\n      acks: all\n",
+        "own.py": (RELEASED / "5e26a40" / "files" / "toy_log.py").read_text() + "\nMyBroker = ToyLog\n",
+        "broker": f'#!/bin/sh\ncd {ROOT} && exec {sys.executable} -m tests.systems.blackbox.served "$2"\n',
+        "logproof-scripts/TXN-3-committed_unseen.json": json.dumps(script),
+    }  # fmt: skip
+    for name, text in texts.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text, encoding="utf-8")
+    (tmp_path / "broker").chmod(0o755)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
+    return tmp_path
+
+
+@contextmanager
+def serving(words):
+    """The address of `logproof serve`. It must end with the exit code of Ctrl-C."""
+    command = [sys.executable, "-m", "logproof.cli.program", *words]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, preexec_fn=heed_ctrl_c) as server:  # noqa: S603, PLW1509
+        try:
+            yield re.search(r"127\.0\.0\.1:\d+", server.stdout.readline())[0]
+        finally:
+            server.send_signal(signal.SIGINT)
+            printed = server.communicate(timeout=120)[0]
+    assert server.returncode == 130
+    assert "--json" not in words or json.loads(printed)["verdict"] in ("holds", "unknown")
+
+
+@pytest.fixture(scope="module")
+def bootstrap():
+    with serving(["serve", "--port", "0", "--topic", "orders:2", "--json"]) as address:
+        yield address
+
+
+@pytest.mark.parametrize(("command", "codes"), list(cases()))
+def test_a_shown_command_runs(command, codes, files, request):
+    with ExitStack() as stack:
+        words = [sys.executable if word == "python" else word for word in shlex.split(command)]
+        for place, word in enumerate(words):
+            if word == "--bootstrap":
+                words[place + 1] = request.getfixturevalue("bootstrap")
+            elif word == "--executor":
+                words[place + 1] = stack.enter_context(cluster_of(2))
+            elif word.startswith("__consumer_offsets"):
+                shutil.copytree(OFFSETS_LOG, files / word)
+        if words[0] == "serve":
+            stack.enter_context(serving(words))
+        elif words[0] == "--completion":
+            with pytest.raises(SystemExit, match="0"):
+                main(words)
+        else:
+            assert main(words) in codes
+
+
+@pytest.mark.slow
+def test_all_that_is_shown_or_mentioned_has_todays_spelling():
+    assert len(SHOWN) > 100
+    for command in (it for it in (*SHOWN, *MENTIONED) if not it.startswith("--")):
+        words = shlex.split(command.partition(" -- ")[0])
+        name = " ".join(words[:2]) if " ".join(words[:2]) in parsers() else words[0]
+        assert {it for it in words if it.startswith("--")} <= options_of(parsers()[name]), command
+        assert name not in ("model", "simulate", "systems") or len(words) == 1, command
+
+
+def test_commands_are_found_wherever_a_page_has_them():
+    text = "Run `logproof\nlist --json`.\n\n    pip install . && logproof verify  # all\n"
+    text += "```\n$ logproof bugs R05\n```\nlogproof checks"
+    assert commands_in(text) == (["bugs R05", "verify"], ["list --json"])
