@@ -11,13 +11,13 @@ from collections.abc import Callable
 from typing import Any, cast
 
 import numpy as np
-from llvmlite import ir
 
-from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.entry import has_feature
 from logproof.checkers.machine_code.instructions import Instructions
+from logproof.checkers.machine_code.ir import I32, I64
 from logproof.checkers.machine_code.kernel import machine_code
-from logproof.checkers.machine_code.kinds import I32, I64, SIGNED, Value
+from logproof.checkers.machine_code.kinds import SIGNED, Value
 
 POLYNOMIAL = 0x82F63B78
 ALL_BITS = 0xFFFFFFFF
@@ -49,9 +49,11 @@ SHIFTS = shifts()
 
 def load_big_endian(code: Instructions, data: Value, at: Value, size: Value) -> Value:
     """See `big_endian`."""
-    kind, builder = ir.IntType(8 * size.only.constant), code.builder
-    number = builder.bswap(builder.load(memory.address(builder, data, [at]), typ=kind, align=1))
-    return Value(SIGNED, (number if kind == I64 else builder.sext(number, I64),))
+    kind, builder = ir.integer(8 * size.only.constant), code.builder
+    number = builder.call_external(
+        f"llvm.bswap.{kind}", kind, builder.load(memory.address(builder, data, [at]), typ=kind, align=1)
+    )
+    return Value(SIGNED, (number if kind == I64 else builder.convert("sext", number, I64),))
 
 
 def add_eight_bytes(code: Instructions, crc: Value, data: Value, at: Value) -> Value:
@@ -59,11 +61,10 @@ def add_eight_bytes(code: Instructions, crc: Value, data: Value, at: Value) -> V
     builder = code.builder
     word = builder.load(memory.address(builder, data, [at]), typ=I64, align=1)
     if has_feature("sse4.2"):
-        function = code.unit.external("llvm.x86.sse42.crc32.64.64", ir.FunctionType(I64, [I64, I64]))
-        return Value(SIGNED, (builder.call(function, [crc.only, word]),))
+        return Value(SIGNED, (builder.call_external("llvm.x86.sse42.crc32.64.64", I64, crc.only, word),))
     if has_feature("crc") and has_feature("neon"):
-        function = code.unit.external("llvm.aarch64.crc32cx", ir.FunctionType(I32, [I32, I64]))
-        return Value(SIGNED, (builder.zext(builder.call(function, [builder.trunc(crc.only, I32), word]), I64),))
+        added = builder.call_external("llvm.aarch64.crc32cx", I32, builder.convert("trunc", crc.only, I32), word)
+        return Value(SIGNED, (builder.zext(added, I64),))
     return code.call_function(cast("Any", add_bytes).source, [crc, data, at, Value(SIGNED, (I64(8),))])
 
 

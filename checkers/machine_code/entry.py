@@ -14,16 +14,13 @@ from typing import Any, Literal, cast
 import llvmlite
 import llvmlite.binding as llvm
 import numpy as np
-from llvmlite import ir
 
-from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.cache_folder import cached_answer, path_of
 from logproof.checkers.machine_code.faults import ERRORS
 from logproof.checkers.machine_code.function import write_function
+from logproof.checkers.machine_code.ir import I32, I64, POINTER
 from logproof.checkers.machine_code.kinds import (
-    I32,
-    I64,
-    POINTER,
     SIGNED,
     UNSIGNED,
     ArrayOf,
@@ -42,7 +39,7 @@ ENTRY = "entry"
 """The name of the function that Python calls. It takes the addresses of the result and of the arguments."""
 RESULT_WORDS = 16
 Optimisation = Literal["quick", "usual", "thorough"]
-"""Quick code takes LLVM a quarter of the usual time, and runs 2.5 times as long. Thorough code takes it several times
+"""Quick code takes LLVM a fifth of the usual time, and runs 2.5 times as long. Thorough code takes it several times
 the usual time, so it is for what runs for seconds."""
 _lock = Lock()
 _engines: list[Any] = []
@@ -211,13 +208,13 @@ def result_from(text: str) -> Kind | None:
 def write_entry(unit: Unit, source: Source, kinds: Sequence[Kind]) -> Kind | None:
     """Write the function that Python calls. Returns the kind of its result."""
     callee = unit.compile_function(source, kinds)
-    function = ir.Function(unit.module, ir.FunctionType(I32, [POINTER, POINTER]), ENTRY)
-    builder = ir.IRBuilder(function.append_basic_block())
+    function = ir.Function(unit.module, ENTRY, I32, [POINTER, POINTER])
+    builder = ir.Builder(function)
     result, given = function.args
     types = [part for kind in kinds for part in part_types(kind)]
     places = memory.words(builder, given, len(types))
     parts = [builder.load(place, typ=part) for place, part in zip(places, types, strict=True)]
-    builder.ret(builder.call(callee.function, [result, *parts]))
+    builder.ret(builder.call(callee.function.name, I32, [result, *parts]))
     return callee.returns
 
 
@@ -227,10 +224,10 @@ def write_c_function(unit: Unit, source: Source, kinds: Sequence[Kind], fault: i
     Returns the kind of its result.
     """
     callee = unit.compile_function(source, kinds)
-    function = ir.Function(unit.module, ir.FunctionType(I64, [POINTER] * len(kinds)), ENTRY)
-    builder = ir.IRBuilder(function.append_basic_block())
+    function = ir.Function(unit.module, ENTRY, I64, [POINTER] * len(kinds))
+    builder = ir.Builder(function)
     result = builder.alloca(I64)
-    status = builder.call(callee.function, [result, *function.args])
+    status = builder.call(callee.function.name, I32, [result, *function.args])
     failed = builder.icmp_unsigned("!=", status, I32(0))
     builder.ret(builder.select(failed, I64(fault), builder.load(result, typ=I64)))
     return callee.returns
@@ -285,16 +282,17 @@ def object_code(text: str, optimisation: Optimisation) -> bytes:
 def optimise(module: Any, machine: Any, *, unrolls: bool) -> None:
     """Run the few passes that gain most: LLVM's own selection takes four times as long."""
     passes = llvm.create_new_module_pass_manager()
+    passes.add_sroa_pass()  # before inlining, so that it is done once for each function
+    passes.add_simplify_cfg_pass()
     passes.add_always_inliner_pass()
     passes.add_global_dead_code_eliminate_pass()
-    passes.add_sroa_pass()
     passes.add_simplify_cfg_pass()
     if unrolls:
         passes.add_loop_rotate_pass()
         passes.add_loop_unroll_pass()
         passes.add_sroa_pass()
-        passes.add_simplify_cfg_pass()
         passes.add_instruction_combine_pass()
+        passes.add_simplify_cfg_pass()
     passes.run(module, llvm.create_pass_builder(machine, llvm.create_pipeline_tuning_options()))
 
 

@@ -15,8 +15,8 @@ import numpy as np
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.intrinsics import INTRINSICS
+from logproof.checkers.machine_code.ir import I64
 from logproof.checkers.machine_code.kinds import (
-    I64,
     SIGNED,
     ArrayOf,
     CompileError,
@@ -36,11 +36,6 @@ Intrinsic = Callable[..., Value]
 COMPARISONS: dict[type[ast.cmpop], str] = {
     ast.Eq: "==", ast.NotEq: "!=", ast.Lt: "<", ast.LtE: "<=", ast.Gt: ">", ast.GtE: ">=",
 }  # fmt: skip
-BITWISE: dict[type[ast.operator], str] = {
-    ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.BitAnd: "and_", ast.BitOr: "or_", ast.BitXor: "xor",
-    ast.LShift: "shl",
-}  # fmt: skip
-"""Operators for which the sign makes no difference."""
 
 WRITERS: dict[type[ast.expr], str] = {
     ast.Constant: "constant",

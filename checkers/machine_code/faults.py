@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from llvmlite import ir
-
-from logproof.checkers.machine_code.kinds import I32
+from logproof.checkers.machine_code import ir
+from logproof.checkers.machine_code.ir import I32
 
 ERRORS: tuple[type[Exception], ...] = (AssertionError, IndexError, OverflowError, ZeroDivisionError)
 """The number of a fault is the position of its error in this tuple, plus one."""
@@ -28,10 +27,10 @@ class Faults:
     def exit(self) -> Any:
         """The block that returns a fault."""
         if self.status is None:
-            builder = ir.IRBuilder(self.function.append_basic_block("fault"))
+            builder = ir.Builder(self.function)
             self.status = builder.phi(I32)
             builder.ret(self.status)
-        return self.status.parent
+        return self.status.block
 
     def leave(self, builder: Any, error: type[Exception]) -> None:
         """Return a fault."""
@@ -48,7 +47,7 @@ class Faults:
         self._branch(builder, builder.icmp_unsigned("!=", status, I32(0)), status)
 
     def _branch(self, builder: Any, bit: Any, status: Any) -> None:
-        end, further = self.exit(), self.function.append_basic_block("sound")
+        end, further = self.exit(), self.function.append_basic_block()
         self.status.add_incoming(status, builder.block)
-        builder.cbranch(bit, end, further).set_weights([1, 2000])
+        builder.cbranch(bit, end, further, is_rare=True)
         builder.position_at_end(further)

@@ -10,9 +10,8 @@ from typing import Any, cast
 from logproof.checkers.machine_code import memory
 from logproof.checkers.machine_code.expressions import Expressions
 from logproof.checkers.machine_code.instructions import Instructions
+from logproof.checkers.machine_code.ir import I32, I64
 from logproof.checkers.machine_code.kinds import (
-    I32,
-    I64,
     LITERAL,
     SIGNED,
     CompileError,
@@ -188,8 +187,8 @@ class FunctionCompiler:
         """`if` and `else`."""
         function = self.code.builder.function
         names = ("then", "else") if node.orelse else ("then",)
-        blocks = [function.append_basic_block(name) for name in names]
-        end = function.append_basic_block("endif")
+        blocks = [function.append_basic_block() for _ in names]
+        end = function.append_basic_block()
         self.code.builder.cbranch(self.expressions.condition(node.test), blocks[0], blocks[1] if node.orelse else end)
         for block, statements in zip(blocks, (node.body, node.orelse), strict=False):
             self.code.builder.position_at_end(block)
@@ -204,7 +203,7 @@ class FunctionCompiler:
         `begin` comes before the body, and `step` after it, also after `continue`.
         """
         function = self.code.builder.function
-        head, inside, further, end = (function.append_basic_block(n) for n in ("test", "round", "further", "endloop"))
+        head, inside, further, end = (function.append_basic_block() for _ in range(4))
         self.code.builder.branch(head)
         self.code.builder.position_at_end(head)
         self.code.builder.cbranch(test(), inside, end)

@@ -7,13 +7,10 @@ from collections.abc import Callable, Sequence
 from functools import cache, partial
 from typing import Any, cast
 
-from llvmlite import ir
-
-from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.faults import Faults
+from logproof.checkers.machine_code.ir import I1, I64
 from logproof.checkers.machine_code.kinds import (
-    I1,
-    I64,
     LITERAL,
     SIGNED,
     ArrayOf,
@@ -35,7 +32,7 @@ from logproof.checkers.machine_code.source import Source, source_of_function
 from logproof.checkers.machine_code.unit import Unit
 
 BITWISE: dict[type[ast.operator], str] = {
-    ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.BitAnd: "and_", ast.BitOr: "or_", ast.BitXor: "xor",
+    ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.BitAnd: "and", ast.BitOr: "or", ast.BitXor: "xor",
     ast.LShift: "shl",
 }  # fmt: skip
 """Operators for which the sign makes no difference."""
@@ -46,9 +43,9 @@ class Instructions:
 
     def __init__(self, unit: Unit, source: Source, function: Any) -> None:
         self.unit, self.source = unit, source
-        self.entry = ir.IRBuilder(function.append_basic_block("locals"))
+        self.entry = ir.Builder(function)
         """The block that allocates the locals. It runs once in a call, also for locals in loops."""
-        self.builder: Any = ir.IRBuilder(function.append_basic_block("body"))
+        self.builder: Any = ir.Builder(function)
         self.faults = Faults(function)
         self.variables: dict[str, Value] = {}
         """The addresses of the parts of each local."""
@@ -66,8 +63,8 @@ class Instructions:
         kinds = tuple(SIGNED if a.kind == LITERAL else a.kind for a in arguments)
         callee = self.unit.compile_function(source, kinds)
         returns = part_types(callee.returns) if callee.returns is not None else ()
-        room = self.local(ir.ArrayType(I64, max(len(returns), 1)))
-        status = self.builder.call(callee.function, [room, *(part for a in arguments for part in a.parts)])
+        room = self.local(ir.array(I64, max(len(returns), 1)))
+        status = self.builder.call(callee.function.name, ir.I32, [room, *(part for a in arguments for part in a.parts)])
         if callee.can_fail:
             self.faults.pass_on(self.builder, status)
         if callee.returns is None:
@@ -119,10 +116,9 @@ class Instructions:
         if not isinstance(kind, Number):
             raise CompileError("only numbers can be computed with")
         if type(operator) in BITWISE:
-            return Value(kind, (getattr(self.builder, BITWISE[type(operator)])(left.only, right.only),))
+            return Value(kind, (self.builder.binary(BITWISE[type(operator)], left.only, right.only),))
         if isinstance(operator, ast.RShift):
-            shift = self.builder.ashr if kind.signed else self.builder.lshr
-            return Value(kind, (shift(left.only, right.only),))
+            return Value(kind, (self.builder.binary("ashr" if kind.signed else "lshr", left.only, right.only),))
         if not isinstance(operator, ast.FloorDiv | ast.Mod):
             raise CompileError(f"{type(operator).__name__} can't be compiled")
         return self.division(left, right, kind, wants_rest=isinstance(operator, ast.Mod))
@@ -133,28 +129,28 @@ class Instructions:
         if not constant_in(right):
             self.fail_if(builder.icmp_unsigned("==", divisor, I64(0)), ZeroDivisionError)
         if not kind.signed:
-            return Value(kind, (builder.urem(left.only, divisor) if wants_rest else builder.udiv(left.only, divisor),))
+            return Value(kind, (builder.binary("urem" if wants_rest else "udiv", left.only, divisor),))
         if (
             constant_in(right) is None
         ):  # # -1 as a divisor of the lowest number has no quotient, and some processors trap
             is_minus_one = builder.icmp_signed("==", divisor, I64(-1))
-            rest = builder.srem(left.only, builder.select(is_minus_one, I64(1), divisor))
+            rest = builder.binary("srem", left.only, builder.select(is_minus_one, I64(1), divisor))
         else:
-            rest = builder.srem(left.only, divisor)
+            rest = builder.binary("srem", left.only, divisor)
         differs = builder.icmp_signed("<", builder.xor(rest, divisor), I64(0))
         is_below = builder.and_(builder.icmp_signed("!=", rest, I64(0)), differs)
         if wants_rest:
             return Value(kind, (builder.select(is_below, builder.add(rest, divisor), rest),))
-        exact = builder.sdiv(builder.sub(left.only, rest), divisor)
+        exact = builder.binary("sdiv", builder.sub(left.only, rest), divisor)
         return Value(kind, (builder.select(is_below, builder.sub(exact, I64(1)), exact),))
 
     def decide(self, bits: Sequence[Callable[[], Any]], is_all: bool) -> Any:  # noqa: FBT001 - an LLVM value
         """Whether all or any of the conditions hold. Conditions after the decisive one are not computed."""
-        end = self.builder.function.append_basic_block("decided")
+        end = self.builder.function.append_basic_block()
         known = []
         for bit in bits[:-1]:
             found = bit()
-            further = self.builder.function.append_basic_block("undecided")
+            further = self.builder.function.append_basic_block()
             known.append(self.builder.block)
             self.builder.cbranch(found, *((further, end) if is_all else (end, further)))
             self.builder.position_at_end(further)
@@ -171,7 +167,7 @@ class Instructions:
     def choice(self, bit: Any, if_true: Callable[[], Value], if_false: Callable[[], Value]) -> Value:
         """One of two values. Only that one is computed."""
         function = self.builder.function
-        blocks = [function.append_basic_block(name) for name in ("then", "else", "chosen")]
+        blocks = [function.append_basic_block() for _ in ("then", "else", "chosen")]
         self.builder.cbranch(bit, blocks[0], blocks[1])
         ends = []
         for block, compute in zip(blocks, (if_true, if_false), strict=False):

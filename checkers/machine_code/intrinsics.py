@@ -7,14 +7,11 @@ from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
 
-from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.instructions import Instructions
+from logproof.checkers.machine_code.ir import I32, I64, POINTER
 from logproof.checkers.machine_code.kinds import (
-    I32,
-    I64,
-    POINTER,
     SIGNED,
     UNSIGNED,
     ArrayOf,
@@ -159,7 +156,8 @@ class Checked:
 
     def __call__(self, code: Instructions, left: Value, right: Value) -> Value:
         """Write it."""
-        result = getattr(code.builder, f"{self.operation}_with_overflow")(number(left), number(right))
+        name = f"llvm.{self.operation}.with.overflow.i64"
+        result = code.builder.call_external(name, ir.Type("{i64, i1}"), number(left), number(right))
         code.fail_if(code.builder.extract_value(result, 1), OverflowError)
         return Value(SIGNED, (code.builder.extract_value(result, 0),))
 
@@ -207,7 +205,7 @@ def scalar(code: Instructions, value: Value) -> Value:
 def copy(code: Instructions, value: Value) -> Value:
     """A copy of a record. It is valid until the function returns, or until the same call makes another copy."""
     assert isinstance(value.kind, RecordOf)
-    room = code.local(ir.ArrayType(I64, -(-size_of(value.kind) // 8)))
+    room = code.local(ir.array(I64, -(-size_of(value.kind) // 8)))
     memory.copy(code.builder, room, value)
     return Value(value.kind, (room,))
 
@@ -215,9 +213,7 @@ def copy(code: Instructions, value: Value) -> Value:
 def ask_for(code: Instructions, array: Value, index: Value) -> Value:
     """See `prefetch`."""
     address = memory.address(code.builder, array, [index])
-    kind = ir.FunctionType(ir.VoidType(), [POINTER, I32, I32, I32])
-    function = code.unit.external("llvm.prefetch.p0", kind)
-    code.builder.call(function, [address, I32(0), I32(3), I32(1)])
+    code.builder.call_external("llvm.prefetch.p0", ir.VOID, address, I32(0), I32(3), I32(1))
     return index
 
 
@@ -228,56 +224,51 @@ def bytes_of(code: Instructions, array: Value) -> Any:
 
 def copy_bytes(code: Instructions, target: Value, source: Value) -> Value:
     """See `copy_array`."""
-    function = code.unit.external("memcpy", ir.FunctionType(POINTER, [POINTER, POINTER, I64]))
-    code.builder.call(function, [target.only, source.only, bytes_of(code, source)])
+    code.builder.call_external("memcpy", POINTER, target.only, source.only, bytes_of(code, source))
     return target
 
 
 def compare_bytes(code: Instructions, longer: Value, start: Value) -> Value:
     """See `begins_with`."""
-    function = code.unit.external("memcmp", ir.FunctionType(I32, [POINTER, POINTER, I64]))
-    order = code.builder.call(function, [longer.only, start.only, bytes_of(code, start)])
+    order = code.builder.call_external("memcmp", I32, longer.only, start.only, bytes_of(code, start))
     return code.number(code.builder.icmp_unsigned("==", order, I32(0)))
 
 
 def load_atomically(code: Instructions, array: Value, index: Value) -> Value:
     """See `load_shared`."""
     place = memory.address(code.builder, array, [index])
-    return Value(UNSIGNED, (code.builder.load_atomic(place, "acquire", 8, typ=I64),))
+    return Value(UNSIGNED, (code.builder.load_atomic(place),))
 
 
 def compare_and_swap(code: Instructions, array: Value, index: Value, word: Value) -> Value:
     """See `set_if_zero`."""
-    result = code.builder.cmpxchg(memory.address(code.builder, array, [index]), I64(0), word.only, "acq_rel", "acquire")
-    return code.number(code.builder.extract_value(result, 1))
+    return code.number(code.builder.cmpxchg(memory.address(code.builder, array, [index]), I64(0), word.only))
 
 
 def add_atomically(code: Instructions, array: Value, index: Value, amount: Value) -> Value:
     """See `add_shared`."""
     place = memory.address(code.builder, array, [index])
-    return Value(SIGNED, (code.builder.atomic_rmw("add", place, amount.only, "monotonic"),))
+    return Value(SIGNED, (code.builder.atomic_add(place, amount.only),))
 
 
 def compare_eight(code: Instructions, array: Value, index: Value, word: Value) -> Value:
     """See `find_in_eight`."""
-    builder, kind = code.builder, ir.VectorType(I64, 8)
+    builder, kind = code.builder, ir.vector(I64, 8)
     words = builder.load(memory.address(builder, array, [index]), typ=kind, align=8)
-    first = builder.insert_element(kind(ir.Undefined), word.only, I32(0))
-    wanted = builder.shuffle_vector(first, first, ir.VectorType(I32, 8)(None))
-    equal = builder.zext(builder.bitcast(builder.icmp_unsigned("==", words, wanted), ir.IntType(8)), I64)
-    return Value(SIGNED, (builder.cttz(builder.or_(equal, I64(1 << 8)), ir.IntType(1)(1)),))
+    wanted = builder.splat(word.only, 8)
+    equal = builder.zext(builder.bitcast(builder.icmp_unsigned("==", words, wanted), ir.integer(8)), I64)
+    return Value(SIGNED, (builder.call_external("llvm.cttz.i64", I64, builder.or_(equal, I64(1 << 8)), ir.I1(1)),))
 
 
 def address(code: Instructions, array: Value) -> Value:
     """See `address_of`."""
-    return Value(SIGNED, (code.builder.ptrtoint(array.only, I64),))
+    return Value(SIGNED, (code.builder.convert("ptrtoint", array.only, I64),))
 
 
 def call_address(code: Instructions, function: Value, *arguments: Value) -> Value:
     """See `call_at`."""
-    kind = ir.FunctionType(I64, [I64] * len(arguments)).as_pointer()
-    pointer = code.builder.inttoptr(number(function), kind)
-    return Value(SIGNED, (code.builder.call(pointer, [number(a) for a in arguments]),))
+    pointer = code.builder.convert("inttoptr", number(function), POINTER)
+    return Value(SIGNED, (code.builder.call(pointer.name, I64, [number(a) for a in arguments]),))
 
 
 INTRINSICS: Mapping[object, object] = {

@@ -12,10 +12,10 @@ from operator import mul
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
 
-I1, I8, I32, I64 = (ir.IntType(bits) for bits in (1, 8, 32, 64))
-POINTER = ir.PointerType()
+from logproof.checkers.machine_code import ir
+from logproof.checkers.machine_code.ir import I64, POINTER
+
 DType = np.dtype[Any]
 
 

@@ -6,11 +6,10 @@ from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
 
+from logproof.checkers.machine_code import ir
+from logproof.checkers.machine_code.ir import I8, I64
 from logproof.checkers.machine_code.kinds import (
-    I8,
-    I64,
     SIGNED,
     UNSIGNED,
     ArrayOf,
@@ -36,7 +35,7 @@ def offset(builder: Any, pointer: Any, distance: Any) -> Any:
     """The address that is `distance` bytes after a pointer."""
     if isinstance(distance, ir.Constant) and distance.constant == 0:
         return pointer
-    return builder.gep(pointer, [distance], source_etype=I8)
+    return builder.gep(pointer, distance)
 
 
 def words(builder: Any, pointer: Any, count: int) -> list[Any]:
@@ -48,10 +47,10 @@ def load(builder: Any, pointer: Any, dtype: DType) -> Value:
     """Load a number, or make a reference to a record or an array."""
     if is_reference(dtype):
         return reference(pointer, dtype)
-    raw = builder.load(pointer, typ=ir.IntType(8 * dtype.itemsize))
+    raw = builder.load(pointer, typ=ir.integer(8 * dtype.itemsize))
     if dtype.itemsize == 8:
         return Value(UNSIGNED if dtype.kind == "u" else SIGNED, (raw,))
-    return Value(SIGNED, ((builder.sext if dtype.kind == "i" else builder.zext)(raw, I64),))
+    return Value(SIGNED, (builder.convert("sext" if dtype.kind == "i" else "zext", raw, I64),))
 
 
 def store(builder: Any, pointer: Any, dtype: DType, value: Value) -> None:
@@ -63,7 +62,7 @@ def store(builder: Any, pointer: Any, dtype: DType, value: Value) -> None:
         if dtype.kind == "b":
             number = builder.zext(builder.icmp_unsigned("!=", number, I64(0)), I8)
         elif dtype.itemsize < 8:
-            number = builder.trunc(number, ir.IntType(8 * dtype.itemsize))
+            number = builder.convert("trunc", number, ir.integer(8 * dtype.itemsize))
         builder.store(number, pointer)
         return
     wanted = reference(pointer, dtype).kind
@@ -75,10 +74,7 @@ def store(builder: Any, pointer: Any, dtype: DType, value: Value) -> None:
 def copy(builder: Any, pointer: Any, value: Value) -> None:
     """Copy the record or array to which a value refers."""
     assert isinstance(value.kind, RecordOf | ArrayOf)
-    kind = ir.FunctionType(ir.VoidType(), [ir.PointerType(), ir.PointerType(), I64, ir.IntType(1)])
-    move = builder.module.globals.get("llvm.memmove.p0.p0.i64")
-    move = move or ir.Function(builder.module, kind, "llvm.memmove.p0.p0.i64")
-    builder.call(move, [pointer, value.only, I64(size_of(value.kind)), ir.IntType(1)(0)])
+    builder.call_external("llvm.memmove.p0.p0.i64", ir.VOID, pointer, value.only, I64(size_of(value.kind)), ir.I1(0))
 
 
 def field(builder: Any, holder: Value, name: str) -> tuple[Any, DType]:

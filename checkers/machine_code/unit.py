@@ -8,16 +8,10 @@ from itertools import count
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
 
-from logproof.checkers.machine_code.kinds import (
-    I8,
-    I32,
-    POINTER,
-    CompileError,
-    Kind,
-    part_types,
-)
+from logproof.checkers.machine_code import ir
+from logproof.checkers.machine_code.ir import I32, POINTER
+from logproof.checkers.machine_code.kinds import CompileError, Kind, part_types
 from logproof.checkers.machine_code.source import Source
 
 INLINED_INSTRUCTIONS_MAX = 90
@@ -57,26 +51,15 @@ class Unit:
             if len(kinds) != len(source.parameters):
                 raise CompileError(f"{source.name} takes {len(source.parameters)} arguments, not {len(kinds)}")
             parts = [part for kind in kinds for part in part_types(kind)]
-            kind = ir.FunctionType(I32, [POINTER, *parts])
-            function = ir.Function(self.module, kind, f"{source.name}.{next(self._numbers)}")
-            function.linkage = "internal"
-            function.args[0].add_attribute("noalias")
+            function = ir.Function(self.module, f"{source.name}.{next(self._numbers)}", I32, [POINTER, *parts])
+            function.is_internal = True
             self._compiled[key] = self._write(self, source, function, kinds)
-            if sum(len(block.instructions) for block in function.blocks) <= self._inlined_max:
-                function.attributes.add("alwaysinline")
+            if sum(len(block.lines) for block in function.blocks) <= self._inlined_max:
+                function.attributes = "alwaysinline"
         return self._compiled[key]
 
     def table(self, array: np.ndarray[Any, np.dtype[Any]]) -> Any:
         """The address of a constant array."""
         if id(array) not in self._tables:
-            data = np.ascontiguousarray(array).tobytes()
-            kind = ir.ArrayType(I8, len(data))
-            variable = ir.GlobalVariable(self.module, kind, f"table.{len(self._tables)}")
-            variable.initializer, variable.linkage = ir.Constant(kind, bytearray(data)), "internal"
-            variable.global_constant, variable.align = True, 8
-            self._tables[id(array)] = variable, array
+            self._tables[id(array)] = self.module.constant_bytes(array.tobytes()), array
         return self._tables[id(array)][0]
-
-    def external(self, name: str, kind: Any) -> Any:
-        """A function that LLVM defines."""
-        return self.module.globals.get(name) or ir.Function(self.module, kind, name)

@@ -13,12 +13,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from llvmlite import ir
-
-from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.entry import has_feature, processor
 from logproof.checkers.machine_code.instructions import Instructions
-from logproof.checkers.machine_code.kinds import I64, UNSIGNED, Value, tuple_of
+from logproof.checkers.machine_code.ir import I64
+from logproof.checkers.machine_code.kinds import UNSIGNED, Value, tuple_of
 from logproof.specs.language.encoding import Slot
 from logproof.specs.language.schema import Path, Scalar, Shape, Vector, inner_shape
 
@@ -94,11 +93,11 @@ def gatherer(layout: Layout, words: int) -> Callable[[Instructions, Value], Valu
         for bits, offset, word, shift, lanes in layout:
             vector = lanes_type(bits)
             chunk = builder.load(memory.offset(builder, record.only, I64(offset)), typ=I64, align=1)
-            lows = constant_lanes(vector, {lane: low for lane, low, _ in lanes}, 0)
+            lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, 0)
             coded = builder.sub(builder.bitcast(chunk, vector), lows)
-            spans = constant_lanes(vector, {lane: span for lane, _, span in lanes}, -1)
+            spans = constant_lanes(bits, {lane: span for lane, _, span in lanes}, -1)
             wrong = builder.icmp_unsigned(">", coded, spans)
-            wrong = builder.zext(builder.bitcast(wrong, ir.IntType(vector.count)), I64)
+            wrong = builder.zext(builder.bitcast(wrong, ir.integer(64 // bits)), I64)
             values[0] = builder.or_(values[0], wrong)
             gathered = extract_bits(code, builder.bitcast(coded, I64), bits, lanes)
             values[word + 1] = builder.or_(values[word + 1], builder.shl(gathered, I64(shift)))
@@ -116,7 +115,7 @@ def scatterer(layout: Layout) -> Callable[[Instructions, Value, Value], Value]:
             vector = lanes_type(bits)
             gathered = builder.lshr(words.parts[word], I64(shift))
             spread_out = builder.bitcast(deposit_bits(code, gathered, bits, lanes), vector)
-            lows = constant_lanes(vector, {lane: low for lane, low, _ in lanes}, 0)
+            lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, 0)
             fresh = builder.bitcast(builder.add(spread_out, lows), I64)
             mine = sum(((1 << bits) - 1) << (lane * bits) for lane, _, _ in lanes)
             target = memory.offset(builder, record.only, I64(offset))
@@ -129,12 +128,12 @@ def scatterer(layout: Layout) -> Callable[[Instructions, Value, Value], Value]:
 
 def lanes_type(bits: int) -> Any:
     """A chunk as a vector of stored integers."""
-    return ir.VectorType(ir.IntType(bits), 64 // bits)
+    return ir.vector(ir.integer(bits), 64 // bits)
 
 
-def constant_lanes(vector: Any, values: dict[int, int], default: int) -> Any:
+def constant_lanes(bits: int, values: dict[int, int], default: int) -> Any:
     """A constant vector with given lanes."""
-    return ir.Constant(vector, [ir.Constant(vector.element, values.get(k, default)) for k in range(vector.count)])
+    return ir.lanes(ir.integer(bits), [values.get(k, default) for k in range(64 // bits)])
 
 
 def value_mask(bits: int, lanes: Sequence[tuple[int, int, int]]) -> int:
@@ -149,8 +148,7 @@ def has_bit_instructions() -> bool:
 
 def instruction(code: Instructions, name: str, value: Any, mask: int) -> Any:
     """PEXT or PDEP."""
-    function = code.unit.external(f"llvm.x86.bmi.{name}.64", ir.FunctionType(I64, [I64, I64]))
-    return code.builder.call(function, [value, I64(mask)])
+    return code.builder.call_external(f"llvm.x86.bmi.{name}.64", I64, value, I64(mask))
 
 
 def extract_bits(code: Instructions, chunk: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:

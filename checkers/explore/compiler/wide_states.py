@@ -11,15 +11,15 @@ from __future__ import annotations
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
 
 from logproof.checkers.explore.compiler.bit_fields import offsets, size
-from logproof.checkers.machine_code import memory
+from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.arithmetic import mix
 from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.intrinsics import copy_array, uint64
+from logproof.checkers.machine_code.ir import I64
 from logproof.checkers.machine_code.kernel import machine_code
-from logproof.checkers.machine_code.kinds import I64, ArrayOf, RecordOf, Value
+from logproof.checkers.machine_code.kinds import ArrayOf, RecordOf, Value
 from logproof.specs.language.instance import Instance
 
 CHAINED_WORDS_MAX = 8
@@ -65,10 +65,10 @@ def numbers_of(code: Instructions, record: Value, bits: Value) -> Value:
 
 def blocks_differ(code: Instructions, left: Value, right: Value, block: Value) -> Value:
     """An intrinsic: whether two arrays differ in a block."""
-    builder, kind = code.builder, ir.VectorType(I64, BLOCK_BYTES // 8)
+    builder, kind = code.builder, ir.vector(I64, BLOCK_BYTES // 8)
     distance = builder.mul(block.only, I64(BLOCK_BYTES))
     a, b = (builder.load(memory.offset(builder, one.only, distance), typ=kind, align=1) for one in (left, right))
-    lanes = builder.bitcast(builder.icmp_unsigned("!=", a, b), ir.IntType(kind.count))
+    lanes = builder.bitcast(builder.icmp_unsigned("!=", a, b), ir.integer(BLOCK_BYTES // 8))
     return code.number(builder.icmp_unsigned("!=", lanes, lanes.type(0)))
 
 
