@@ -17,6 +17,7 @@ from typing import Any, Literal
 import z3
 
 from logproof.checkers.prove.symbolic.forks import decide
+from logproof.checkers.prove.symbolic.terms import identity, ite, number
 from logproof.specs.language import SpecError
 
 Numbers = Literal["integers", "bit-vectors"]
@@ -53,12 +54,12 @@ def unknown(name: str, low: int, high: int) -> Term:
 
 def constant(value: int) -> Term:
     """The term of a known number."""
-    return z3.BitVecVal(value, bits_for(value)) if are_bits() else z3.IntVal(value)
+    return z3.BitVecVal(value, bits_for(value)) if are_bits() else number(value)
 
 
 def constant_like(term: Term, value: int) -> Term:
     """The term of a known number, an integer or bit-vector like `term`."""
-    return z3.BitVecVal(value, bits_for(value)) if z3.is_bv(term) else z3.IntVal(value)
+    return z3.BitVecVal(value, bits_for(value)) if z3.is_bv(term) else number(value)
 
 
 def with_common_width(left: Term, right: Term) -> tuple[Term, Term]:
@@ -147,7 +148,7 @@ def quotient(left: Term, right: Term) -> Term:
 def if_term(condition: z3.BoolRef, then: Term, otherwise: Term) -> Term:
     """An if-then-else term for numbers."""
     then, otherwise = with_common_width(then, otherwise)
-    return then if then.eq(otherwise) else z3.If(condition, then, otherwise)
+    return then if identity(then) == identity(otherwise) else ite(condition, then, otherwise)
 
 
 def count_true(truths: Sequence[z3.BoolRef]) -> Term:

@@ -16,6 +16,7 @@ from logproof.checkers.prove.symbolic.cells import Cell
 from logproof.checkers.prove.symbolic.merging import as_set, if_then_else, matching_terms
 from logproof.checkers.prove.symbolic.state import SymbolicArray, SymbolicRecord, SymbolicSequence, cells_of
 from logproof.checkers.prove.symbolic.steps import SymbolicState
+from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import SymbolicSet, bool_term
 from logproof.specs.language.encoding import BagSlots
 from logproof.specs.language.schema import Path
@@ -34,7 +35,7 @@ def slots_beyond_count(node: Any) -> Iterator[tuple[z3.BoolRef, Cell]]:
         for index, slot in enumerate(node.values["items"].elements):
             yield from slots_beyond_count(slot)
             yield from ((bool_term(count <= index), cell) for cell in cells_of(slot))
-        yield from ((z3.BoolVal(val=True), cell) for cell in cells_of(node.values["removed"]))
+        yield from ((truth(value=True), cell) for cell in cells_of(node.values["removed"]))
     elif isinstance(node, SymbolicRecord):
         for inner in node.values.values():
             yield from slots_beyond_count(inner)
@@ -43,8 +44,8 @@ def slots_beyond_count(node: Any) -> Iterator[tuple[z3.BoolRef, Cell]]:
 def canonical_conditions(record: SymbolicRecord, bags: Sequence[BagSlots]) -> Iterator[z3.BoolRef]:
     """The conditions that unused slots are blank, that messages are sorted, and that those of sets differ."""
     for bag in bags:
-        yield from (z3.Not(is_out_of_order(*pair)) for pair in neighbours(record, bag))
-        yield from (z3.Not(are_equal(*pair)) for pair in neighbours(record, bag) if is_set(record, bag))
+        yield from (not_(is_out_of_order(*pair)) for pair in neighbours(record, bag))
+        yield from (not_(are_equal(*pair)) for pair in neighbours(record, bag) if is_set(record, bag))
     for past, cell in slots_beyond_count(record):
         yield from (z3.Implies(past, a == b) for a, b in matching_terms(cell.value, cell.scalar.default()))
 
@@ -75,18 +76,18 @@ def node_at(node: Any, path: Path) -> Any:
 
 def is_out_of_order(are_used: z3.BoolRef, first: list[Cell], second: list[Cell]) -> z3.BoolRef:
     """The condition that the second of two messages has the smaller key."""
-    is_less = z3.BoolVal(val=False)
+    is_less = truth(value=False)
     for one, other in zip(second, first, strict=True):
         for below, above in comparisons(one, other):
-            is_less = z3.Or(below, z3.And(z3.Not(above), is_less))
-    return z3.simplify(z3.And(are_used, is_less))
+            is_less = or_(below, and_(not_(above), is_less))
+    return simplify(and_(are_used, is_less))
 
 
 def comparisons(one: Cell, other: Cell) -> Iterator[tuple[z3.BoolRef, z3.BoolRef]]:
     """For each digit of two values, the least significant first: whether that of `one` is less, and whether greater."""
     if one.scalar.kind in ("bool", "set"):
         for a, b in zip(digits(one), digits(other), strict=True):
-            yield z3.And(z3.Not(a), b), z3.And(a, z3.Not(b))
+            yield and_(not_(a), b), and_(a, not_(b))
     else:
         yield bool_term(one.value < other.value), bool_term(one.value > other.value)
 
@@ -95,9 +96,9 @@ def digits(cell: Cell) -> list[z3.BoolRef]:
     """A bool or a set in binary, the least significant digit first. NONE is less than every set."""
     if cell.scalar.kind == "bool":
         return [bool_term(cell.value)]
-    members = as_set(SymbolicSet((z3.BoolVal(val=False),) * cell.scalar.high.bit_length()), cell.value)
-    is_there = z3.Not(members.is_none())
-    return [*(z3.And(is_there, term) for term in members.terms), is_there]
+    members = as_set(SymbolicSet((truth(value=False),) * cell.scalar.high.bit_length()), cell.value)
+    is_there = not_(members.is_none())
+    return [*(and_(is_there, term) for term in members.terms), is_there]
 
 
 def sort_messages(record: SymbolicRecord, bag: BagSlots) -> None:
@@ -117,8 +118,8 @@ def is_set(record: SymbolicRecord, bag: BagSlots) -> bool:
 
 def are_equal(are_used: z3.BoolRef, first: list[Cell], second: list[Cell]) -> z3.BoolRef:
     """The condition that two slots have the same message."""
-    differences = (z3.Or(*either) for pair in zip(first, second, strict=True) for either in comparisons(*pair))
-    return z3.simplify(z3.And(are_used, z3.Not(z3.Or(*differences))))
+    differences = (or_(*either) for pair in zip(first, second, strict=True) for either in comparisons(*pair))
+    return simplify(and_(are_used, not_(or_(*differences))))
 
 
 def merge_equal_messages(record: SymbolicRecord, bag: BagSlots) -> None:
@@ -126,7 +127,7 @@ def merge_equal_messages(record: SymbolicRecord, bag: BagSlots) -> None:
     holder = node_at(record, bag.path)
     count, slots = holder.values["count"], holder.values["items"].elements
     for k in range(len(slots) - 2, 0, -1):
-        is_copy = z3.And(bool_term(count.value < len(slots)), are_equal(*neighbours(record, bag)[k - 1]))
+        is_copy = and_(bool_term(count.value < len(slots)), are_equal(*neighbours(record, bag)[k - 1]))
         count.value = if_then_else(is_copy, count.value - 1, count.value)
         for slot, following in pairwise(slots[k:]):
             for a, b in zip(cells_of(slot), cells_of(following), strict=True):

@@ -9,6 +9,7 @@ import z3
 
 from logproof.checkers.prove.symbolic.forks import assume_ranges
 from logproof.checkers.prove.symbolic.merging import integer
+from logproof.checkers.prove.symbolic.terms import and_
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 from logproof.specs.language import FieldType, OutOfRange, SpecError
 from logproof.specs.language.schema import Scalar, Struct, Vector
@@ -58,7 +59,7 @@ class Table:
         }
 
     def __getitem__(self, index: Any) -> Row:
-        if not SymbolicBool(z3.And(bool_term(index >= 0), bool_term(index < self.length))):
+        if not SymbolicBool(and_(bool_term(index >= 0), bool_term(index < self.length))):
             raise OutOfRange(f"index {index} is outside 0..{self.length - 1}")
         return Row(self, index)
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from functools import cached_property, wraps
+from functools import cached_property, partial, wraps
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, cast
 
@@ -38,6 +38,7 @@ from logproof.checkers.prove.symbolic.state import (
     read,
 )
 from logproof.checkers.prove.symbolic.steps import InitialStates, SymbolicState, SymbolicStep
+from logproof.checkers.prove.symbolic.terms import and_, or_, simplify
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 from logproof.specs import language
 from logproof.specs.language import SpecError
@@ -125,7 +126,7 @@ class SymbolicInstance:
     def ranges(self, state: SymbolicState, values: Sequence[Any]) -> z3.BoolRef:
         """The condition that new values for the cells of a state are in their declared ranges."""
         cells = zip(state.cells, values, strict=True)
-        return z3.And(*(t for c, v in cells for t in self.limits(c.declared, c.scalar, v)))
+        return and_(*(t for c, v in cells for t in self.limits(c.declared, c.scalar, v)))
 
     # ----------------------------------------------------------------------------------------------- running
 
@@ -137,7 +138,7 @@ class SymbolicInstance:
         with arithmetic.using_sort(self.numbers):
             outcomes = self._run(paths, function, state.record, *(value for _, value in parameters))
             fired = [done for o in outcomes for done in paths_that_return(o)]
-            enabled = z3.simplify(z3.Or(*(z3.And(*o.condition) for o in fired)))
+            enabled = simplify(or_(*(and_(*o.condition) for o in fired)))
             unchanged = tuple(c.value for c in state.cells)
             after = canonical_values(state, Paths.merge(fired).written, self._bags) if fired else unchanged
         self.paths_run += paths.paths_run
@@ -174,7 +175,7 @@ class SymbolicInstance:
                 for cell, value in zip(state.cells, before, strict=True):
                     cell.value = value
             made = [done for o in outcomes for done in ((o,) if o.returned is None else paths_that_return(o))]
-            accepted = z3.simplify(z3.Or(*(z3.And(*o.condition) for o in made)))
+            accepted = simplify(or_(*(and_(*o.condition) for o in made)))
             if not paths.faults:
                 self.refuse_without_initial_state(*self.open_bounds, *limits, accepted)
             values = Paths.merge(made).written if made else tuple(self.default(c) for c in state.cells)
@@ -204,7 +205,7 @@ class SymbolicInstance:
         """
         refuse_open_domains(predicate, self.bounds)
         every = self.instance.predicate(predicate).members
-        return z3.simplify(z3.And(*(self.member_holds(member, *states) for member in every)))
+        return simplify(and_(*(self.member_holds(member, *states) for member in every)))
 
     def member_holds(self, member: Member, *states: SymbolicState) -> z3.BoolRef:
         """The same for one of the values for which a predicate is declared."""
@@ -214,7 +215,7 @@ class SymbolicInstance:
             outcomes = self._run(paths, self.rebind(member.source), *(s.record for s in states), *member.binding)
             returned = [bool_term(Paths.merge(outcomes).returned)] if outcomes else []
         self.paths_run += paths.paths_run
-        return z3.simplify(z3.And(*returned, *(fault.denial for fault in paths.faults)))
+        return simplify(and_(*returned, *(fault.denial for fault in paths.faults)))
 
     def _run(self, paths: Paths, function: Callable[..., Any], *arguments: Any) -> list[Outcome]:
         outer, self._paths = self._paths, paths
@@ -263,7 +264,7 @@ class SymbolicInstance:
         @wraps(function)
         def call_merged(*arguments: Any, **named: Any) -> Any:
             assert self._paths is not None
-            return self._paths.call(function, *arguments, **named)
+            return self._paths.once(partial(self._paths.call, function, *arguments, **named))
 
         return call_merged
 
@@ -284,11 +285,11 @@ class SymbolicInstance:
 
     def _all(self, values: Any) -> SymbolicBool:
         assert self._paths is not None
-        return quantify(self._paths, values, every=True)
+        return self._paths.once(partial(quantify, self._paths, values, every=True))
 
     def _any(self, values: Any) -> SymbolicBool:
         assert self._paths is not None
-        return quantify(self._paths, values, every=False)
+        return self._paths.once(partial(quantify, self._paths, values, every=False))
 
     def _sum(self, values: Any) -> Any:
         return operations.total(self._elements(values))
@@ -339,7 +340,7 @@ def quantifier_free(conditions: Iterable[z3.BoolRef]) -> Iterator[z3.BoolRef]:
 
 def paths_that_return(outcome: Outcome) -> Iterator[Outcome]:
     """The part of an outcome where the action returns True, if this is possible."""
-    fires = z3.simplify(bool_term(outcome.returned))
+    fires = simplify(bool_term(outcome.returned))
     if not z3.is_false(fires):
         yield Outcome((*outcome.condition, fires), returned=True, written=outcome.written)
 

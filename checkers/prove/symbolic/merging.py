@@ -11,6 +11,7 @@ from typing import Any
 import z3
 
 from logproof.checkers.prove.symbolic.arithmetic import constant, fit_to, if_term
+from logproof.checkers.prove.symbolic.terms import identity, ite, simplify
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 
 
@@ -80,22 +81,22 @@ def if_then_else(condition: z3.BoolRef, then: Any, otherwise: Any) -> Any:
     if isinstance(then, SymbolicSet) or isinstance(otherwise, SymbolicSet):
         return if_then_else_set(condition, then, otherwise)
     if is_bool(then) and is_bool(otherwise):
-        return SymbolicBool(z3.simplify(z3.If(condition, bool_term(then), bool_term(otherwise))))
+        return SymbolicBool(simplify(ite(condition, bool_term(then), bool_term(otherwise))))
     if isinstance(then, int | SymbolicBool) and isinstance(otherwise, int | SymbolicBool):
         then, otherwise = SymbolicInt(integer(then)), SymbolicInt(integer(otherwise))
     sample = then if isinstance(then, SymbolicInt) else otherwise
     left, right = sample.operand(then), sample.operand(otherwise)
-    return then if left.eq(right) else SymbolicInt(z3.simplify(if_term(condition, left, right)))
+    return then if identity(left) == identity(right) else SymbolicInt(z3.simplify(if_term(condition, left, right)))
 
 
 def if_then_else_set(condition: z3.BoolRef, then: Any, otherwise: Any) -> SymbolicSet:
     """One of two sets."""
     sample = then if isinstance(then, SymbolicSet) else otherwise
     left, right = as_set(sample, then), as_set(sample, otherwise)
-    terms = tuple(z3.simplify(z3.If(condition, a, b)) for a, b in zip(left.terms, right.terms, strict=True))
+    terms = tuple(simplify(ite(condition, a, b)) for a, b in zip(left.terms, right.terms, strict=True))
     if left.absent is None and right.absent is None:
         return SymbolicSet(terms)
-    return SymbolicSet(terms, z3.simplify(z3.If(condition, left.is_none(), right.is_none())))
+    return SymbolicSet(terms, simplify(ite(condition, left.is_none(), right.is_none())))
 
 
 def as_set(sample: SymbolicSet, value: Any) -> SymbolicSet:

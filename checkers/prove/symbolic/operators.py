@@ -12,6 +12,7 @@ import z3
 
 from logproof.checkers.prove.symbolic.arithmetic import constant, count_true, if_term
 from logproof.checkers.prove.symbolic.merging import if_then_else, integer
+from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term, equals
 from logproof.specs.language import NONE, Finding, OutOfRange
 from logproof.specs.language.schema import MAX_SET
@@ -22,12 +23,12 @@ Elements = Sequence[tuple[z3.BoolRef, Any]]
 
 def all_of(values: Any) -> SymbolicBool:
     """Whether all values are true. Unlike Python's `all`, it evaluates every value."""
-    return SymbolicBool(z3.simplify(z3.And(*(bool_term(v) for v in values))))
+    return SymbolicBool(simplify(and_(*(bool_term(v) for v in values))))
 
 
 def any_of(values: Any) -> SymbolicBool:
     """Whether any value is true. Unlike Python's `any`, it evaluates every value."""
-    return SymbolicBool(z3.simplify(z3.Or(*(bool_term(v) for v in values))))
+    return SymbolicBool(simplify(or_(*(bool_term(v) for v in values))))
 
 
 def total(elements: Elements) -> Any:
@@ -51,11 +52,11 @@ def greatest(elements: Elements, **default: Any) -> Any:
 
 def extreme(elements: Elements, default: Mapping[str, Any], is_better: Callable[[Any, Any], Any]) -> Any:
     """The first present element that no other one beats."""
-    found, result = z3.BoolVal(val=False), default.get("default", 0)
+    found, result = truth(value=False), default.get("default", 0)
     for condition, element in elements:
-        replaces = z3.And(condition, z3.Or(z3.Not(found), bool_term(is_better(element, result))))
-        result = if_then_else(z3.simplify(replaces), element, result)
-        found = z3.simplify(z3.Or(found, condition))
+        replaces = and_(condition, or_(not_(found), bool_term(is_better(element, result))))
+        result = if_then_else(simplify(replaces), element, result)
+        found = simplify(or_(found, condition))
     if not default and not SymbolicBool(found):
         raise Finding("`min` or `max` has no elements")
     return result
@@ -68,7 +69,7 @@ def contains(members: Any, member: Any) -> Any:
     if isinstance(member, SymbolicInt) and members < 0:
         return member >= 0
     if isinstance(member, SymbolicInt):
-        return SymbolicBool(z3.Or(*(equals(member, m) for m in range(members.bit_length()) if members >> m & 1)))
+        return SymbolicBool(or_(*(equals(member, m) for m in range(members.bit_length()) if members >> m & 1)))
     return bool(member >= 0 and members >> member & 1)
 
 
@@ -95,13 +96,13 @@ def remove(members: Any, member: Any) -> Any:
 def in_range(member: Any, end: int) -> Any:
     """Whether a member, which may itself be a set, is at least 0 and less than `end`."""
     if isinstance(member, SymbolicSet):
-        return SymbolicBool(z3.Not(member.is_none())) if 1 << len(member.terms) <= end else False
+        return SymbolicBool(not_(member.is_none())) if 1 << len(member.terms) <= end else False
     return (member >= 0) & (member < end) if isinstance(member, SymbolicInt) else 0 <= member < end
 
 
 def at_least_zero(member: Any) -> Any:
     """Whether a member is neither NONE nor another negative number."""
-    return SymbolicBool(z3.Not(member.is_none())) if isinstance(member, SymbolicSet) else member >= 0
+    return SymbolicBool(not_(member.is_none())) if isinstance(member, SymbolicSet) else member >= 0
 
 
 def is_subset(members: Any, others: Any) -> Any:
@@ -110,8 +111,8 @@ def is_subset(members: Any, others: Any) -> Any:
     if not isinstance(sample, SymbolicSet):
         return members & ~others == 0
     left, right = sample.convert(members), sample.convert(others)
-    each = z3.And(*(z3.Implies(a, b) for a, b in zip(left.terms, right.terms, strict=True)))
-    return SymbolicBool(z3.simplify(z3.Or(right.is_none(), z3.And(z3.Not(left.is_none()), each))))
+    each = and_(*(z3.Implies(a, b) for a, b in zip(left.terms, right.terms, strict=True)))
+    return SymbolicBool(simplify(or_(right.is_none(), and_(not_(left.is_none()), each))))
 
 
 def size(members: Any) -> Any:

@@ -14,15 +14,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar, cast
 
 import z3
 
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, message_of
 from logproof.checkers.prove.symbolic.forks import using_forks
 from logproof.checkers.prove.symbolic.merging import if_then_else
+from logproof.checkers.prove.symbolic.terms import add, and_, identity, is_refuted, known_truth, not_, or_, simplify
 from logproof.specs.language import SpecError
 
+T = TypeVar("T")
 FEASIBLE_RLIMIT = 200_000
 """The limit on Z3's work to decide whether a path is possible. Beyond it, the path counts as possible."""
 PATHS_MAX = 1 << 16
@@ -41,6 +43,7 @@ OURS = tuple(
         "quantifiers",
         "state",
         "tables",
+        "terms",
         "values",
     ]
 )
@@ -67,8 +70,18 @@ class Fault:
     @property
     def denial(self) -> z3.BoolRef:
         """The condition that the fault does not occur."""
-        none = z3.Not(self.condition)
+        none = not_(self.condition)
         return z3.ForAll(list(self.bound), none) if self.bound else none
+
+
+class Fork:
+    """A condition that Python asks for: its simplified form, the negation of that, and its value if it has only one."""
+
+    __slots__ = ("asked", "known", "no", "yes")
+
+    def __init__(self, asked: z3.BoolRef) -> None:
+        self.asked, self.yes = asked, simplify(asked)
+        self.no, self.known = not_(self.yes), known_truth(self.yes)
 
 
 class Infeasible(Exception):
@@ -104,14 +117,17 @@ class Paths:
     def __post_init__(self) -> None:
         self._solver = z3.Solver()
         self._solver.set("rlimit", FEASIBLE_RLIMIT)
-        self._solver.add(*self.assumptions)
+        add(self._solver, self.assumptions)
         self._condition: list[z3.BoolRef] = []
         self._known: dict[int, bool] = {}
         self._asked: dict[tuple[int, ...], tuple[bool, object]] = {}
         """Whether conditions are possible together. The terms are kept, so that no others get their ids."""
-        self._script: list[int] = []
+        self._forks: dict[int, Fork] = {}
+        """The conditions that were decided, by their identity."""
+        self._script: list[Any] = []
+        """What this path has met so far: answers, new unknown numbers, and what `once` has computed."""
         self._position = 0
-        self._pending: list[list[int]] = []
+        self._pending: list[list[Any]] = []
         self._path_count = 0
         """The number of paths of the current function that were queued."""
         self._function_name = ""
@@ -125,13 +141,14 @@ class Paths:
         Every question uses one position of the script, so that a later run gives the same answers to the same
         questions.
         """
-        simple = z3.simplify(condition)
+        fork = self._forks.get(identity(condition)) or self._forks.setdefault(identity(condition), Fork(condition))
+        known = self._known.get(identity(fork.yes), fork.known)
         if self._position == len(self._script):
-            self._script.append(self._choose_answer(simple))
-        answer = bool(self._script[self._position])
-        self._position += 1
-        if self._known_answer(simple) is None:
-            self._assume(simple, holds=answer)
+            self._script.append(self._choose_answer(fork) if known is None else known)
+        answer = bool(self._next_entry())
+        if known is None:
+            self._condition.append(fork.yes if answer else fork.no)
+            self._known[identity(fork.yes)] = answer
         return answer
 
     def choose(self, count: int) -> int:
@@ -139,37 +156,50 @@ class Paths:
         if self._position == len(self._script):
             self._enqueue([*self._script, other] for other in reversed(range(1, count)))
             self._script.append(0)
-        answer = self._script[self._position]
+        return int(self._next_entry())
+
+    def once(self, compute: Callable[[], T]) -> T:
+        """The result of something that merges its own paths. Paths that fork from this one later on don't repeat it.
+
+        They get its value, its writes and its assumptions from the script. Its faults have been recorded already.
+        """
+        place, depth = self._position, len(self._condition)
+        if place == len(self._script):
+            self._script.append(None)
+        if (done := self._next_entry()) is None:
+            returned = compute()
+            if self._position == place + 1:  # otherwise it has decided something, and may give another result
+                self._script[place] = self._outcome(depth, returned)
+            return returned
+        for cell, value in zip(self.cells, done.written, strict=True):
+            cell.value = value
+        for condition in done.condition:
+            self._assume(condition)
+        return cast("T", done.returned)
+
+    def _next_entry(self) -> Any:
         self._position += 1
-        return answer
+        return self._script[self._position - 1]
 
     def assume_ranges(self, *facts: z3.BoolRef) -> None:
         """Assume facts that hold for every state in range, so that impossible paths are left out."""
-        self._solver.add(*facts)
+        add(self._solver, facts)
 
     def fresh(self) -> z3.ArithRef:
         """A new, unknown number."""
-        self._fresh += 1
-        return z3.Int(f"any!{self._fresh}")
+        if self._position == len(self._script):
+            self._fresh += 1
+            self._script.append(z3.Int(f"any!{self._fresh}"))
+        return self._next_entry()
 
-    def _known_answer(self, condition: z3.BoolRef) -> bool | None:
-        """The outcome of a simplified condition if it is known without the solver, otherwise None."""
-        known = self._known.get(condition.get_id())
-        if known is None and (z3.is_true(condition) or z3.is_false(condition)):
-            return bool(z3.is_true(condition))
-        return known
-
-    def _choose_answer(self, condition: z3.BoolRef) -> bool:
-        decided = self._known_answer(condition)
-        if decided is not None:
-            return decided
-        if not self._possible(condition):
+    def _choose_answer(self, fork: Fork) -> bool:
+        if not self._possible(fork.yes):
             return False
-        if self._possible(z3.Not(condition)):
+        if self._possible(fork.no):
             self._enqueue([[*self._script, 0]])
         return True
 
-    def _enqueue(self, scripts: Iterable[list[int]]) -> None:
+    def _enqueue(self, scripts: Iterable[list[Any]]) -> None:
         """Queue paths. Raises TooManyPaths."""
         before = len(self._pending)
         self._pending += scripts
@@ -178,15 +208,14 @@ class Paths:
             raise TooManyPaths(self._function_name)
 
     def _possible(self, condition: z3.BoolRef) -> bool:
-        """A function is called again on each later path of its caller, and then asks the same."""
         terms = *self._condition, condition
-        if (ids := tuple(term.get_id() for term in terms)) not in self._asked:
-            self._asked[ids] = self._solver.check(*terms) != z3.unsat, terms
+        if (ids := tuple(map(identity, terms))) not in self._asked:
+            self._asked[ids] = not is_refuted(self._solver, terms), terms
         return self._asked[ids][0]
 
-    def _assume(self, condition: z3.BoolRef, *, holds: bool) -> None:
-        self._condition.append(condition if holds else z3.Not(condition))
-        self._known[condition.get_id()] = holds
+    def _assume(self, condition: z3.BoolRef) -> None:
+        self._condition.append(condition)
+        self._known[identity(condition)] = True
 
     # ----------------------------------------------------------------------------------------------- calls
 
@@ -202,9 +231,9 @@ class Paths:
         for cell, value in zip(self.cells, merged.written, strict=True):
             cell.value = value
         if len(outcomes) > 1 or self.faults:
-            reached = z3.simplify(z3.Or(*(z3.And(*o.condition) for o in outcomes)))
-            if not z3.is_true(reached):
-                self._assume(reached, holds=True)
+            reached = simplify(or_(*(and_(*o.condition) for o in outcomes)))
+            if not known_truth(reached):
+                self._assume(reached)
         return merged.returned
 
     def outcomes(self, function: Callable[..., Any], *arguments: Any, **named: Any) -> list[Outcome]:
@@ -243,21 +272,24 @@ class Paths:
             if is_ours(error):
                 where = place_of(error) or name_of(function)
                 raise UnsupportedError(f"{where}: can't be run on symbolic values: {error!r}") from error
-            self.faults.append(Fault(z3.And(*self._condition), message_of(error)))
+            self.faults.append(Fault(and_(*self._condition), message_of(error)))
             return
         self.paths_run += 1
-        yield Outcome(tuple(self._condition[depth:]), returned, tuple(cell.value for cell in self.cells))
+        yield self._outcome(depth, returned)
+
+    def _outcome(self, depth: int, returned: Any) -> Outcome:
+        return Outcome(tuple(self._condition[depth:]), returned, tuple([cell.value for cell in self.cells]))
 
     @staticmethod
     def merge(outcomes: Sequence[Outcome]) -> Outcome:
         """Merge all outcomes into one. The last one applies where no other condition holds."""
         result = outcomes[-1]
         for outcome in reversed(outcomes[:-1]):
-            condition = z3.And(*outcome.condition)
+            condition, pairs = and_(*outcome.condition), zip(outcome.written, result.written, strict=True)
             result = Outcome(
                 (),
                 merge_returns(condition, outcome.returned, result.returned),
-                tuple(if_then_else(condition, a, b) for a, b in zip(outcome.written, result.written, strict=True)),
+                tuple([a if a is b else if_then_else(condition, a, b) for a, b in pairs]),
             )
         return result
 

@@ -21,6 +21,7 @@ import z3
 
 from logproof.checkers.prove.symbolic.arithmetic import are_bits, highest_of, lowest_of
 from logproof.checkers.prove.symbolic.paths import Fault, Outcome, Paths
+from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import INDEX_MAX, SymbolicBool, SymbolicInt, bool_term
 from logproof.specs.language import SpecError
 
@@ -123,7 +124,7 @@ class SymbolicIterator:
         value = self.span.choose_element(current.paths) if are_bits() else SymbolicInt(current.paths.fresh())
         if not are_bits():
             current.bound.append(value.term)
-        inside = SymbolicBool(z3.And(bool_term(value >= self.span.start), bool_term(value < self.span.end)))
+        inside = SymbolicBool(and_(bool_term(value >= self.span.start), bool_term(value < self.span.end)))
         if not inside:
             raise StopIteration
         return value
@@ -133,19 +134,17 @@ def quantify(paths: Paths, values: Any, *, every: bool) -> SymbolicBool:
     """Whether all or any of the values are true. As in Python, faults after the first decisive value don't count."""
     if not isinstance(values, GeneratorType):
         terms = [bool_term(v) for v in values]
-        return SymbolicBool(z3.simplify(z3.And(*terms) if every else z3.Or(*terms)))
+        return SymbolicBool(simplify(and_(*terms) if every else or_(*terms)))
     expression = GeneratorExpression(paths, values)
     before = len(paths.faults)
     deciding: list[tuple[int, z3.BoolRef]] = []
     for outcome in expression.outcomes():
         number, found = outcome.returned
         for value in found:
-            decides = z3.Not(bool_term(value)) if every else bool_term(value)
-            deciding.append((number, exists(expression.rounds[number].bound, z3.And(*outcome.condition, decides))))
+            decides = not_(bool_term(value)) if every else bool_term(value)
+            deciding.append((number, exists(expression.rounds[number].bound, and_(*outcome.condition, decides))))
     paths.faults[before:] = expression.faults(before, deciding)
-    return SymbolicBool(
-        z3.simplify(z3.And(*(negate(d) for _, d in deciding)) if every else z3.Or(*(d for _, d in deciding)))
-    )
+    return SymbolicBool(simplify(and_(*(negate(d) for _, d in deciding)) if every else or_(*(d for _, d in deciding))))
 
 
 def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
@@ -155,14 +154,14 @@ def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
     rounds.
     """
     if not isinstance(values, GeneratorType):
-        return [(z3.BoolVal(val=True), value) for value in values]
+        return [(truth(value=True), value) for value in values]
     expression = GeneratorExpression(paths, values)
     before = len(paths.faults)
-    found = [(z3.And(*o.condition), value) for o in expression.outcomes() for value in o.returned[1]]
+    found = [(and_(*o.condition), value) for o in expression.outcomes() for value in o.returned[1]]
     if not any(one.bound for one in expression.rounds):
         return found
     del paths.faults[before:]
-    return [(z3.BoolVal(val=True), value) for value in values]
+    return [(truth(value=True), value) for value in values]
 
 
 class GeneratorExpression:
@@ -209,7 +208,7 @@ class GeneratorExpression:
             after = self.rounds[number + 1].first_fault if number + 1 < len(self.rounds) else len(self.paths.faults)
             earlier = [negate(d) for k, d in deciding if k < number and not z3.is_quantifier(d)]
             for fault in self.paths.faults[max(before, one.first_fault) : after]:
-                condition = z3.simplify(z3.And(fault.condition, *earlier))
+                condition = simplify(and_(fault.condition, *earlier))
                 found.append(Fault(condition, fault.message, (*one.bound, *fault.bound)))
         return found
 
@@ -223,5 +222,5 @@ def negate(condition: z3.BoolRef) -> z3.BoolRef:
     """The negation of a condition. That of an existential quantifier is a universal one."""
     if z3.is_quantifier(condition) and condition.is_exists():
         names = [z3.FreshInt("any") for _ in range(condition.num_vars())]
-        return z3.ForAll(names, z3.Not(z3.substitute_vars(condition.body(), *reversed(names))))
-    return z3.Not(condition)
+        return z3.ForAll(names, not_(z3.substitute_vars(condition.body(), *reversed(names))))
+    return not_(condition)

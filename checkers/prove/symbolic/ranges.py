@@ -11,6 +11,7 @@ from typing import Any
 import z3
 
 from logproof.checkers.prove.symbolic.merging import Column
+from logproof.checkers.prove.symbolic.terms import and_, not_, or_
 from logproof.checkers.prove.symbolic.values import SymbolicInt, SymbolicSet, bool_term
 from logproof.specs.language import (
     NONE,
@@ -40,17 +41,17 @@ def limits(declared: Any, scalar: Scalar, value: Any, bounds: Bounds) -> Iterato
         at = z3.Int("at!")
         inside = list(limits(declared, scalar, value.at(at), bounds))
         if inside:
-            yield z3.ForAll([at], z3.And(*inside))
+            yield z3.ForAll([at], and_(*inside))
     elif isinstance(value, SymbolicSet):
         none = value.is_none()
-        yield z3.Implies(none, z3.Not(z3.Or(*value.terms))) if scalar.optional else z3.Not(none)
-        yield from (z3.Not(t) for m, t in enumerate(value.terms) if scalar.has_gaps and not scalar.allows(1 << m))
+        yield z3.Implies(none, not_(or_(*value.terms))) if scalar.optional else not_(none)
+        yield from (not_(t) for m, t in enumerate(value.terms) if scalar.has_gaps and not scalar.allows(1 << m))
     elif isinstance(value, SymbolicInt | int) and not isinstance(value, bool):
         yield bool_term(value >= lowest(declared, scalar, bounds))
         yield bool_term(value <= highest(declared, scalar, bounds))
         if scalar.has_gaps:
             allowed = [scalar.allows(value)] if isinstance(value, int) else [value == one for one in scalar.values]
-            yield z3.Or(*map(bool_term, allowed))
+            yield or_(*map(bool_term, allowed))
 
 
 def lowest(declared: Any, scalar: Scalar, bounds: Bounds) -> Any:

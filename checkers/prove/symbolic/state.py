@@ -20,6 +20,7 @@ from logproof.checkers.prove.symbolic.cells import (
     refuse_unknown_field,
 )
 from logproof.checkers.prove.symbolic.merging import if_then_else, integer
+from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, bool_term
 from logproof.specs.language import NONE, OutOfRange, SpecError
 from logproof.specs.language.fields import OF_MAYBE
@@ -32,16 +33,16 @@ class Aggregate:
     __slots__ = ()
 
     def __eq__(self, other: object) -> SymbolicBool:  # type: ignore[override]
-        return SymbolicBool(z3.simplify(equal(self, other)))
+        return SymbolicBool(simplify(equal(self, other)))
 
     def __ne__(self, other: object) -> SymbolicBool:  # type: ignore[override]
-        return SymbolicBool(z3.Not((self == other).term))
+        return SymbolicBool(not_((self == other).term))
 
     __hash__ = object.__hash__
 
     def merge_with(self, condition: z3.BoolRef, other: Any) -> View:
         """Choose the value itself where the condition holds, and the other one elsewhere."""
-        return View(((condition, self), (z3.Not(condition), other)))
+        return View(((condition, self), (not_(condition), other)))
 
 
 class SymbolicRecord(Aggregate):
@@ -95,11 +96,11 @@ class SymbolicArray(Aggregate):
             return
         for i, element in enumerate(self.elements):
             here = (index == i).term
-            write(element, copies, here if condition is None else z3.And(condition, here))
+            write(element, copies, here if condition is None else and_(condition, here))
 
     def has_element(self, value: Any) -> z3.BoolRef:
         """The condition that an element equals a value."""
-        return z3.Or(*(equal(read(element), value) for element in self.elements))
+        return or_(*(equal(read(element), value) for element in self.elements))
 
 
 class SymbolicSequence(SymbolicRecord):
@@ -126,7 +127,7 @@ class SymbolicSequence(SymbolicRecord):
 
     def has_element(self, value: Any) -> z3.BoolRef:
         """The condition that an element equals a value."""
-        return z3.Or(*(z3.And(there, equal(element, value)) for there, element in self.present()))
+        return or_(*(and_(there, equal(element, value)) for there, element in self.present()))
 
     def present(self) -> Iterator[tuple[z3.BoolRef, Any]]:
         """The element in each slot, with the condition that the slot is used."""
@@ -184,7 +185,7 @@ class View(Aggregate):
             )
 
     def __contains__(self, value: Any) -> bool:
-        return bool(SymbolicBool(z3.Or(*(z3.And(c, items.has_element(value)) for c, items in self._alternatives))))
+        return bool(SymbolicBool(or_(*(and_(c, items.has_element(value)) for c, items in self._alternatives))))
 
     def __getitem__(self, index: Any) -> Any:
         known = check_index(index, length_of(self))
@@ -205,13 +206,13 @@ def length_of(items: Any) -> Any:
 def equal(left: Any, right: Any) -> z3.BoolRef:
     """The condition that two values are equal. Raises SpecError for values of different types."""
     if isinstance(left, View) or isinstance(right, View):
-        always = z3.BoolVal(val=True)
+        always = truth(value=True)
         pairs = [
-            (z3.And(c, d), a, b)
+            (and_(c, d), a, b)
             for c, a in flatten_alternatives(always, left)
             for d, b in flatten_alternatives(always, right)
         ]
-        return z3.Or(*(z3.And(condition, equal(a, b)) for condition, a, b in pairs))
+        return or_(*(and_(condition, equal(a, b)) for condition, a, b in pairs))
     if not isinstance(left, Aggregate) and not isinstance(right, Aggregate):
         return bool_term(left == right)
     if isinstance(left, SymbolicMaybe) != isinstance(right, SymbolicMaybe):
@@ -219,26 +220,26 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
     if type(left) is not type(right):
         raise SpecError(f"{left!r} can't be compared with {right!r}, which has a different type")
     if isinstance(left, SymbolicArray):
-        return z3.And(*(equal(read(a), read(b)) for a, b in zip(left.elements, right.elements, strict=True)))
+        return and_(*(equal(read(a), read(b)) for a, b in zip(left.elements, right.elements, strict=True)))
     if isinstance(left, SymbolicSequence):
         elements = zip(left.present(), right.present(), strict=False)
         each = (z3.Implies(there, equal(a, b)) for (there, a), (_, b) in elements)
-        return z3.And(bool_term(left.count == right.count), *each)
-    return z3.And(*(equal(read(left.values[name]), read(right.values[name])) for name in left.values))
+        return and_(bool_term(left.count == right.count), *each)
+    return and_(*(equal(read(left.values[name]), read(right.values[name])) for name in left.values))
 
 
 def stands_for(optional: SymbolicMaybe, other: Any) -> z3.BoolRef:
     """The condition that a `Maybe` equals a record, or a number."""
     ((there, record),) = optional.present()
     if isinstance(other, Aggregate):
-        return z3.And(there, equal(record, other))
-    return z3.And(z3.Not(there), bool_term(other == NONE))
+        return and_(there, equal(record, other))
+    return and_(not_(there), bool_term(other == NONE))
 
 
 def flatten_alternatives(condition: z3.BoolRef, alternative: Any) -> Iterator[tuple[z3.BoolRef, Any]]:
     """The alternatives of a view, or the value itself, under a condition."""
     if isinstance(alternative, View):
-        yield from ((z3.And(condition, c), a) for c, a in alternative._alternatives)
+        yield from ((and_(condition, c), a) for c, a in alternative._alternatives)
     else:
         yield condition, alternative
 

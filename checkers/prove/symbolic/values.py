@@ -9,7 +9,6 @@ Left out: bit arithmetic on integers.
 
 from __future__ import annotations
 
-import operator
 from collections.abc import Callable
 from typing import Any
 
@@ -27,6 +26,7 @@ from logproof.checkers.prove.symbolic.arithmetic import (
     with_common_width,
 )
 from logproof.checkers.prove.symbolic.forks import decide
+from logproof.checkers.prove.symbolic.terms import and_, compare, not_, or_, simplify, truth
 from logproof.specs.language import NONE, SpecError
 
 INDEX_MAX = 1 << 10
@@ -43,10 +43,10 @@ def bool_term(value: object) -> z3.BoolRef:
     if isinstance(value, SymbolicInt):
         return value.term != 0
     if isinstance(value, SymbolicSet):
-        return z3.Not(value.is_empty())
+        return not_(value.is_empty())
     if not isinstance(value, int):
         raise SpecError(f"{value!r} has no truth value; use a bool, a number or a set")
-    return z3.BoolVal(bool(value))
+    return truth(bool(value))
 
 
 class SymbolicBool:
@@ -67,23 +67,23 @@ class SymbolicBool:
         if isinstance(other, SymbolicInt):
             return other == self
         if type(other) is int and other not in (0, 1):
-            return SymbolicBool(z3.BoolVal(val=False))
+            return SymbolicBool(truth(value=False))
         if not isinstance(other, int | SymbolicBool):
             raise SpecError(f"a bool can't be compared with {other!r}")
         return SymbolicBool(self.term == bool_term(other))
 
     def __ne__(self, other: object) -> SymbolicBool:  # type: ignore[override]
-        return SymbolicBool(z3.Not((self == other).term))
+        return SymbolicBool(not_((self == other).term))
 
     __hash__ = None  # type: ignore[assignment]
 
     def __and__(self, other: object) -> SymbolicBool:
-        return SymbolicBool(z3.And(self.term, self._bit(other)))
+        return SymbolicBool(and_(self.term, self._bit(other)))
 
     __rand__ = __and__
 
     def __or__(self, other: object) -> SymbolicBool:
-        return SymbolicBool(z3.Or(self.term, self._bit(other)))
+        return SymbolicBool(or_(self.term, self._bit(other)))
 
     __ror__ = __or__
 
@@ -159,24 +159,24 @@ class SymbolicInt:
     def __eq__(self, other: object) -> SymbolicBool:  # type: ignore[override]
         if isinstance(other, SymbolicSet):
             return other == self
-        return SymbolicBool(operator.eq(*with_common_width(self.term, self.operand(other))))
+        return SymbolicBool(compare("==", *with_common_width(self.term, self.operand(other))))
 
     def __ne__(self, other: object) -> SymbolicBool:  # type: ignore[override]
-        return SymbolicBool(z3.Not((self == other).term))
+        return SymbolicBool(not_((self == other).term))
 
     __hash__ = None  # type: ignore[assignment]
 
     def __lt__(self, other: object) -> SymbolicBool:
-        return SymbolicBool(operator.lt(*with_common_width(self.term, self.operand(other))))
+        return SymbolicBool(compare("<", *with_common_width(self.term, self.operand(other))))
 
     def __le__(self, other: object) -> SymbolicBool:
-        return SymbolicBool(operator.le(*with_common_width(self.term, self.operand(other))))
+        return SymbolicBool(compare("<=", *with_common_width(self.term, self.operand(other))))
 
     def __gt__(self, other: object) -> SymbolicBool:
-        return SymbolicBool(operator.gt(*with_common_width(self.term, self.operand(other))))
+        return SymbolicBool(compare(">", *with_common_width(self.term, self.operand(other))))
 
     def __ge__(self, other: object) -> SymbolicBool:
-        return SymbolicBool(operator.ge(*with_common_width(self.term, self.operand(other))))
+        return SymbolicBool(compare(">=", *with_common_width(self.term, self.operand(other))))
 
     def __bool__(self) -> bool:
         return decide(self.term != 0)
@@ -209,29 +209,29 @@ class SymbolicSet:
 
     def is_empty(self) -> z3.BoolRef:
         """The condition that this is the empty set, and not NONE."""
-        empty = z3.Not(z3.Or(*self.terms))
-        return empty if self.absent is None else z3.And(empty, z3.Not(self.absent))
+        empty = not_(or_(*self.terms))
+        return empty if self.absent is None else and_(empty, not_(self.absent))
 
     def of_mask(self, mask: int) -> SymbolicSet:
         """The set that a bit mask describes, or NONE. Raises SpecError for impossible members."""
         if not NONE <= mask < 1 << len(self.terms):
             raise SpecError(f"{mask} is not the bit mask of a set with members from 0 to {len(self.terms) - 1}")
         if mask == NONE:
-            return SymbolicSet(tuple(z3.BoolVal(val=False) for _ in self.terms), z3.BoolVal(val=True))
-        return SymbolicSet(tuple(z3.BoolVal(bool(mask >> m & 1)) for m in range(len(self.terms))))
+            return SymbolicSet(tuple(truth(value=False) for _ in self.terms), truth(value=True))
+        return SymbolicSet(tuple(truth(bool(mask >> m & 1)) for m in range(len(self.terms))))
 
     def __eq__(self, other: object) -> SymbolicBool:  # type: ignore[override]
         if isinstance(other, SymbolicInt):
             other = int(other)
         if isinstance(other, int) and not NONE <= other < 1 << len(self.terms):
-            return SymbolicBool(z3.BoolVal(val=False))
+            return SymbolicBool(truth(value=False))
         right = self.convert(other)
-        gone = [m.absent if m.absent is not None else z3.BoolVal(val=False) for m in (self, right)]
-        same = z3.And(*(a == b for a, b in zip(self.terms, right.terms, strict=True)))
-        return SymbolicBool(z3.simplify(z3.Or(z3.And(*gone), z3.And(z3.Not(z3.Or(*gone)), same))))
+        gone = [m.absent if m.absent is not None else truth(value=False) for m in (self, right)]
+        same = and_(*(a == b for a, b in zip(self.terms, right.terms, strict=True)))
+        return SymbolicBool(simplify(or_(and_(*gone), and_(not_(or_(*gone)), same))))
 
     def __ne__(self, other: object) -> SymbolicBool:  # type: ignore[override]
-        return SymbolicBool(z3.Not((self == other).term))
+        return SymbolicBool(not_((self == other).term))
 
     __hash__ = None  # type: ignore[assignment]
 
@@ -241,9 +241,9 @@ class SymbolicSet:
     def __or__(self, other: object) -> SymbolicSet:
         right = self.convert(other)
         if self.absent is None and right.absent is None:
-            return self._each(right, z3.Or)
-        none = z3.simplify(z3.Or(self.is_none(), right.is_none()))
-        return SymbolicSet(tuple(z3.And(z3.Not(none), t) for t in self._each(right, z3.Or).terms), none)
+            return self._each(right, or_)
+        none = simplify(or_(self.is_none(), right.is_none()))
+        return SymbolicSet(tuple(and_(not_(none), t) for t in self._each(right, or_).terms), none)
 
     __ror__ = __or__
 
@@ -252,12 +252,12 @@ class SymbolicSet:
             return other & self
         right = self.convert(other)
         if self.absent is None and right.absent is None:
-            return self._each(right, z3.And)
+            return self._each(right, and_)
         terms = (
-            (z3.Or(self.is_none(), a), z3.Or(right.is_none(), b)) for a, b in zip(self.terms, right.terms, strict=True)
+            (or_(self.is_none(), a), or_(right.is_none(), b)) for a, b in zip(self.terms, right.terms, strict=True)
         )
         return SymbolicSet(
-            tuple(z3.simplify(z3.And(a, b)) for a, b in terms), z3.simplify(z3.And(self.is_none(), right.is_none()))
+            tuple(simplify(and_(a, b)) for a, b in terms), simplify(and_(self.is_none(), right.is_none()))
         )
 
     __rand__ = __and__
@@ -267,7 +267,7 @@ class SymbolicSet:
 
     def _each(self, other: object, join: Callable[..., z3.BoolRef]) -> SymbolicSet:
         right = self.convert(other)
-        return SymbolicSet(tuple(z3.simplify(join(a, b)) for a, b in zip(self.terms, right.terms, strict=True)))
+        return SymbolicSet(tuple(simplify(join(a, b)) for a, b in zip(self.terms, right.terms, strict=True)))
 
     def convert(self, other: object) -> SymbolicSet:
         """Convert another set to one with the same possible members. Raises SpecError if it is not such a set."""
@@ -282,20 +282,20 @@ class SymbolicSet:
 
     def is_none(self) -> z3.BoolRef:
         """The condition that the set is NONE, whose bit mask has every bit."""
-        return z3.BoolVal(val=False) if self.absent is None else self.absent
+        return truth(value=False) if self.absent is None else self.absent
 
     def has(self, member: object) -> z3.BoolRef:
         """The condition that the set contains a member."""
-        there = z3.Or(*(z3.And(equals(member, m), t) for m, t in enumerate(self.terms)))
-        return there if self.absent is None else z3.Or(z3.And(self.absent, bool_term(member >= 0)), there)  # type: ignore[operator]
+        there = or_(*(and_(equals(member, m), t) for m, t in enumerate(self.terms)))
+        return there if self.absent is None else or_(and_(self.absent, bool_term(member >= 0)), there)  # type: ignore[operator]
 
     def with_member(self, member: object, *, there: bool) -> SymbolicSet:
         """The set after a member was added or removed."""
         marks = [(t, equals(member, m)) for m, t in enumerate(self.terms)]
         if there:
-            present = z3.Not(self.is_none())
-            return SymbolicSet(tuple(z3.simplify(z3.And(present, z3.Or(t, here))) for t, here in marks), self.absent)
-        return SymbolicSet(tuple(z3.simplify(z3.And(t, z3.Not(here))) for t, here in marks), self.absent)
+            present = not_(self.is_none())
+            return SymbolicSet(tuple(simplify(and_(present, or_(t, here))) for t, here in marks), self.absent)
+        return SymbolicSet(tuple(simplify(and_(t, not_(here))) for t, here in marks), self.absent)
 
 
 class SetComplement:
@@ -308,14 +308,14 @@ class SetComplement:
 
     def __and__(self, other: object) -> SymbolicSet:
         left = self.members.convert(other)
-        if not z3.is_false(z3.simplify(self.members.is_none())):
+        if not z3.is_false(simplify(self.members.is_none())):
             raise SpecError("a set that may be NONE has no complement")
         terms = zip(left.terms, self.members.terms, strict=True)
-        return SymbolicSet(tuple(z3.simplify(z3.And(a, z3.Not(b))) for a, b in terms))
+        return SymbolicSet(tuple(simplify(and_(a, not_(b))) for a, b in terms))
 
     __rand__ = __and__
 
 
 def equals(value: object, known: int) -> z3.BoolRef:
     """The condition that a number or a set equals a known value."""
-    return (value == known).term if isinstance(value, SymbolicInt | SymbolicSet) else z3.BoolVal(value == known)
+    return (value == known).term if isinstance(value, SymbolicInt | SymbolicSet) else truth(value == known)
