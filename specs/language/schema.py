@@ -98,7 +98,7 @@ class Scalar:
             return f"a subset of {self.show(self.all_members)}"
         return f"one of {', '.join(map(str, self.values))}" if self.has_gaps else f"from {self.low} to {self.high}"
 
-    @property
+    @cached_property
     def bits(self) -> int:
         """The number of bits in the packed form."""
         return (self.high - self.low).bit_length()
@@ -144,6 +144,12 @@ class Vector:
     def default(self) -> Items[Any]:
         """An array whose elements have their defaults."""
         return Items([self.element.default() for _ in range(self.length)], self.element.stored_copy)
+
+    def copy(self, value: Items[Any]) -> Items[Any]:
+        """A copy of an array of this very shape."""
+        element = self.element
+        values = value.values.copy() if isinstance(element, Scalar) else list(map(element.copy, value.values))
+        return Items(values, element.stored_copy)
 
     def stored_copy(self, value: object, where: str) -> Items[Any]:
         """A copy of an array."""
@@ -199,7 +205,24 @@ class Struct:
 
     def default(self) -> Record:
         """A new record with every field at its default."""
+        return self.copy(self._blank)
+
+    @cached_property
+    def _blank(self) -> Record:
         return self.record(self)
+
+    @cached_property
+    def _containers(self) -> tuple[tuple[str, Vector | Struct], ...]:
+        return tuple((name, shape) for name, shape in self.fields if not isinstance(shape, Scalar))
+
+    def copy(self, value: Record) -> Record:
+        """A copy of a record of this very shape. Its values were checked when they were stored."""
+        values = value.values.copy()
+        for name, shape in self._containers:
+            values[name] = shape.copy(values[name])
+        copy = object.__new__(self.record)
+        vars(copy).update(struct=self, values=values)
+        return copy
 
     def shape_of(self, name: str) -> Shape:
         """The shape of a field."""
@@ -212,6 +235,8 @@ class Struct:
 
     def stored_copy(self, value: object, where: str) -> Record:
         """A copy of a record."""
+        if isinstance(value, Record) and value.struct is self:
+            return self.copy(value)
         if not isinstance(value, Record) or (value.struct.record, value.struct.name) != (self.record, self.name):
             if self.is_optional:
                 return self.optional_copy(value, where)

@@ -15,7 +15,7 @@ from logproof.checkers.explore.compiler.collapse import NO_POOL, Pool, collapsed
 from logproof.checkers.explore.compiler.compile import Program
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.search import hash_table
-from logproof.checkers.explore.search.memory import aligned_copy
+from logproof.checkers.explore.search.memory import aligned_copy, bytes_of
 from logproof.checkers.explore.search.state_store import NO_PARENT, Array
 from logproof.checkers.machine_code.entry import Call, Entry, data_address
 from logproof.specs.language.encoding import Words
@@ -51,6 +51,8 @@ class Buffers:
         self.filled = np.zeros((count, PARTITIONS + PADDING), np.int64)
         self.reports = np.zeros((count, successors.COUNTS + program.actions + 1 + PADDING), np.int64)
         self.tasks = [Task(program, *own) for own in zip(self.out, self.filled, self.reports, strict=True)]
+        self.bytes = self.out.nbytes + count * (8 * program.words + bytes_of(program.workspace))
+        """The memory of the buffers, and of the unpacked successors of a state for each task."""
 
 
 class Task:

@@ -30,7 +30,7 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.clock import now, thread_seconds
+from logproof.checkers.clock import now
 from logproof.checkers.explore.compiler import successors
 from logproof.checkers.explore.compiler.compile import CompiledSpec
 from logproof.checkers.explore.compiler.renaming import symmetry_of
@@ -39,6 +39,7 @@ from logproof.checkers.explore.options import Progress, SearchOptions
 from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, Chunk, Task
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
+from logproof.checkers.explore.search.optimisation import Optimiser
 from logproof.checkers.explore.search.properties import Properties
 from logproof.checkers.explore.search.state_store import NO_PARENT, OutOfMemory, Store, collapses, state_id
 from logproof.checkers.explore.search.thin_levels import search_thin_levels
@@ -54,11 +55,6 @@ THIN_DEPTH_MIN = 64
 """From this depth on, levels of few states are searched without returning to Python. Before, it is not worth it."""
 THIN_LEVELS_MAX = 1 << 16
 """After so many of those levels, the search reports its progress and saves its checkpoint."""
-THOROUGH_SECONDS_PER_BYTE = 1.5e-4
-"""A search whose first thread has run so long for each byte of its generated text compiles it again, thoroughly.
-
-That takes about half as long, and makes the expansion about a third faster.
-"""
 STATE_VIOLATIONS = (successors.BROKEN_INVARIANT, successors.DEADLOCK)
 STEP_VIOLATIONS = (FAULT, successors.BROKEN_STEP, successors.BROKEN_REFINEMENT)
 
@@ -117,10 +113,10 @@ class Search:
         words, hash_words = compiled.program.words, options.hash_bits // 64
         new_buffers = partial(Buffers, compiled.program, CHUNKS_PER_ROUND, is_collapsed=collapses(words, hash_words))
         self.buffers = new_buffers()
-        buffers = self.buffers.out.nbytes
         limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
-        self.store = Store(words, max(limit - buffers, 0), hash_words, self.buffers.states_max)
-        self.works_ahead = options.workers > 1 and not options.coverage and buffers * SPARE_SHARE <= limit
+        self.works_ahead = options.workers > 1 and not options.coverage and self.buffers.bytes * SPARE_SHARE <= limit
+        limit -= self.buffers.bytes * (1 + self.works_ahead)
+        self.store = Store(words, max(limit, 0), hash_words, self.buffers.states_max)
         self.spare = new_buffers() if self.works_ahead else self.buffers
         self.is_ahead = False
         """Whether the buffers have the successors of the next round already."""
@@ -136,9 +132,10 @@ class Search:
         """Whether the initial states are inserted."""
         self.can_move = False
         """Whether the search has stopped at a level from which it can continue elsewhere."""
-        self.seconds_before_thorough = THOROUGH_SECONDS_PER_BYTE * len(compiled.text)
-        self.thorough_at = thread_seconds()
-        """When the search will have run long enough to afford faster code."""
+        no_rows = np.zeros((0, 0), np.uint64)
+        self.optimiser = Optimiser(compiled.module, self.tasks[0].arguments(no_rows, self.control, (0, 0, 0)))
+        for task in self.tasks:
+            task.expand = self.optimiser.expand
 
     @property
     def count(self) -> int:
@@ -157,10 +154,6 @@ class Search:
         task.canonicalise(np.zeros((0, self.store.words), np.uint64))
         partition.insert((self.buffers.out, self.buffers.filled, 1, 0))
         partition.grow(partition.table.shape[0])
-        arguments = task.arguments(partition.rows(), self.control, (0, 0, 0))
-        if self.compiled.module.entry("expand", "thorough").is_cached(*arguments):
-            self.seconds_before_thorough, self.thorough_at = 0, float("-inf")
-            self.optimise_in_time()
         task.run(partition.rows(), self.control, (0, 0, 0))
 
     # -- the search
@@ -170,7 +163,7 @@ class Search:
 
         Returns a violation, the reason why there is no verdict, or None if all properties hold.
         """
-        self.thorough_at = thread_seconds() + self.seconds_before_thorough
+        self.optimiser.start()
         with ThreadPoolExecutor(max(self.options.workers - 1, 1)) as pool:
             self.pool = pool
             try:
@@ -253,17 +246,13 @@ class Search:
 
     def expansions(self, buffers: Buffers) -> list[Callable[[], object]]:
         """The jobs that expand the first of the waiting chunks."""
-        self.optimise_in_time()
+        helpers = self.pool if self.options.workers > 1 else None
+        expand = self.optimiser.best(lambda: 1 - self.queue_length() / max(self.store.count, 1), helpers)
+        for task in buffers.tasks:
+            task.expand = expand
         pool, rows = self.store.pool_for_round(), [partition.rows() for partition in self.store.partitions]
         pieces = zip(buffers.tasks, self.chunks, strict=False)
         return [partial(task.run, rows[piece[0]], self.control, piece, pool) for task, piece in pieces]
-
-    def optimise_in_time(self) -> None:
-        """Switch to thoroughly optimised code once that pays. It gives the same results."""
-        if thread_seconds() > self.thorough_at:
-            self.thorough_at, expand = float("inf"), self.compiled.module.entry("expand", "thorough")
-            for task in (*self.tasks, *self.spare.tasks):
-                task.expand = expand
 
     def is_full(self) -> bool:
         """Whether the limit of states has been reached."""

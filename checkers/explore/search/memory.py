@@ -16,7 +16,10 @@ from typing import Any
 import numpy as np
 
 MAP_NORESERVE = 0x4000 if sys.platform == "linux" else 0
+HUGE_PAGE_BYTES = 2 << 20
 HUGE_PAGES_MIN = 4 << 20
+GROWING_HUGE_PAGES_MIN = 32 << 20
+"""The same for an array that is filled from its start. The rest of its last huge page takes memory, too."""
 LINE_BYTES = 64
 KEEP_FREE = 0.15
 """The share of the available memory that a search does not use."""
@@ -61,14 +64,24 @@ def _address_space() -> list[int]:
 def reserve_array(shape: tuple[int, ...], dtype: type[np.generic], small_bytes: int = 1 << 20) -> np.ndarray[Any, Any]:
     """An array of zeros whose pages take memory only when they are first written.
 
-    After the first `small_bytes`, which are fewer than HUGE_PAGES_MIN, it asks for huge pages.
+    A large one asks for huge pages after the first `small_bytes`, which are 0 if it is written all over at once.
     """
     size = max(prod(shape) * np.dtype(dtype).itemsize, mmap.PAGESIZE)
     block = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | MAP_NORESERVE)
-    if size >= HUGE_PAGES_MIN and hasattr(mmap, "MADV_HUGEPAGE"):
+    if size >= (GROWING_HUGE_PAGES_MIN if small_bytes else HUGE_PAGES_MIN) and hasattr(mmap, "MADV_HUGEPAGE"):
         with suppress(OSError):  # the kernel has none
             block.madvise(mmap.MADV_HUGEPAGE, small_bytes, size - small_bytes)
     return np.frombuffer(block, dtype=dtype, count=prod(shape)).reshape(shape)
+
+
+def unused_bytes_max(array: np.ndarray[Any, Any]) -> int:
+    """How much memory a reserved array may take after the place up to which it is filled."""
+    return HUGE_PAGE_BYTES if array.nbytes >= GROWING_HUGE_PAGES_MIN else 0
+
+
+def bytes_of(arrays: Any) -> int:
+    """The size of an array, or of tuples of arrays."""
+    return sum(map(bytes_of, arrays)) if isinstance(arrays, tuple) else int(arrays.nbytes)
 
 
 def aligned_copy(arrays: Any) -> Any:

@@ -23,7 +23,7 @@ from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES
 from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.hash_table import BUCKET
-from logproof.checkers.explore.search.memory import reserve_array
+from logproof.checkers.explore.search.memory import reserve_array, unused_bytes_max
 from logproof.checkers.machine_code.entry import Call
 from logproof.checkers.machine_code.kernel import prepare
 
@@ -74,16 +74,18 @@ def collapses(words: int, hash_words: int) -> bool:
 class BlockPool:
     """The distinct blocks of all collapsed states, and of the successors in the buffers."""
 
-    def __init__(self, words: int, blocks: int) -> None:
-        """`words` is the length of a packed state. Address space is reserved for so many blocks."""
+    def __init__(self, words: int, blocks: int, states: int) -> None:
+        """`words` is the length of a packed state. It has addresses for so many blocks, and room for so many states."""
         self.words, self.per_state = words, -(-words // BLOCK_WORDS)
         room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
-        self.arrays: Pool = reserve_array((FIRST_LENGTH,), np.uint64), room, np.zeros(1, np.int64)
+        length = grown_length(FIRST_LENGTH, states * self.per_state)
+        self.arrays: Pool = reserve_array((length,), np.uint64, 0), room, np.zeros(1, np.int64)
 
     @property
     def bytes(self) -> int:
-        """The memory that the blocks take, with their share of a hash table that has just grown."""
-        return int(self.arrays[2][0]) * (BLOCK_BYTES + int(16 / MAX_LOAD))
+        """The memory that the blocks and their hash table take."""
+        table, blocks, count = self.arrays
+        return int(table.nbytes + count[0] * BLOCK_BYTES + unused_bytes_max(blocks))
 
     @property
     def room(self) -> int:
@@ -91,12 +93,14 @@ class BlockPool:
         table, blocks, count = self.arrays
         return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(count[0])) // self.per_state
 
-    def make_room(self, states: int) -> None:
+    def make_room(self, states: int, free_bytes: int) -> None:
         """Make room for so many states, while no other thread uses the pool. Raises OutOfMemory."""
         table, blocks, count = self.arrays
         if (needed := int(count[0]) + states * self.per_state) > len(blocks):
             raise OutOfMemory
         if (length := grown_length(len(table), needed)) > len(table):
+            if 8 * length > free_bytes:
+                raise OutOfMemory
             self.arrays = larger_table(table, length, are_whole=False), blocks, count
 
 
@@ -243,15 +247,19 @@ class Store:
     """How many states the buffers of a round hold."""
     partitions: list[Any] = field(default_factory=list)
     pool: BlockPool | None = None
+    unused_bytes: int = 0
+    """The memory that the arrays of the partitions may take after their last states."""
 
     def __post_init__(self) -> None:
         """Reserve address space for as many states as the memory limit allows."""
         if collapses(self.words, self.hash_words):
-            self.pool = BlockPool(self.words, self.limit_bytes // BLOCK_BYTES + self.round_max * self.words)
+            blocks = self.limit_bytes // BLOCK_BYTES + self.round_max * self.words
+            self.pool = BlockPool(self.words, blocks, 2 * self.round_max)
         rows = max(self.limit_bytes // (PARTITIONS * self.row_bytes), FIRST_LENGTH)
         for _ in range(PARTITIONS):
             parents = reserve_array((rows,), np.uint32)
             states = reserve_array((rows, self.row_bytes // 8), np.uint64)
+            self.unused_bytes += unused_bytes_max(parents) + unused_bytes_max(states) * (1 + bool(self.hash_words))
             if self.hash_words:
                 table = np.zeros((FIRST_LENGTH, self.hash_words), np.uint64)
                 self.partitions.append(CompactPartition(states, reserve_array(states.shape, np.uint64), parents, table))
@@ -268,7 +276,7 @@ class Store:
         """The arrays of the pool, with room for the blocks of a round. Raises OutOfMemory."""
         if self.pool is None:
             return NO_POOL
-        self.pool.make_room(2 * self.round_max)
+        self.pool.make_room(2 * self.round_max, self.limit_bytes - self.bytes)
         return self.pool.arrays
 
     @property
@@ -281,7 +289,7 @@ class Store:
         """The memory that the states, their parents and the hash tables take."""
         held = sum(p.known if not self.hash_words else 2 * (p.end + p.filled) for p in self.partitions)
         tables = sum(p.table.nbytes for p in self.partitions)
-        return int(held * self.row_bytes + tables + (self.pool.bytes if self.pool else 0))
+        return int(held * self.row_bytes + self.unused_bytes + tables + (self.pool.bytes if self.pool else 0))
 
     def make_room(self, incoming: list[int]) -> None:
         """Raise OutOfMemory unless each partition can grow, and take so many rows."""
@@ -306,7 +314,7 @@ class Store:
         hash_table.add_hashes(states, rows)
         rows[:, -1] = parents
         if self.pool is not None:
-            self.pool.make_room(len(rows))
+            self.pool.make_room(len(rows), self.limit_bytes - self.bytes)
             whole, rows = rows, np.empty((len(rows), collapse.collapsed_words(self.words) + 2), np.uint64)
             collapse.collapse_rows(whole, rows, self.pool.arrays)
         self.make_room([len(rows) * (k == number) for k in range(PARTITIONS)])

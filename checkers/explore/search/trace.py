@@ -7,7 +7,7 @@ of the original spec.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import TypeVar
 
@@ -21,12 +21,14 @@ from logproof.checkers.explore.search.breadth_first import Search, Violation
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.state_store import NO_PARENT, Store
 from logproof.checkers.explore.translation.overflow import overflow_place
+from logproof.checkers.explore.translation.purity import Effects
 from logproof.checkers.verdict import Trace, TraceStep, Violated
 from logproof.specs.language import Record, SpecError
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import BoundAction, Instance
 
 Canonical = Callable[[Words], Words]
+Choice = tuple[BoundAction, tuple[int, ...]]
 T = TypeVar("T")
 
 
@@ -56,15 +58,29 @@ def parent_chain(store: Store, number: int) -> list[Words]:
     return words[::-1]
 
 
-def retrace(instance: Instance, words: list[Words], canonical: Canonical) -> Trace:
+def retrace(instance: Instance, words: list[Words], canonical: Canonical, effects: Effects) -> Trace:
     """A trace whose states have the given canonical forms."""
     state = initial = initial_of_form(instance, words[0], canonical)
     steps = []
     for wanted in words[1:]:
-        fitting = ((t, s) for t, s in instance.steps(state) if canonical(instance.encode(s)) == wanted)
+        likely = (choice for choice, packed in packed_steps(instance, state, effects) if canonical(packed) == wanted)
+        taken = ((instance.step(*choice), instance.fire(state, *choice)) for choice in likely)
+        fitting = ((t, s) for t, s in taken if s is not None and canonical(instance.encode(s)) == wanted)
         step, state = confirm(fitting, f"a step from {state} to {instance.packing.decode(wanted)}")
         steps.append(TraceStep(step, state))
     return Trace(initial, tuple(steps))
+
+
+def packed_steps(instance: Instance, state: Record, effects: Effects) -> Iterator[tuple[Choice, Words]]:
+    """Like `Instance.steps`, with packed results. The attempts of an action share a copy until one may have written."""
+    copy = instance.struct.copy(state)
+    for action in instance.actions:
+        is_clean = effects.clean(action.source)
+        for binding in action.bindings():
+            if is_taken := action.function(copy, *binding):
+                yield (action, binding), instance.encode(copy)
+            if is_taken or not is_clean:
+                copy = instance.struct.copy(state)
 
 
 def initial_of_form(instance: Instance, form: Words, canonical: Canonical) -> Record:
@@ -79,7 +95,7 @@ def initial_of_form(instance: Instance, form: Words, canonical: Canonical) -> Re
 def violation(search: Search, broken: Violation, words: list[Words], canonical: Canonical) -> Violated:
     """The counterexample of a violation: the trace to its state, and the violating step if there is one."""
     spec, instance = search.instance.spec, search.instance
-    trace = retrace(instance, words, canonical)
+    trace = retrace(instance, words, canonical, search.compiled.generator.effects)
     if broken.reason == successors.BROKEN_INVARIANT:
         return property_violation(instance, spec.invariants[broken.which].__name__, trace)
     if broken.reason == successors.DEADLOCK:

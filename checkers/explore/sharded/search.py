@@ -146,7 +146,7 @@ class ShardedSearch:
         search, journal, counters = self.search, self.journal, self.counters
         search.control[:] = search.properties.control(deadlock=self.options.deadlock)
         search.control[WANTED] &= ~sum(1 << k for k in counters.met)
-        thorough_at = now() + search.seconds_before_thorough
+        thorough_at = now() + search.optimiser.seconds_before_thorough
         while not search.is_full():
             if now() > thorough_at:
                 thorough_at = float("inf")

@@ -10,7 +10,7 @@ from logproof.checkers.explore.compiler.compile import Form, generate_module
 from logproof.checkers.explore.compiler.renaming import NO_SYMMETRY, Symmetry, symmetry_of
 from logproof.checkers.explore.compiler.successors import Options
 from logproof.checkers.explore.spec_question import ABLATIONS, INITIAL, question_of
-from logproof.checkers.explore.symmetry.scalarsets import INITIAL_MAX, Examination, check_code, errors_in, examine
+from logproof.checkers.explore.symmetry.scalarsets import INITIAL_MAX, Examination, check_code, examine
 from logproof.checkers.machine_code.cache_folder import cached_answer
 from logproof.checkers.question import digest_of, digest_of_modules
 from logproof.specs import language
@@ -52,9 +52,7 @@ def examine_cached(instance: Instance, possible: Symmetry) -> Examination:
     found: list[Examination] = []
 
     def answer() -> bytes:
-        if errors_in(instance):  # the language has been checked before this is asked
-            check_code(instance)
-        found.append(examine(instance))
+        found.append(examine(instance, checks_code=True))  # the language has been checked before this is asked
         return ALIKE if found[0] == Examination(possible) else b"see the code"
 
     said = cached_answer("symmetry/examined", question, answer)

@@ -6,6 +6,7 @@ import ast
 from collections.abc import Callable
 from dataclasses import dataclass
 from difflib import get_close_matches
+from functools import lru_cache
 from types import FunctionType
 
 from logproof.checkers.explore.symmetry.abstract_state import Nothing, Place, Table, Value
@@ -36,6 +37,7 @@ def remark_at(
     return Remark(function.__code__.co_filename, line, function.__name__, text, kinds)
 
 
+@lru_cache(maxsize=1 << 14)
 def code(node: ast.AST) -> str:
     """A part of the code, shortened for a message."""
     text = ast.unparse(node).split("\n", maxsplit=1)[0]

@@ -174,11 +174,18 @@ class Examination:
     """A reason for each kind that can't be renamed."""
 
 
-def examine(instance: Instance) -> Examination:
-    """Find the largest set of kinds whose ids the code of a spec treats alike."""
+def examine(instance: Instance, *, checks_code: bool = False) -> Examination:
+    """Find the largest set of kinds whose ids the code of a spec treats alike.
+
+    With `checks_code`, an error that it meets on the way raises SpecError, as in `check_code`.
+    """
     symmetry, reasons = symmetry_of(instance.struct), list[tuple[str, Remark]]()
+    if checks_code and remarks_on_functions(instance, functions_outside_search(instance), {}):
+        check_code(instance)
     while True:
-        remarks = remarks_on_spec(instance, dict(symmetry.kinds)) if symmetry.kinds else set()
+        remarks = remarks_on_spec(instance, dict(symmetry.kinds)) if symmetry.kinds or checks_code else set()
+        if checks_code and not all(remark.kinds for remark in remarks):
+            check_code(instance)
         remarks |= initial_remarks(instance, symmetry) if symmetry.kinds else set()
         apart = {kind for remark in remarks for kind in remark.kinds}
         if not apart:

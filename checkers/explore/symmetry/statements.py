@@ -173,9 +173,7 @@ def commuting_operation(walk: Walk, target: ast.expr, expression: ast.expr) -> s
         function = walk.frame.source.value_of(expression.func.id)
         name = FUNCTIONS.get(function) if callable(function) else None
         operands = expression.args if function in (min, max) else expression.args[:1]
-    text = ast.unparse(target)
-    rest = [o for o in operands if ast.unparse(o) != text]
-    if name is None or len(rest) == len(operands):
+    if name is None or ast.unparse(target) not in map(ast.unparse, operands):
         return None
     return direction_of(walk, target, expression) if name == "+" else name
 

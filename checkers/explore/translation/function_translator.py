@@ -109,11 +109,11 @@ class FunctionTranslator(ast.NodeTransformer):
         """The functions that replace its quantifiers."""
         self.line = source.function.__code__.co_firstlineno
         """The line of the current node. Operators have no line of their own."""
-        body = ast.Module(list(source.body), [])
-        self.locals = set(source.parameters) | assigned_names(body)
+        nodes = walk(ast.Module(list(source.body), []))
+        self.locals = set(source.parameters) | assigned_names(nodes)
         self.renamed: dict[str, str] = {}
         """The new names of the variables of the enclosing generator expressions."""
-        self.counters = counters_in(body) - set(source.parameters)
+        self.counters = counters_in(nodes) - set(source.parameters)
         """Locals that are never negative: variables of loops over range(n) that are not assigned elsewhere."""
         self.words = {} if translator.covered is None else translator.covered.words_of(source)
         """For each line that notes when it runs, the word in which it does."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 import ast
 import builtins
 import inspect
+import linecache
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, EnumType
@@ -74,8 +75,7 @@ def definition_of(function: FunctionType) -> Definition:
     """
     code = function.__code__
     try:
-        lines, _ = inspect.findsource(code)
-        definitions, codes = definitions_in("".join(lines), code.co_filename)
+        definitions, codes = definitions_in(text_of_file(function), code.co_filename)
     except (OSError, TypeError, SyntaxError) as error:
         raise SpecError(f"{function.__qualname__}: its source can't be read ({error})") from error
     found = [d for d in definitions.get(code.co_firstlineno, ()) if is_of(d, code)]
@@ -83,6 +83,17 @@ def definition_of(function: FunctionType) -> Definition:
         raise SpecError(f"{place_of(function)}: its source has changed since it was loaded: load it again")
     own = frozenset((*code.co_varnames, *code.co_cellvars))
     return with_module_names(found[0], own, partial(outer_value, function))
+
+
+def text_of_file(function: FunctionType) -> str:
+    """The present text of the file that has a function. Raises OSError.
+
+    `inspect.findsource` gives the same, but first resolves the paths of all imported modules.
+    """
+    linecache.checkcache(function.__code__.co_filename)
+    if lines := linecache.getlines(function.__code__.co_filename, function.__globals__):
+        return "".join(lines)
+    raise OSError("could not get source code")
 
 
 def place_of(function: FunctionType) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import operator
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar, cast
 
 from logproof.specs.language import Ablation, Expression, SpecError, evaluate
@@ -54,19 +54,19 @@ def as_int(node: ast.Constant) -> int:
     return node.value
 
 
-def counters_in(body: ast.AST) -> set[str]:
-    """The names that are bound only as variables of loops over range(n). They are never negative."""
-    loops = [n for n in walk(body) if isinstance(n, ast.For | ast.comprehension)]
+def counters_in(nodes: Sequence[ast.AST]) -> set[str]:
+    """The names that the nodes of a body bind only as variables of loops over range(n). They are never negative."""
+    loops = [n for n in nodes if isinstance(n, (ast.For, ast.comprehension))]
     counting = [n.target for n in loops if isinstance(n.iter, ast.Call) and len(n.iter.args) == 1]
     known = {id(target) for target in counting}
-    stored = [n for n in walk(body) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)]
+    stored = [n for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)]
     return {n.id for n in counting if isinstance(n, ast.Name)} - {n.id for n in stored if id(n) not in known}
 
 
-def assigned_names(body: ast.AST) -> set[str]:
-    """The names that the statements of a function assign, without the variables of generator expressions."""
-    inner = {id(n) for g in walk(body) if isinstance(g, ast.GeneratorExp) for n in walk(g)}
-    names = (n for n in walk(body) if isinstance(n, ast.Name) and id(n) not in inner)
+def assigned_names(nodes: Sequence[ast.AST]) -> set[str]:
+    """The names that the nodes of a body assign, without the variables of generator expressions."""
+    inner = {id(n) for g in nodes if isinstance(g, ast.GeneratorExp) for n in walk(g)}
+    names = (n for n in nodes if isinstance(n, ast.Name) and id(n) not in inner)
     return {n.id for n in names if isinstance(n.ctx, ast.Store)}
 
 

@@ -2,13 +2,15 @@
 
 import itertools
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
 
 import numpy as np
 import pytest
 
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.explore.search import breadth_first, initial_states
+from logproof.checkers.explore.search import initial_states, optimisation
 from logproof.checkers.load_spec import load_spec
 from logproof.checkers.prove.induction.bounded import SafetyProperties, k_induction
 from logproof.specs.language import SpecError
@@ -191,16 +193,29 @@ def test_wide_states_are_packed_as_plain_python_packs_them(tmp_path, seed):
     assert (verdict.broken, verdict.trace.depth) == ("range", 4)
 
 
-def test_thoroughly_optimised_code_finds_the_same(tmp_path, monkeypatch):
+def test_code_of_each_optimisation_finds_the_same_and_the_best_one_is_used_again(tmp_path, monkeypatch):
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))  # without the code of an earlier run of this test
-    instance = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"thorough"')))
-    plain = search(instance)
-    monkeypatch.setattr(breadth_first, "THOROUGH_SECONDS_PER_BYTE", -1)
-    engine, result = search(instance)
-    assert (plain[0].tasks[0].expand.optimisation, engine.tasks[0].expand.optimisation) == ("usual", "thorough")
-    assert (figures(result), levels(engine)) == (figures(plain[1]), levels(plain[0]))
-    monkeypatch.setattr(breadth_first, "THOROUGH_SECONDS_PER_BYTE", 1)
-    assert search(instance)[0].tasks[0].expand.optimisation == "thorough"
+    instance, found = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"thorough"'))), []
+    for name, usual, thorough in (("quick", 1, 1), ("usual", -1, 1), ("thorough", 1, -1), ("thorough", 1, 1)):
+        monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", usual)
+        monkeypatch.setattr(optimisation, "THOROUGH_SECONDS_PER_BYTE", thorough)
+        engine, result = search(instance, workers=1)
+        assert engine.tasks[0].expand.optimisation == name
+        found.append((figures(result), levels(engine)))
+    assert found == [found[0]] * 4
+
+
+def test_a_search_goes_on_with_its_code_while_another_thread_compiles_better_code(tmp_path, monkeypatch):
+    monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
+    monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", 1)
+    instance = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"meanwhile"')))
+    optimiser, may_compile = search(instance, workers=1)[0].optimiser, Event()
+    monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", -1)
+    with ThreadPoolExecutor(1) as helpers:
+        helpers.submit(may_compile.wait)
+        meanwhile = optimiser.best(lambda: 1, helpers).optimisation
+        may_compile.set()
+    assert (meanwhile, optimiser.best(lambda: 1, helpers).optimisation) == ("quick", "usual")
 
 
 LINE = """

@@ -299,7 +299,7 @@ def test_a_search_stops_at_a_number_of_states() -> None:
 @pytest.mark.parametrize(("hash_bits", "spare"), [(0, 8_000), (64, 2_000)])
 def test_a_search_that_runs_out_of_memory_says_how_far_it_came_and_what_to_do(hash_bits: int, spare: int) -> None:
     engine = search(replication())[0]
-    buffers = sum(task.out.nbytes for task in engine.tasks)
+    buffers = engine.buffers.bytes
     tables = sum(partition.table.nbytes for partition in engine.store.partitions)
     result = search(replication(), memory_bytes=buffers + tables + spare, hash_bits=hash_bits)[1]
     assert isinstance(result.verdict, Unknown)

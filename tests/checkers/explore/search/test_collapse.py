@@ -1,12 +1,17 @@
 """Collapsed states, and rounds that work ahead: the same states, in the same order, as without them."""
 
+import gc
+import mmap
+import sys
+from pathlib import Path
+
 import numpy as np
 import pytest
 
 from logproof import Array, Int, Record, Spec, action
 from logproof.checkers.explore.compiler import collapse
 from logproof.checkers.explore.liveness.state_graph import state_graph
-from logproof.checkers.explore.search import breadth_first, checkpoint, state_store
+from logproof.checkers.explore.search import breadth_first, checkpoint, optimisation, state_store
 from logproof.checkers.machine_code.entry import data_address
 from logproof.specs.language.instance import at
 from tests.checkers.explore.searches import counterexample, figures, search
@@ -82,7 +87,7 @@ def test_thin_levels_the_graph_and_the_disk_get_whole_states(monkeypatch, tmp_pa
     monkeypatch.setattr(breadth_first, "THIN_DEPTH_MIN", 0)
     thin, result = search(at(WIDE), properties=())
     assert (sorted(stored(thin)[0]), figures(result)) == (sorted(stored(plain)[0]), figures(expected))
-    memory = plain.buffers.out.nbytes + sum(p.table.nbytes for p in plain.store.partitions) + 8_000
+    memory = plain.buffers.bytes + plain.store.pool.bytes + sum(p.table.nbytes for p in plain.store.partitions) + 8_000
     result = search(at(WIDE), spill=tmp_path, memory_bytes=memory)[1]
     assert "continued on disk" in result.notes[-1]
     assert result.verdict.trace.depth == TOP * len(PLACES)
@@ -108,3 +113,27 @@ def test_threads_that_add_the_same_blocks_at_once_count_each_state_once(workers)
 def test_the_address_of_an_array_is_that_of_numpy():
     arrays = [np.zeros(3, np.uint8)[1:], np.zeros((2, 2), [("a", "i2", (3,))]), np.zeros(0)]
     assert [data_address(array) for array in arrays] == [array.ctypes.data for array in arrays]
+
+
+@action(k=Int(0, 19))
+def up_anywhere(s, k):
+    s.words[k] += 1
+    return True
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_a_search_takes_no_more_memory_than_its_limit(monkeypatch):
+    def resident():
+        return int(Path("/proc/self/statm").read_text(encoding="ascii").split()[1]) * mmap.PAGESIZE
+
+    monkeypatch.setattr(breadth_first, "SPARE_SHARE", 0)
+    monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", 1)  # LLVM's memory does not count
+    monkeypatch.setattr(optimisation, "THOROUGH_SECONDS_PER_BYTE", 1)
+    endless, limit, seen = at(Spec("endless", "Counters.", Wide, lambda _: None, (up_anywhere,))), 48 << 20, []
+    search(endless, max_states=50_000)
+    gc.collect()
+    before = resident()
+    result = search(endless, workers=2, memory_bytes=limit, progress=lambda _: seen.append(resident()))[1]
+    assert result.verdict.reason.startswith("out of memory")
+    assert limit / 2 < max(seen) - before < limit + (1 << 20)

@@ -1,0 +1,75 @@
+"""Chooses how well the code of a search is optimised, which makes no difference to its results.
+
+A search starts with code that is compiled quickly, and gets faster code once it has run long enough for that to pay.
+
+Source: tiered compilation in virtual machines; the ski rental problem for when to switch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from concurrent.futures import Executor, Future
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from logproof.checkers.clock import thread_seconds
+from logproof.checkers.machine_code.entry import Entry, Optimisation
+from logproof.checkers.machine_code.module import CompiledModule
+
+USUAL_SECONDS_PER_BYTE = 6e-6
+"""Quick code is replaced when the states that were found take so long for each byte of the generated text.
+
+Compiling takes three times as long, but most searches that get this far go much further.
+"""
+THOROUGH_SECONDS_PER_BYTE = 1.5e-4
+"""A search whose first thread has run so long for each byte compiles it again, thoroughly.
+
+That takes about half as long, and makes the expansion about a third faster.
+"""
+
+_quick_seconds: WeakKeyDictionary[CompiledModule, float] = WeakKeyDictionary()
+"""How long the searches of this process have run with the quick code of a module."""
+
+
+class Optimiser:
+    """Has the best `expand` that a search can afford so far."""
+
+    def __init__(self, module: CompiledModule, arguments: Sequence[Any]) -> None:
+        """`arguments` are those of some call. It starts with the best code in the cache."""
+        self.module, self.arguments = module, arguments
+        better = (module.entry("expand", "thorough"), module.entry("expand", "usual"))
+        self.expand = next((it for it in better if it.is_cached(*arguments)), module.entry("expand", "quick"))
+        is_thorough = self.expand.optimisation == "thorough"
+        self.seconds_before_thorough = 0 if is_thorough else THOROUGH_SECONDS_PER_BYTE * len(module.text)
+        self._compiling: Future[Entry] | None = None
+        self.start()
+
+    def start(self) -> None:
+        """Count the time of this thread from now on."""
+        self._started, self._earlier = thread_seconds(), _quick_seconds.get(self.module, 0.0)
+
+    def best(self, expanded_share: Callable[[], float], helpers: Executor | None) -> Entry:
+        """The code for the next round. If there are other threads, one compiles while the search goes on."""
+        if self._compiling is None and (wanted := self._affordable(expanded_share)) != self.expand.optimisation:
+            if helpers is None:
+                self.expand = self._compile(wanted)
+            else:
+                self._compiling = helpers.submit(self._compile, wanted)
+        if self._compiling is not None and self._compiling.done():
+            self.expand, self._compiling = self._compiling.result(), None
+        return self.expand
+
+    def _affordable(self, expanded_share: Callable[[], float]) -> Optimisation:
+        seconds = thread_seconds() - self._started
+        if seconds >= self.seconds_before_thorough:
+            return "thorough"
+        if self.expand.optimisation != "quick":
+            return "usual"
+        _quick_seconds[self.module] = self._earlier + seconds
+        foreseen = self._earlier + seconds / max(expanded_share(), 0.25)
+        return "usual" if foreseen > USUAL_SECONDS_PER_BYTE * len(self.module.text) else "quick"
+
+    def _compile(self, optimisation: Optimisation) -> Entry:
+        expand = self.module.entry("expand", optimisation)
+        expand.machine_code_for(self.arguments)
+        return expand
