@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
+from multiprocessing import forkserver
 from multiprocessing.connection import Connection, wait
 from threading import Thread
 from typing import Any, Final, ParamSpec, TypeVar
@@ -24,11 +25,11 @@ from typing import Any, Final, ParamSpec, TypeVar
 PRELOADED: Final = [
     "numpy",
     "llvmlite.binding",
-    "llvmlite.ir",
     "msgspec",
     "scipy.sparse.csgraph",
     "z3",
-    "logproof.checkers.explore.explore",
+    "logproof.checkers.evidence.results.runner",
+    "logproof.checkers.explore.liveness.liveness",
 ]
 """What a worker has imported when it starts. More modules of logproof would make more checks depend on each of them."""
 
@@ -54,6 +55,12 @@ def start_method() -> Any:
     context = multiprocessing.get_context("forkserver")
     context.set_forkserver_preload(PRELOADED)
     return context
+
+
+def prepare_processes() -> None:
+    """Let the process of which workers are copies import its modules now, while this one does something else."""
+    if start_method().get_start_method() == "forkserver":
+        forkserver.ensure_running()
 
 
 @contextmanager

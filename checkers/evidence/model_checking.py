@@ -26,6 +26,8 @@ from logproof.specs.language.instance import Instance, at, variants
 
 PREFIX = re.compile(r"([A-Z]+-\d+(?:, [A-Z]+-\d+)*): ")
 PREFIXES = frozenset(name.partition("-")[0] for name in GUARANTEES) | frozenset(AREAS)
+_verdicts: dict[str, Verdict] = {}
+"""What the checks of variants have found in this process."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +170,13 @@ def search_violation(expected: ExpectedViolation) -> Exploration:
 def explore_variant(expected: ExpectedViolation) -> Outcome:
     """What a search for the violation by a variant has found."""
     instance, result = expected.instance, search_violation(expected)
+    _verdicts[repr(expected)] = result.verdict
     return outcome_of(instance, result, difference(expected, result.verdict), caught=expected.variant)
+
+
+def verdict_on(expected: ExpectedViolation) -> Verdict:
+    """The verdict of that search. It is not repeated if this process has just done it."""
+    return _verdicts.pop(repr(expected), None) or search_violation(expected).verdict
 
 
 def outcome_of(instance: Instance, result: Exploration, complaint: str | None, caught: str | None = None) -> Outcome:

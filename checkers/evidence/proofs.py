@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import nullcontext
 from functools import partial
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.prove.catalogue import proofs
+from logproof.checkers.prove.induction.parallel import in_this_process
 from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
 from logproof.checkers.quantity import quantity
 
@@ -29,8 +31,9 @@ def checks(*, is_deep: bool = False) -> Iterator[Check]:
 
 
 def run_proof(proof: Proof, *, is_deep: bool = False) -> Outcome:
-    """Prove, with the negative controls."""
-    proved = carry_out(proof, deep=is_deep)
+    """Prove, with the negative controls. Only a deep proof is long enough to be worth further processes."""
+    with nullcontext() if is_deep else in_this_process():
+        proved = carry_out(proof, deep=is_deep)
     bounds = ", ".join(f"{name}={value}" for name, value in proof.bounds_of(deep=is_deep).items())
     controls = ", ".join(control.broken for control in proved.controls)
     return Outcome(

@@ -12,9 +12,7 @@ from functools import partial
 
 from logproof.checkers.evidence.check import Check, Evidence, Outcome
 from logproof.checkers.evidence.cluster import GUARANTEES, MUTANTS, SUBJECT
-from logproof.checkers.evidence.model_checking import ExpectedViolation, compiled_group, expected_violations
-from logproof.checkers.explore.explore import explore
-from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.evidence.model_checking import ExpectedViolation, compiled_group, expected_violations, verdict_on
 from logproof.checkers.simulator.scenarios.schedules.counterexamples import follow
 from logproof.checkers.simulator.scenarios.schedules.state_cover import explore_and_cover
 from logproof.checkers.verdict import Violated
@@ -41,7 +39,7 @@ def take_every_step() -> Outcome:
 def follow_counterexample(expected: ExpectedViolation) -> Outcome:
     """Lead two clusters through a counterexample: one that has the bug, and one that does not."""
     mutant, breaks = expected.variant, expected.expect.breaks
-    verdict = explore(expected.instance, SearchOptions(properties=(breaks,), workers=1)).verdict
+    verdict = verdict_on(expected)
     if not isinstance(verdict, Violated):
         return Outcome("holds", "", f"{mutant} must break {breaks}", caught=mutant)
     with_bug, without_bug = (

@@ -21,6 +21,7 @@ from logproof.checkers.evidence.results.runner import Resources, Result, run_che
 from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import UserError
+from logproof.checkers.worker_processes import prepare_processes
 from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.options import (
@@ -71,6 +72,8 @@ def run(arguments: Namespace) -> int:
 
         return verify_broker(arguments, ids)
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
+    if arguments.executor is None and (arguments.fresh or not kept.folder.exists()):
+        prepare_processes()
     checks, others = select_checks(ids, arguments.effort)
     detailed = ids if arguments.verbose else {name.upper() for name in arguments.ids}
     cover = partial(coverage_of, all_evidence(others) if arguments.effort == "quick" else ())

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,7 +20,7 @@ import msgspec
 from logproof.checkers.evidence.check import Outcome
 from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.question import Question, digest_of
-from logproof.checkers.question.code import PYTHON, Code
+from logproof.checkers.question.code import PYTHON, Code, libraries
 
 CALL: Final = "the call"
 
@@ -39,6 +40,8 @@ class KeptResults:
         """Without `reuse`, earlier results are replaced."""
         self.folder, self.reuse = folder, reuse
         self._code = Code()
+        self._unchanged: Question | None = None
+        """The code of the last result, if it had not changed by then. The results of a process come together."""
 
     def find(self, name: str, run: Callable[..., Any]) -> Outcome | None:
         """The kept result of the check `name`, which calls `run`, if nothing that it depends on has changed."""
@@ -55,10 +58,19 @@ class KeptResults:
         kept = self._read(name)
         return kept.seconds if kept else 0.0
 
+    def code_of(self, modules: Iterable[str]) -> Question:
+        """What `code_in_use` gives in a process of this machine that has imported some modules."""
+        return self._code.question((*self._installed, *modules))
+
+    @cached_property
+    def _installed(self) -> tuple[str, ...]:
+        return PYTHON, *libraries()
+
     def keep(self, name: str, run: Callable[..., Any], outcome: Outcome, code: Question, seconds: float = 0.0) -> None:
         """Keep a result that is as expected, unless the code that has found it is not, or no longer, the code here."""
         kept = Kept(code | {CALL: describe_call(run)}, outcome, seconds)
-        if self._is_valid(kept, run) and not self._code.changed(code.parts):
+        if self._is_valid(kept, run) and (code is self._unchanged or not self._code.changed(code.parts)):
+            self._unchanged = code
             self.folder.mkdir(parents=True, exist_ok=True)
             write_atomically(self._path(name), msgspec.json.encode(kept))
 

@@ -15,7 +15,7 @@ from logproof.checkers.clock import now
 from logproof.checkers.evidence.check import EFFORTS, Check, Outcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.question import Question
-from logproof.checkers.question.code import code_in_use
+from logproof.checkers.question.code import code_in_use, imported_modules
 from logproof.checkers.verdict import UserError
 from logproof.checkers.worker_processes import open_executor, processors
 
@@ -69,7 +69,8 @@ def run_checks(
         return
     with open_executor(resources.executor, resources.workers or processors()) as executor:
         groups = groups_of(waiting, kept)
-        running = {executor.submit(run_group, [check.run for check in group]): group for group in groups}
+        find_code = imported_modules if resources.executor is None else code_in_use
+        running = {executor.submit(run_group, [check.run for check in group], find_code): group for group in groups}
         while running:
             left = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
             done = wait(running, left, FIRST_COMPLETED).done
@@ -84,7 +85,7 @@ def run_checks(
 def groups_of(checks: Sequence[Check], kept: KeptResults | None) -> list[Group]:
     """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
 
-    Proofs come last, since one of them can keep several processors busy.
+    Proofs come last, since most are short, and a deep one can keep several processors busy.
     """
     groups: dict[str, Group] = {}
     for check in checks:
@@ -108,10 +109,12 @@ def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | N
         yield from without_verdict(group, f"{type(error).__name__}: {error}")
         return
     outcomes, code = future.result()
-    for check, (outcome, seconds) in zip(group, outcomes, strict=True):
-        if kept:
-            kept.keep(check.name, check.run, outcome, code, seconds)
-        yield Result(check, outcome, seconds)
+    results = [Result(check, *outcome) for check, outcome in zip(group, outcomes, strict=True)]
+    if kept:
+        versions = code if isinstance(code, Question) else kept.code_of(code)
+        for result in results:
+            kept.keep(result.check.name, result.check.run, result.outcome, versions, result.seconds)
+    yield from results
 
 
 def without_verdict(group: Group, reason: str) -> Iterator[Result]:
@@ -121,13 +124,16 @@ def without_verdict(group: Group, reason: str) -> Iterator[Result]:
 
 # -------------------------------------------------------------------------------------- in the process of the checks
 
-GroupOutcome = tuple[list[tuple[Outcome, float]], Question]
-"""The outcome of each check of a group with its seconds, and the code that has found the outcomes."""
+GroupOutcome = tuple[list[tuple[Outcome, float]], Question | list[str]]
+"""The outcome of each check of a group with its seconds, and the code that has found the outcomes.
+
+A process of this machine only names its modules. The parent has their versions, and sees if their files change.
+"""
 
 
-def run_group(runs: Sequence[Callable[[], Outcome]]) -> GroupOutcome:
+def run_group(runs: Sequence[Callable[[], Outcome]], find_code: Callable[[], Question | list[str]]) -> GroupOutcome:
     """Run some checks, one after the other."""
-    return [run_one(run) for run in runs], code_in_use()
+    return [run_one(run) for run in runs], find_code()
 
 
 def run_one(run: Callable[[], Outcome]) -> tuple[Outcome, float]:

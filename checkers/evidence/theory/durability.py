@@ -6,8 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import numpy as np
-from scipy.stats import poisson
-from scipy.stats import t as student
+from scipy.special import pdtr, stdtrit
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
@@ -35,10 +34,11 @@ def difference(scheme: Scheme, switches: Switches) -> str:
         sum(run.losses for run in runs),
         sum(run.hours for run in runs) * chain.losses_per_year / HOURS_PER_YEAR,
     )
-    if not poisson.ppf((1 - CONFIDENCE) / 2, expected) <= losses <= poisson.ppf((1 + CONFIDENCE) / 2, expected):
+    at_most, fewer = pdtr(losses, expected), pdtr(losses - 1, expected) if losses else 0
+    if not (at_most >= (1 - CONFIDENCE) / 2 and fewer < (1 + CONFIDENCE) / 2):
         return f"{name}: the cluster loses records {losses} times, where the chain expects {expected:.1f}"
     shares = [run.hours_unavailable / run.hours for run in runs]
-    half = student.ppf((1 + CONFIDENCE) / 2, RUNS - 1) * np.std(shares, ddof=1) / RUNS**0.5
+    half = stdtrit(RUNS - 1, (1 + CONFIDENCE) / 2) * np.std(shares, ddof=1) / RUNS**0.5
     if abs(np.mean(shares) - chain.unavailable) > half:
         found = f"{np.mean(shares):.4f} ± {half:.4f} of the time, where the chain expects {chain.unavailable:.4f}"
         return f"{name}: the cluster refuses writes for {found}"

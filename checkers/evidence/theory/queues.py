@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.stats import t as student
+from scipy.special import stdtrit
 
 from logproof.checkers.evidence.check import Check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
@@ -138,7 +138,7 @@ def outside_interval(case: Case) -> str:
     found = np.array([simulate(case, seed) for seed in range(REPLICATIONS)])
     expected = case.formula.waiting_time, case.formula.refused
     for name, values, formula in zip(("waiting time", "share of refused customers"), found.T, expected, strict=True):
-        half = student.ppf((1 + CONFIDENCE) / 2, REPLICATIONS - 1) * values.std(ddof=1) / REPLICATIONS**0.5
+        half = stdtrit(REPLICATIONS - 1, (1 + CONFIDENCE) / 2) * values.std(ddof=1) / REPLICATIONS**0.5
         if abs(values.mean() - formula) > half:
             return f"{case.name}: the {name} is {formula:.3f}, but {values.mean():.3f} ± {half:.3f} in simulations"
     return ""

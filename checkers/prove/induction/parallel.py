@@ -7,7 +7,9 @@ the sections are dealt to a fixed number of fresh processes, however many of the
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 
 from logproof.checkers.clock import now
@@ -17,6 +19,7 @@ from logproof.checkers.verdict import VerdictName, worst
 from logproof.checkers.worker_processes import process_pool, processors
 
 WORKERS_MAX, SHARES = 2, 2
+_is_alone = ContextVar("is_alone", default=False)
 Build = Callable[[], Invariant]
 """Builds an invariant. It must be a function of a module, or a partial of one, so that other processes can import
 it."""
@@ -61,8 +64,20 @@ def run_share(tasks: Sequence[Task]) -> list[SectionSummary]:
     ]
 
 
+@contextmanager
+def in_this_process() -> Iterator[None]:
+    """Within the block, start no processes. That is for a caller that gives each proof a fresh process itself."""
+    token = _is_alone.set(True)
+    try:
+        yield
+    finally:
+        _is_alone.reset(token)
+
+
 def run_sections(tasks: Sequence[Task]) -> list[SectionSummary]:
     """Check all sections, in up to WORKERS_MAX processes at a time. The results have the order of the tasks."""
+    if _is_alone.get():
+        return run_share(tasks)
     with process_pool(min(WORKERS_MAX, processors()), tasks_each=1) as pool:
         shares = list(pool.map(run_share, (tasks[first::SHARES] for first in range(min(SHARES, len(tasks))))))
     return [shares[place % SHARES][place // SHARES] for place in range(len(tasks))]
