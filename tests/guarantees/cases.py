@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from logproof.checkers.evidence.catalogue import engine_checks
+from logproof.checkers.evidence.catalogue import engine_checks, is_among
 from logproof.specs.guarantees import GUARANTEES
 
 CHECKS = tuple(engine_checks())
@@ -44,18 +44,13 @@ def area_of(check):
     return max(areas, key=areas.get, default=None)
 
 
-def is_default(check):
-    """Whether a check runs without `-m deep`."""
-    separator = "_" if check.name.startswith("history-") else "-"
-    is_control = check.effort == "quick" and any(check.name.startswith(name + separator) for name in BY_DEFAULT)
-    return check.name in BY_DEFAULT or is_control
-
-
 def checks_of(area):
     """The cases of an area. An id has the guarantees and the name of the check."""
     return [
         pytest.param(
-            check, id=" ".join((*guarantees_of(check), check.name)), marks=() if is_default(check) else pytest.mark.deep
+            check,
+            id=" ".join((*guarantees_of(check), check.name)),
+            marks=() if is_among(check, BY_DEFAULT) else pytest.mark.deep,
         )
         for check in CHECKS
         if area_of(check) == area

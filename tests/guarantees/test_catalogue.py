@@ -2,11 +2,11 @@
 
 import pytest
 
-from logproof.checkers.evidence.catalogue import QUICK, is_left_out
+from logproof.checkers.evidence.catalogue import QUICK, is_among, is_left_out
 from logproof.checkers.evidence.results.coverage import all_evidence, coverage
 from logproof.specs.guarantees import GUARANTEES
 from tests.command_line import logproof
-from tests.guarantees.cases import BY_DEFAULT, CHECKS, checks_of, guarantees_of, is_default
+from tests.guarantees.cases import BY_DEFAULT, CHECKS, checks_of, guarantees_of
 from tests.guarantees.mutants import find_mutant
 from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, never_reached, summary_lines
 
@@ -34,7 +34,8 @@ def test_every_guarantee_has_evidence_in_the_default_run():
     def is_control(check):
         return any(bug in check.name for evidence in check.evidence for bug in evidence.catches)
 
-    assert {name for c in CHECKS if is_default(c) and not is_control(c) for name in guarantees_of(c)} == set(GUARANTEES)
+    default = [it for it in CHECKS if is_among(it, BY_DEFAULT) and not is_control(it)]
+    assert {name for it in default for name in guarantees_of(it)} == set(GUARANTEES)
 
 
 def test_every_guarantee_has_all_the_kinds_of_evidence_that_it_needs():

@@ -14,6 +14,7 @@ from logproof.checkers.simulator.profiles import draw_scenario, simulate
 from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.result import Result
 from logproof.model.group.assignors.catalogue import CATALOGUE
+from tests.guarantees.aftermath import find_refused, lose_a_broker
 from tests.guarantees.crowd import Crowd
 from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, seeds_of
 from tests.guarantees.stranger import FORMS, Eavesdropper, Stranger
@@ -38,6 +39,12 @@ WITH_A_CROWD = {
     "groups": (16, "GRP-1 GRP-4 OFF-1"),
     "transactions": (16, "TXN-2 TXN-3 TXN-5"),
     "share_groups": (4, "GRP-6"),
+}
+WITHOUT_A_BROKER = {
+    "cluster": (6, "REP-8 GRP-5"),
+    "groups": (4, "GRP-4 GRP-5"),
+    "transactions": (4, "TXN-6"),
+    "share_groups": (2, "GRP-6"),
 }
 RUNS_OF_A_TEST = 2
 FOLLOWED_SHARE_MIN = 0.95
@@ -70,14 +77,22 @@ def note_success(request, states, forms=()):
     request.node.user_properties += (SUPPORTS, True), (MISSED, (TESTS, sorted(missed)))
 
 
+def fail_if(violation, request, call):
+    if violation:
+        request.node.user_properties.append((BROKEN, violation.guarantee))
+        pytest.fail(f"{violation}\nto repeat: {call}", pytrace=False)
+
+
 @pytest.mark.parametrize(("profile", "first"), cases_of(PROFILES))
 def test_seeded_runs(profile, first, request, fail_with_run):
     total = Result()
     for seed in seeds_of(request.config, first, RUNS_OF_A_TEST):
         print(f"to repeat, in Python: simulate({seed}, RunOptions({profile!r}))")
-        result = simulate(seed, RunOptions(profile)).result
-        if result.violation is not None:
+        simulation = simulate(seed, RunOptions(profile))
+        if (result := simulation.result).violation is not None:
             fail_with_run(result)
+        if simulation.state.has_cluster and not result.stalled_runs:
+            fail_if(find_refused(simulation), request, "then find_refused")
         total += result
     assert total.followed_share >= FOLLOWED_SHARE_MIN
     note_success(request, total.coverage.states)
@@ -87,9 +102,7 @@ def serve(kind, profile, first, request):
     states, forms = set(), set()
     for seed in seeds_of(request.config, first, RUNS_OF_A_TEST):
         clients = kind(seed, profile)
-        if violations := clients.take_part():
-            request.node.user_properties.append((BROKEN, violations[0].guarantee))
-            pytest.fail(f"{violations[0]}\nto repeat: {kind.__name__}({seed}, {profile!r}).take_part()", pytrace=False)
+        fail_if(next(iter(clients.take_part()), None), request, f"{kind.__name__}({seed}, {profile!r}).take_part()")
         states.update(clients.run.state.rare_states.counts)
         forms |= clients.run.check(Eavesdropper).forms
     note_success(request, states, forms)
@@ -103,6 +116,13 @@ def test_brokers_serve_a_stranger(profile, first, request):
 @pytest.mark.parametrize(("profile", "first"), cases_of(WITH_A_CROWD))
 def test_coordinators_serve_a_crowd(profile, first, request):
     serve(Crowd, profile, first, request)
+
+
+@pytest.mark.parametrize(("profile", "first"), cases_of(WITHOUT_A_BROKER))
+def test_clients_go_on_without_a_broker(profile, first, request):
+    for seed in seeds_of(request.config, first, RUNS_OF_A_TEST):
+        fail_if(lose_a_broker(seed, profile), request, f"lose_a_broker({seed}, {profile!r})")
+    request.node.user_properties.append((SUPPORTS, True))
 
 
 def collect_settings(value, found):

@@ -6,6 +6,7 @@ import pytest
 
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
+from tests.guarantees.aftermath import lose_a_broker
 from tests.guarantees.client_walks import TransactionWalk
 from tests.guarantees.crowd import Crowd
 from tests.guarantees.member_walk import MemberWalk
@@ -183,7 +184,16 @@ IN_WALKS = {
         ReplicaWalk, "TXN-1",
     ),
 }  # fmt: skip
-CONTROLS = IN_RUNS | WITH_A_STRANGER | IN_A_CROWD | IN_WALKS
+WITHOUT_A_BROKER = {
+    "a client always asks the same broker": (
+        "client/network_client.py", "self.turn += 1", "pass", "cluster", "REP-8",
+    ),
+    "a producer fails every record": (
+        "client/applications.py", "partitions is None and now >= sent.now + self.producer.settings.max_block_ms",
+        "True", "cluster", "new_records_are_accepted",
+    ),
+}  # fmt: skip
+CONTROLS = WITHOUT_A_BROKER | IN_RUNS | WITH_A_STRANGER | IN_A_CROWD | IN_WALKS
 NEED_MANY_SEEDS = (
     "a follower begins behind the start of its leader's log", "a follower deletes more than its leader",
     "no offset expires",
@@ -193,6 +203,8 @@ NEED_MANY_SEEDS = (
 def violations_of(bug, where, seed):
     if bug in IN_RUNS:
         return simulate(seed, RunOptions(where)).violations
+    if bug in WITHOUT_A_BROKER:
+        return list(filter(None, [lose_a_broker(seed, where)]))
     if bug not in IN_WALKS:
         return (Crowd if bug in IN_A_CROWD else Stranger)(seed, where).take_part()
     try:
