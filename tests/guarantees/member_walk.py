@@ -50,13 +50,14 @@ class MemberWalk(MemberObserver):
         self.member = kind(Identity(200, range(first, first + 999), self.instance), self.settings, self, fetcher)
         self.granted, self.told, self.is_fenced, self.is_stale, self.has_left = 0, None, False, False, False
         """What it may take, its id and generation, whether it has to drop all or to join, and whether it has left."""
-        self.has_hung = False
+        self.has_hung, self.last_taken = False, protocol.NO_USER_DATA
         self.tried = {}
         """The offset of each partition in its last commit that has got a clear response."""
 
     def take(self, consumer, partitions):
-        del consumer
         assert not partitions & ~self.granted, "GRP-1: a member takes only what it was given"
+        if self.settings.protocol is Protocol.EAGER:
+            self.last_taken = consumer.generation, partitions
 
     def hand_over(self, consumer, partitions):
         keeps = self.settings.protocol is not Protocol.EAGER and not consumer.is_closing
@@ -77,6 +78,7 @@ class MemberWalk(MemberObserver):
                 self.assigned = getattr(request, "assignments", None) or self.assigned
             elif isinstance(request, protocol.JoinGroupRequest):
                 assert request.owned == member.owned, "GRP-2: it joins with all that it owns, and if eager with nothing"
+                assert request.user_data == self.last_taken, "ASSIGN-3: an eager member tells what it had last"
             elif isinstance(request, protocol.ConsumerGroupHeartbeatRequest):
                 assert not member.owned & ~request.owned, "GRP-1: its heartbeats name all that it owns"
             elif isinstance(request, protocol.OffsetCommitRequest):

@@ -12,7 +12,7 @@ from tests.guarantees.replica_walk import ReplicaWalk
 WALKS = {
     ReplicaWalk: (6, 4, "LOG-6 LOG-7 REP-4 TXN-1 TXN-3"),
     TransactionWalk: (1, 40, "TXN-2 TXN-3 TXN-5 TXN-6"),
-    MemberWalk: (1, 60, "GRP-1 GRP-2 GRP-3 GRP-5 OFF-2"),
+    MemberWalk: (1, 60, "GRP-1 GRP-2 GRP-3 GRP-5 OFF-2 ASSIGN-3"),
     MetadataWalk: (1, 20, "PART-1 REP-5"),
     QuorumWalk: (4, 10, "QUO-2 QUO-3 QUO-4 QUO-6"),
     ControllersWalk: (2, 10, "QUO-1 QUO-2 QUO-6"),
