@@ -18,7 +18,10 @@ from logproof.specs.groups.consumer import coordinator, protocol, state
 from logproof.specs.language import NONE
 
 SPEC: Final = SmallSpec(
-    protocol.SPEC, {"max_epoch": NO_LIMIT, "commits": 0}, ("epoch", "joined", "target", "away", "members", "responses")
+    protocol.SPEC,
+    {"max_epoch": NO_LIMIT, "commits": 0},
+    ("epoch", "joined", "target", "away", "members", "responses"),
+    "commit_checked_by_epoch_alone",  # as in Apache Kafka
 )
 ASSIGN: Final = "coordinator_assign"
 

@@ -47,11 +47,11 @@ class Ids:
 class SmallSpec:
     """A spec whose steps are taken one at a time. `compared` names the fields that the coordinator has."""
 
-    def __init__(self, spec: Spec, bounds: dict[str, int], compared: tuple[str, ...]) -> None:
+    def __init__(self, spec: Spec, bounds: dict[str, int], compared: tuple[str, ...], variant: str = FIXED) -> None:
         @cache
         def instance_at(members: int, partitions: int) -> Instance:
             sizes = {"members": members, "instances": members, "partitions": partitions, "max_disturbances": NO_LIMIT}
-            return Instance(spec, {b.name: b.default for b in spec.bounds} | bounds | sizes, variants(spec)[FIXED])
+            return Instance(spec, {b.name: b.default for b in spec.bounds} | bounds | sizes, variants(spec)[variant])
 
         @cache
         def fields_of(instance: Instance) -> list[tuple[Path, Scalar]]:

@@ -129,7 +129,7 @@ def is_in_generation(group: Generations, member_id: int, instance: int | None, g
 
 
 def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
-    """Whether a consumer may commit: in its generation, or for what it has had since its member epoch."""
+    """Whether a consumer may commit: in its generation or epoch, or for what it has had since an older epoch."""
     if request.generation < 0 and group.is_empty:
         return True
     if isinstance(group, ConsumerGroup):
@@ -137,7 +137,8 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
         if member is None or member.instance != request.instance_id or request.generation > member.epoch:
             return False
         held = member.assigned | member.pending_revocation
-        return all(held >> it[0] & 1 and member.since.get(it[0], 0) <= request.generation for it in request.offsets)
+        has_had = all(held >> it[0] & 1 and member.since.get(it[0], 0) <= request.generation for it in request.offsets)
+        return request.generation == member.epoch or has_had
     is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
     return is_member and group.state is not State.COMPLETING_REBALANCE
 

@@ -283,17 +283,22 @@ class ConsumerGroup:
         return None if request.generation == member.epoch else Error.STALE_MEMBER_EPOCH
 
     def commit_error(self, request: OffsetCommitRequest, now: int) -> Error | None:  # noqa: ARG002 - as in `ClassicGroup`
-        """Why a commit is refused. A member may commit at an older epoch what it already had then (KIP-1251)."""
+        """Why a commit is refused.
+
+        At its epoch, a member may commit any partition. At an older one, only those that it has had since (KIP-1251).
+        """
         epoch = request.generation
         if epoch < 0 and self.is_empty:
             return None
         member = self.members.get(request.member_id)
         if member is None or member.instance != request.instance_id:
             return Error.UNKNOWN_MEMBER_ID
+        if epoch == member.epoch:
+            return None
         held, switches = member.assigned | member.pending_revocation, self.settings.switches
         since = {} if switches.assignment_epoch_ignored else member.since
-        is_current = epoch == member.epoch or (epoch < member.epoch and not switches.commit_needs_current_epoch)
-        is_allowed = is_current and all(held >> p & 1 and since.get(p, 0) <= epoch for p, _, _ in request.offsets)
+        is_older = epoch < member.epoch and not switches.commit_needs_current_epoch
+        is_allowed = is_older and all(held >> p & 1 and since.get(p, 0) <= epoch for p, _, _ in request.offsets)
         return None if is_allowed else Error.STALE_MEMBER_EPOCH
 
     # -- time

@@ -217,12 +217,13 @@ def assignments(coordinator: Coordinator) -> dict[int, int]:
     return {number: member.assigned for number, member in coordinator.groups[""].group.members.items()}
 
 
-def test_a_new_member_neither_gets_nor_commits_what_another_one_still_has() -> None:
+def test_a_new_member_does_not_get_what_another_one_still_has_and_commits_it_only_at_its_epoch() -> None:
     coordinator = group_of_one(MemoryLog(), MODERN)
     send(coordinator, ConsumerGroupHeartbeatRequest(1, None, JOINS, 0), 3000)
     assert assignments(coordinator) == {0: 0b11, 1: 0}
-    commit = OffsetCommitRequest(1, None, 3, (PartitionOffset(0, 5),))
-    assert send(coordinator, commit, 4000) is Error.STALE_MEMBER_EPOCH
+    commits = (OffsetCommitRequest(1, None, epoch, (PartitionOffset(0, 5),)) for epoch in (2, 3, 4))
+    errors = [send(coordinator, it, 4000 + it.generation) for it in commits]
+    assert errors == [Error.STALE_MEMBER_EPOCH, Error.NONE, Error.STALE_MEMBER_EPOCH]
 
 
 def test_a_new_partition_gets_an_owner() -> None:

@@ -157,13 +157,13 @@ def check_all_stretches(settings: Settings, length: int) -> tuple[int, int]:
 
 @pytest.mark.slow
 def test_every_stretch_of_every_short_log_may_be_compacted() -> None:
-    assert (868, 1956) == check_all_stretches(MODERN, 4)
+    assert (1076, 2268) == check_all_stretches(MODERN, 4)
     assert (2085, 3883) == check_all_stretches(CLASSIC, 5)
 
 
 @pytest.mark.deep
 def test_every_stretch_of_every_longer_log_may_be_compacted() -> None:
-    assert (5160, 16700) == check_all_stretches(MODERN, 5)
+    assert (7552, 22752) == check_all_stretches(MODERN, 5)
     assert (9201, 23743) == check_all_stretches(CLASSIC, 6)
 
 
