@@ -3,7 +3,8 @@
 The spec counts batches where the cluster counts records, and numbers the replicas from 0. Its logs keep what retention
 and compaction remove. A fetch that touches such a gap has steps of its own (see `whole_protocol`).
 
-A journal may also begin later in the life of a partition. Then all that is committed is one batch, in a gap.
+A journal may also begin later in the life of a partition. Then all that is committed is one batch, in a gap, and the
+epochs that are still in use are numbered anew.
 
 This holds names and slices, no decisions: whatever would need one belongs into the spec.
 """
@@ -11,7 +12,7 @@ This holds names and slices, no decisions: whatever would need one belongs into 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping, Sequence, Sized
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Sized
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -78,15 +79,37 @@ def room_max(replicas: int) -> int:
 
 
 def settled_offset(partition: Partition) -> int | None:
-    """Up to where every replica that can be elected knows the log as committed. None if no journal can begin now."""
+    """Up to where every replica that can be elected knows the log as committed. None if no journal can begin now.
+
+    No metadata may be on their way to a broker.
+    """
     newest, replicas = partition.state, partition.replicas
     offset = min((replicas[number].high_watermark for number in newest.isr | newest.elr), default=0)
     is_quiet = not any(isinstance(it, FetchAnswer) for it in partition.fetches.values())
-    agree = all(it.state.min_isr == newest.min_isr for it in replicas.values() if it.leads)
     fit = all(
-        it.log.intact_offset <= offset and len(it.log.read(offset, RECORDS)) < RECORDS // 8 for it in replicas.values()
+        it.log.intact_offset <= offset and len(it.log.read(offset, RECORDS)) < RECORDS // 4 for it in replicas.values()
     )
-    return offset if is_quiet and agree and fit and len(partition.states) < room_max(len(replicas)) - 2 else None
+    return offset if is_quiet and fit else None
+
+
+class Ranks(dict[int, int]):
+    """Numbers epochs in their order, without those that are no longer in use. Later ones count on from the last."""
+
+    def __init__(self, used: Iterable[int] = ()) -> None:
+        self.used = sorted({NONE, 0, *used})
+
+    def __missing__(self, epoch: int) -> int:
+        rank = self[epoch] = bisect_right(self.used, epoch) - 2 + max(epoch - self.used[-1], 0)
+        return rank
+
+    def until(self, last: int) -> list[int]:
+        """All epochs up to one, by their ranks."""
+        return [*self.used[1:], *range(self.used[-1] + 1, last + 1)]
+
+
+def old_sessions(broker_epoch: int) -> int:
+    """How many sessions of a broker a new journal leaves out. The spec only asks whether one is the present one."""
+    return broker_epoch - 1 if broker_epoch > RECORDS else 0
 
 
 class Crossing(NamedTuple):
@@ -103,13 +126,22 @@ class Crossing(NamedTuple):
 class PartitionStates(PartitionObserver, Journal):
     """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
 
-    def __init__(self, partition: Partition, metadata: Metadata, events: Sized, offset: int | None = None) -> None:
-        """Observe a partition that has just been created, or from its `settled_offset`. `metadata` is committed."""
+    def __init__(
+        self, partition: Partition, metadata: Metadata, events: Sized | None = None, offset: int | None = None
+    ) -> None:
+        """Observe a partition that has just been created, or from its `settled_offset`. `metadata` is committed.
+
+        With the `events` of a run, the journal ends when min.insync.replicas changes: a saved trace has one value.
+        """
         brokers = self.brokers = list(partition.replicas)
-        room = RECORDS if len(partition.states) < RECORDS - 2 else room_max(len(brokers))
-        self.min_isr = partition.state.min_isr
-        oracle = oracle_for(partition.settings, len(brokers), self.min_isr, room)
-        Journal.__init__(self, oracle, events)
+        self.min_isr, self.is_of_a_run = partition.state.min_isr, events is not None
+        is_disputed = any(it.state.min_isr != self.min_isr for it in partition.replicas.values())
+        self.min_isr_changes = [(0, self.min_isr)] if is_disputed else []
+        """From which position on steps are taken with which min.insync.replicas. Empty while all nodes know one."""
+        oracle = oracle_for(partition.settings, len(brokers), self.min_isr)
+        Journal.__init__(self, oracle, () if events is None else events)
+        self.leader_epochs, self.partition_epochs = Ranks(), Ranks()
+        self.old_sessions = {broker: old_sessions(it.broker_epoch) for broker, it in partition.replicas.items()}
         self.partition, self.replicas, self.committed = partition, partition.replicas, metadata
         self.index = {broker: index for index, broker in enumerate(brokers)}
         self.find_columns()
@@ -127,7 +159,8 @@ class PartitionStates(PartitionObserver, Journal):
         self.flights: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
         """The fetch of each follower or its answer, as the spec has it."""
         self.high_watermarks = dict.fromkeys(brokers, 0)
-        """Those of leaders, in batches."""
+        """Those of leaders, in batches. In a journal that was resumed, also those that followers have fetched with."""
+        self.is_resumed = offset is not None
         if offset is None:
             self.create()
         else:
@@ -156,6 +189,7 @@ class PartitionStates(PartitionObserver, Journal):
     def resume(self, offset: int) -> None:
         """Begin with the partition as it is. In each log, batch 0 stands for all that begin before an offset."""
         self.ids[NONE, NONE] = 0
+        self.rank_epochs(offset)
         for number, whole in self.whole.items():
             later = [it for it in whole.log.read(offset, self.room) if it.header.base_offset >= offset]
             whole.known_offset = later[0].header.base_offset if later else whole.log.end_offset
@@ -164,24 +198,33 @@ class PartitionStates(PartitionObserver, Journal):
                 whole.entries += 0, 0
             for header in (it.header for it in later):
                 whole.ends.append(header.next_offset)
-                whole.entries += (
-                    self.ids.setdefault((header.leader_epoch, header.base_offset), len(self.ids)),
-                    header.leader_epoch,
-                )
-            self.high_watermarks[number] = bisect_right(whole.ends, self.replicas[number].high_watermark)
+                self.ids.setdefault((header.leader_epoch, header.base_offset), len(self.ids))
+            whole.entries += self.entries(later)
+            self.high_watermarks[number] = whole.passed(self.replicas[number].high_watermark)
             if isinstance(fetch := self.partition.fetches[number], ParkedFetch):
                 self.flights[number] = state.PARKED, *self.note_request(fetch.request)[1:4], NONE, 0, 0
             elif isinstance(fetch, FetchRequest):
                 self.flights[number] = self.note_request(fetch)
-        self.oldest = min(replica.state.partition_epoch for replica in self.replicas.values())
+        self.blank_metadata_part()
         self.initial = self.read_anew(self.initial)
+
+    def rank_epochs(self, offset: int) -> None:
+        """Keep the epochs that nodes know, those of their messages, and those of the batches from an offset on."""
+        partition, replicas = self.partition, self.replicas.values()
+        states = partition.state, *(it.state for it in replicas)
+        known = [(it.partition_epoch, it.leader_epoch) for it in states]
+        known += ((it[0].partition_epoch, it[0].leader_epoch) for it in partition.requests.values() if it)
+        fetches = (it if isinstance(it, FetchRequest) else it.request for it in partition.fetches.values() if it)
+        written = [batch.header.leader_epoch for it in replicas for batch in it.log.read(offset, self.room)]
+        self.partition_epochs = Ranks(epoch for epoch, _ in known)
+        self.leader_epochs = Ranks((*(epoch for _, epoch in known), *(it.leader_epoch for it in fetches), *written))
 
     def create(self) -> None:
         """Tell how the first state differs from that of a new cluster. The spec says whether it may."""
         first = self.read_anew(self.initial)
         changed = np.flatnonzero(first != self.initial).tolist()
         for broker, index in self.index.items() if changed else ():
-            epoch = self.committed.broker_epochs[broker]
+            epoch = self.session(broker, self.committed.broker_epochs[broker])
             self.add((self.numbers["broker_create_replica"], index, epoch, 1, self.heads[broker] + 2, 1, epoch))
         if changed:
             writes = (number for column in changed for number in (column, 1, int(first[column])))
@@ -194,14 +237,44 @@ class PartitionStates(PartitionObserver, Journal):
 
     def write(self, action: str, number: int, arguments: tuple[int, ...], *parts: Part) -> None:
         """Append a step whose first argument is a broker."""
-        step = [self.numbers[action], self.index[number], *arguments, len(parts)]
+        self.write_step([self.numbers[action], self.index[number], *arguments], *parts)
+
+    def write_step(self, step: list[int], *parts: Part) -> None:
+        """Append an action with its arguments. Of these steps, only the controller's read min.insync.replicas."""
+        if self.min_isr_changes or self.partition.state.min_isr != self.min_isr:
+            self.use_min_isr(self.partition.state.min_isr)
+        step.append(len(parts))
         for part in parts:
             step += part
         self.add(step)
-        if len(self.partition.states) >= self.room - 2:
+        if self.epochs >= self.room - 2:
             self.make_room()
 
+    @property
+    def epochs(self) -> int:
+        """How much of its room for epochs the spec has used."""
+        newest = self.partition.state
+        return max(self.partition_epochs[newest.partition_epoch], self.leader_epochs[newest.leader_epoch]) + 1
+
+    def use_min_isr(self, known: int) -> None:
+        """Have the next step judged by the min.insync.replicas that the node knows which takes it."""
+        if known != (self.min_isr_changes[-1][1] if self.min_isr_changes else self.min_isr):
+            self.min_isr_changes.append((len(self.journal), known))
+
+    def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
+        """A part of the journal, cut where min.insync.replicas changes."""
+        oracle = self.oracle
+        for position, known in (it for it in self.min_isr_changes if it[0] < end):
+            if position > start:
+                yield oracle, start, position
+            start, oracle = max(start, position), oracle_for(self.partition.settings, len(self.index), known, self.room)
+        yield oracle, start, end
+
     # -- the parts of the state
+
+    def session(self, broker: int, broker_epoch: int) -> int:
+        """A broker epoch as the spec has it."""
+        return max(broker_epoch - self.old_sessions[broker], 0)
 
     def members(self, brokers: frozenset[int]) -> int:
         """A set as the spec has it."""
@@ -212,21 +285,22 @@ class PartitionStates(PartitionObserver, Journal):
     def broker_part(self, number: int) -> Part:
         """All that a replica knows, but its log."""
         replica, ends, known = self.replicas[number], self.batch_ends[number], list[int]()
-        for follower in (replica.followers.get(it, UNHEARD) for it in self.index):
-            end = follower.log_end_offset
-            known += NONE if end is None else bisect_right(ends, end), follower.broker_epoch
+        for other in self.index:
+            end = (follower := replica.followers.get(other, UNHEARD)).log_end_offset
+            known += NONE if end is None else bisect_right(ends, end), self.session(other, follower.broker_epoch)
         return (
             self.heads[number], 5 + len(known), bisect_right(ends, replica.log.end_offset),
-            bisect_right(ends, replica.high_watermark), replica.broker_epoch, replica.state.partition_epoch,
-            bisect_right(ends, replica.epoch_start_offset), *known,
+            self.whole[number].passed(replica.high_watermark), self.session(number, replica.broker_epoch),
+            self.partition_epochs[replica.state.partition_epoch], bisect_right(ends, replica.epoch_start_offset),
+            *known,
         )  # fmt: skip
 
     def entries(self, batches: Iterable[EncodedBatch]) -> list[int]:
         """Batches as the spec has them."""
-        fields = list[int]()
+        fields, ids, ranks = list[int](), self.ids, self.leader_epochs
         for batch in batches:
-            header = batch.header
-            fields += self.ids.get((header.leader_epoch, header.base_offset), 0), header.leader_epoch
+            epoch = batch.header.leader_epoch
+            fields += ids.get((epoch, batch.header.base_offset), 0), ranks[epoch]
         return fields
 
     def cut_part(self, number: int) -> Part:
@@ -247,25 +321,34 @@ class PartitionStates(PartitionObserver, Journal):
         if found is None:
             return self.requests[number], 5, state.NOTHING, 0, 0, 0, 0
         request, answer = found
-        epochs = request.partition_epoch, request.leader_epoch, request.new_member_epoch
+        new_member = min(request.isr - self.partition.states[request.partition_epoch].isr, default=number)
+        epochs = (
+            self.partition_epochs[request.partition_epoch],
+            self.leader_epochs[request.leader_epoch],
+            self.session(new_member, request.new_member_epoch),
+        )
         return self.requests[number], 5, STAGES.get(answer, state.REQUEST), self.members(request.isr), *epochs
 
     def metadata_part(self, epoch: int) -> Part:
         """A record of the metadata log."""
         found = self.partition.states[epoch]
         leader = NONE if found.leader is None else self.index[found.leader]
-        return self.metadata + 3 * epoch, 3, leader, found.leader_epoch, self.members(found.isr)
+        column = self.metadata + 3 * self.partition_epochs[epoch]
+        return column, 3, leader, self.leader_epochs[found.leader_epoch], self.members(found.isr)
 
     def controller_parts(self) -> tuple[Part, Part]:
         """What the controller knows, and the newest record of its log."""
         newest = self.partition.state
-        known = newest.partition_epoch, self.members(newest.elr), self.members(self.committed.fenced)
-        return (self.controller, 3, *known), self.metadata_part(newest.partition_epoch)
+        epoch, sets = (
+            self.partition_epochs[newest.partition_epoch],
+            map(self.members, (newest.elr, self.committed.fenced)),
+        )
+        return (self.controller, 3, epoch, *sets), self.metadata_part(newest.partition_epoch)
 
     def blank_metadata_part(self) -> Part:
         """The records of the metadata log that every broker is past now."""
         first = self.oldest
-        self.oldest = min(replica.state.partition_epoch for replica in self.replicas.values())
+        self.oldest = self.partition_epochs[min(replica.state.partition_epoch for replica in self.replicas.values())]
         return self.metadata + 3 * first, 3 * (self.oldest - first), *(NONE, NONE, 0) * (self.oldest - first)
 
     # -- the changes; see PartitionObserver
@@ -273,14 +356,16 @@ class PartitionStates(PartitionObserver, Journal):
     def append(self, leader: int, action: str = "leader_append") -> None:
         """The batch, and the new end of the log."""
         log, ends = self.replicas[leader].log, self.batch_ends[leader]
-        header = log.batches[-1].header
+        if self.min_isr_changes:
+            self.use_min_isr(self.replicas[leader].state.min_isr)
+        epoch = self.leader_epochs[(header := log.batches[-1].header).leader_epoch]
         self.ids[header.leader_epoch, header.base_offset] = number = len(self.ids)
         self.batches.append(log.batches[-1])
         ends.append(log.end_offset)
-        self.whole[leader].entries += number, header.leader_epoch
+        self.whole[leader].entries += number, epoch
         self.add((
             self.numbers[action], self.index[leader], 3, self.logs[leader] + 2 * len(ends) - 2, 2, number,
-            header.leader_epoch, self.heads[leader], 1, len(ends), self.next_record, 1, number + 1,
+            epoch, self.heads[leader], 1, len(ends), self.next_record, 1, number + 1,
         ))  # fmt: skip
         if number + 2 >= self.room:
             self.make_room()
@@ -291,20 +376,26 @@ class PartitionStates(PartitionObserver, Journal):
 
     def advance_high_watermark(self, leader: int) -> None:
         """The high watermark. It passes the batches of a gap one by one."""
-        count = bisect_right(self.batch_ends[leader], self.replicas[leader].high_watermark)
-        first = max(min(self.high_watermarks[leader] + 1, count), 1) if self.whole[leader].gap_end else count
+        count = self.whole[leader].passed(self.replicas[leader].high_watermark)
+        following = self.high_watermarks[leader] + 1
+        first = max(min(following, count), 1) if following != count and self.whole[leader].gap_end else count
         self.high_watermarks[leader], action = count, self.numbers["leader_advance_high_watermark"]
+        if self.min_isr_changes:
+            self.use_min_isr(self.replicas[leader].state.min_isr)
         for passed in range(first, count + 1):
             self.add((action, self.index[leader], 1, self.heads[leader] + 1, 1, passed))
 
     def note_request(self, request: FetchRequest) -> Part:
         """A fetch as the spec has it. At the end of a gap, the follower may not know the epoch of the last batch."""
-        whole, epoch = self.whole[request.follower], request.last_epoch
+        whole, epoch = self.whole[request.follower], self.leader_epochs[request.last_epoch]
         self.crossings.pop(request.follower, None)
         if 0 < request.offset <= whole.gap_end:
             self.crossings[request.follower], epoch = None, whole.entries[-1]
+        if self.is_resumed:
+            self.high_watermarks[request.follower] = whole.passed(self.replicas[request.follower].high_watermark)
         count = bisect_right(whole.ends, request.offset)
-        return state.REQUEST, request.leader_epoch, request.broker_epoch, count, epoch, 0, 0
+        session = self.session(request.follower, request.broker_epoch)
+        return state.REQUEST, self.leader_epochs[request.leader_epoch], session, count, epoch, 0, 0
 
     def fetch(self, follower: int) -> None:
         """The request."""
@@ -324,17 +415,17 @@ class PartitionStates(PartitionObserver, Journal):
             action, arguments, news = self.answer_across_gap(leader, follower, answer)
             fields = news[0], *asked, *news[1:], 0
         elif isinstance(answer, FetchResponse):
-            fields = state.RESPONSE, *asked, NONE, bisect_right(ends, answer.high_watermark), len(answer.batches)
+            fields = state.RESPONSE, *asked, NONE, self.whole[leader].passed(answer.high_watermark), len(answer.batches)
             entries = self.entries(answer.batches)
         elif isinstance(answer, DivergingResponse):
-            fields = state.DIVERGING, *asked, answer.epoch, bisect_right(ends, answer.end_offset), 0
+            fields = state.DIVERGING, *asked, self.leader_epochs[answer.epoch], bisect_right(ends, answer.end_offset), 0
         else:
             fields = state.PARKED if isinstance(answer, ParkedFetch) else state.NOTHING, *asked, NONE, 0, 0
         self.flights[follower], known, at = fields, self.replicas[leader].followers[follower], self.fetches[follower]
         end = NONE if known.log_end_offset is None else bisect_right(ends, known.log_end_offset)
         self.add((
             self.numbers[action], self.index[leader], self.index[follower], *arguments, 3, at, 7, *fields,
-            self.heads[leader] + 5 + 2 * self.index[follower], 2, end, known.broker_epoch,
+            self.heads[leader] + 5 + 2 * self.index[follower], 2, end, self.session(follower, known.broker_epoch),
             at + 7, len(entries), *entries,
         ))  # fmt: skip
 
@@ -349,7 +440,7 @@ class PartitionStates(PartitionObserver, Journal):
         log, count = whole.log, bisect_right(whole.ends, offset)
         self.crossings[follower] = None
         if isinstance(answer, DivergingResponse):
-            diverging = answer.epoch, bisect_right(whole.ends, answer.end_offset)
+            diverging = self.leader_epochs[answer.epoch], bisect_right(whole.ends, answer.end_offset)
             return "leader_answer_diverging_in_gap", diverging, (state.DIVERGING, *diverging)
         if isinstance(answer, ParkedFetch):
             return "leader_answer_across_gap", (count, count, 1), (state.PARKED, NONE, 0)
@@ -362,7 +453,7 @@ class PartitionStates(PartitionObserver, Journal):
         batches = log.batches[first : first + self.fetch_entries // 2]
         prefix = whole.prefix(batches[-1].header.next_offset if batches else offset)
         self.crossings[follower] = Crossing(prefix, batches, max(log.start_offset, whole.known_offset))
-        high_watermark = bisect_right(whole.ends, answer.high_watermark)
+        high_watermark = whole.passed(answer.high_watermark)
         return "leader_answer_across_gap", (count, len(prefix.ends), 0), (state.RESPONSE, NONE, high_watermark)
 
     def answer_parked_fetch(self, leader: int, follower: int) -> None:
@@ -372,7 +463,7 @@ class PartitionStates(PartitionObserver, Journal):
     def take_response(self, follower: int, response: FetchAnswer) -> None:
         """The end of the log, and the high watermark."""
         whole, at, action = self.whole[follower], self.fetches[follower], "follower_take_response"
-        log, ends, self.flights[follower] = whole.log, whole.ends, NO_FETCH
+        log, ends, told, self.flights[follower] = whole.log, whole.ends, self.flights[follower][5], NO_FETCH
         arguments: tuple[int, ...] = ()
         parts: tuple[Part, ...]
         if (crossing := self.crossings.get(follower)) is not None:
@@ -390,9 +481,12 @@ class PartitionStates(PartitionObserver, Journal):
             if is_in_gap:
                 action, arguments = "follower_truncate_into_gap", (len(ends),)
         end, high_watermark = bisect_right(ends, log.end_offset), self.replicas[follower].high_watermark
+        if self.is_resumed and action != "follower_take_response":  # the log may now end within its first batch
+            passed = told if crossing is not None else self.high_watermarks[follower]
+            whole.unpassed_offset = 0 if passed else min(high_watermark, *ends[:1], log.end_offset)
         step = [
             self.numbers[action], self.index[follower], *arguments, 3 + len(parts), at, 7, *NO_FETCH, at + 7,
-            -self.fetch_entries, self.heads[follower], 2, end, bisect_right(ends, high_watermark),
+            -self.fetch_entries, self.heads[follower], 2, end, whole.passed(high_watermark),
         ]  # fmt: skip
         for part in parts:
             step += part
@@ -428,7 +522,8 @@ class PartitionStates(PartitionObserver, Journal):
         """What the broker knows now, and its request, which may be settled."""
         parts = self.broker_part(number), self.request_part(number), self.blank_metadata_part()
         self.high_watermarks[number] = parts[0][3]
-        self.write("broker_read_metadata", number, (self.replicas[number].state.partition_epoch,), *parts)
+        epoch = self.partition_epochs[self.replicas[number].state.partition_epoch]
+        self.write("broker_read_metadata", number, (epoch,), *parts)
 
     def shrink_isr(self, leader: int, follower: int) -> None:
         """The request."""
@@ -489,23 +584,19 @@ class PartitionStates(PartitionObserver, Journal):
         self.sets.clear()
         self.find_columns()
         self.initial[self.oracle.places["replicas", index, "partition_epoch"]] = self.room
-        arguments = replica.broker_epoch, number in self.committed.fenced
+        self.old_sessions[number] = old_sessions(replica.broker_epoch)
+        arguments = self.session(number, replica.broker_epoch), number in self.committed.fenced
         self.write("controller_add_replica", number, arguments, self.broker_part(number), *self.controller_parts())
 
     def reassign(self) -> None:
-        """What the controller has changed. The spec has one min.insync.replicas."""
+        """What the controller has changed."""
         old, new = self.partition.states[-2:]
-        if new.min_isr != self.min_isr:
+        if self.is_of_a_run and new.min_isr != self.min_isr:
             self.stop(OTHER_MIN_ISR)
             return
-        removed, leader = (
-            frozenset(old.replicas) - set(new.replicas),
-            NONE if new.leader is None else self.index[new.leader],
-        )
-        known, record = self.controller_parts()
-        self.add((self.numbers["controller_reassign"], self.members(removed), leader, 2, *known, *record))
-        if len(self.partition.states) >= self.room - 2:
-            self.make_room()
+        removed = self.members(frozenset(old.replicas) - set(new.replicas))
+        leader = NONE if new.leader is None else self.index[new.leader]
+        self.write_step([self.numbers["controller_reassign"], removed, leader], *self.controller_parts())
 
     def delete_replica(self, number: int) -> None:
         """The empty log."""
@@ -529,9 +620,10 @@ class PartitionStates(PartitionObserver, Journal):
     def read_anew(self, told: Array) -> Array:
         """The state, read anew. Only what was removed from logs, and the offsets in messages, are as they were told."""
         row, partition = told.copy(), self.partition
+        epochs = self.partition_epochs.until(partition.state.partition_epoch)
         parts = [
             (self.metadata, 3 * self.oldest, *(NONE, NONE, 0) * self.oldest), (self.next_record, 1, len(self.ids)),
-            *map(self.metadata_part, range(self.oldest, len(partition.states))), *self.controller_parts(),
+            *map(self.metadata_part, epochs[self.oldest :]), *self.controller_parts(),
         ]  # fmt: skip
         for number in self.replicas:
             fetch, first, held = partition.fetches[number], self.logs[number], self.held_entries(number)

@@ -63,6 +63,10 @@ class Journal(ABC):
                 at += 2 + max(journal[at + 1], 0)
         self.initial, self.oracle = self.oracle.row_in(wider, self.initial, wider.initial), wider
 
+    def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
+        """A part of the journal, cut where a constant of the spec changes. Each oracle has the state of `oracle`."""
+        yield self.oracle, start, end
+
     @abstractmethod
     def full_row(self, told: Array) -> Array | None:
         """The state or its beginning, read anew from the system; None if that is impossible now.
@@ -89,11 +93,23 @@ class SpecJudge:
         if self.oracle is not self.states.oracle:
             self.oracle = self.states.oracle
             self.judgement.widen(self.oracle, self.states.initial)
-        found = self.judgement.judge(journal[self.judged :], self.judged)
+        found = self.judge_until(len(journal))
         self.judged, self.judgements = len(journal), self.judgements + 1
         if found is None and (is_last or self.judgements % self.readings_once_in == 0) and self.has_untold_change():
             found = WrongStep(self.judged - 1, UNTOLD_CHANGE)
         return found
+
+    def judge_until(self, position: int) -> WrongStep | None:
+        """The first wrong step from the last judgement up to a position."""
+        for oracle, start, end in self.states.sections(self.judged, position):
+            self.judgement.oracle = oracle
+            if (found := self.judgement.judge(self.states.journal[start:end], start)) is not None:
+                return found
+        return None
+
+    def oracle_at(self, position: int) -> Oracle:
+        """That which judges the step at a position."""
+        return next(self.states.sections(position, position + 1))[0]
 
     def has_untold_change(self) -> bool:
         """Whether the system has another state than its journal tells."""
@@ -124,7 +140,7 @@ class SpecJudge:
 
     def describe(self, found: WrongStep) -> Violation:
         """A wrong step, with what plain Python says of it."""
-        violation, oracle = self.violation_of(found), self.oracle
+        violation, oracle = self.violation_of(found), self.oracle_at(found.position)
         if found.reason == UNTOLD_CHANGE:
             return violation
         step, row = self.step_at(found.position)
@@ -143,9 +159,9 @@ class SpecJudge:
 
     def step_at(self, position: int) -> tuple[JournalStep, Array]:
         """The step at a position of the journal, and the spec's state before it, with its history."""
-        journal, again = self.states.journal, SpecJudge(self.system, self.states).judgement
-        again.judge(journal[:position], 0)
-        return next(it for it in self.oracle.steps(journal) if it.position == position), again.expected.columns
+        steps, again = self.oracle_at(position).steps(self.states.journal), SpecJudge(self.system, self.states)
+        again.judge_until(position)
+        return next(it for it in steps if it.position == position), again.judgement.expected.columns
 
     def trace(self) -> Trace:
         """All that the system did, as a trace of the spec; its last step may be a wrong one."""

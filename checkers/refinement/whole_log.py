@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 
 from logproof.model.cluster.log import Log
 
@@ -22,6 +22,12 @@ class WholeLog:
         self.widest_gap_end = 0
         self.has_missed_batches = False
         """Whether the replica may never have seen some of these batches, or may have forgotten what they said."""
+        self.unpassed_offset = 0
+        """A high watermark up to here has not passed the first batch, though that may have been cut to end there."""
+
+    def passed(self, high_watermark: int) -> int:
+        """How many batches are below a high watermark."""
+        return bisect_right(self.ends, high_watermark) if high_watermark > self.unpassed_offset else 0
 
     @property
     def gap_end(self) -> int:

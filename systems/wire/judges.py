@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
@@ -15,6 +14,7 @@ from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer, TransactionObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.controller.metadata import PartitionChange
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import GroupRequest, PartitionId
 from logproof.model.transactions.observer import Change
@@ -22,7 +22,7 @@ from logproof.model.transactions.settings import TransactionSettings
 
 JOURNAL_MAX: Final = 1 << 18
 """A new journal begins when that of a partition has so many numbers, or when it has used most of its room."""
-BATCHES_MAX: Final = RECORDS * 3 // 4
+USED_MAX: Final = RECORDS * 3 // 4
 
 
 class Decisions(TransactionObserver):
@@ -64,7 +64,7 @@ class PartitionJudge:
     def is_due(self) -> bool:
         """Whether a new journal should begin."""
         states = self.states
-        is_over = states.stopped or len(states.ids) > BATCHES_MAX or len(states.journal) > JOURNAL_MAX
+        is_over = states.stopped or max(len(states.ids), states.epochs) > USED_MAX or len(states.journal) > JOURNAL_MAX
         return bool(is_over) and not (self.has_failed or states.partition.is_deleted)
 
     def find_wrong_step(self, *, is_last: bool) -> str | None:
@@ -85,7 +85,7 @@ class PartitionJudge:
         """Judge the journal to its end, and begin another one at the partition's `settled_offset`."""
         old = self.states
         if (wrong := self.find_wrong_step(is_last=True)) is None:
-            self.states = PartitionStates(old.partition, old.committed, (), offset)
+            self.states = PartitionStates(old.partition, old.committed, offset=offset)
             self.judge, self.judged, self.earlier_steps = None, 0, self.steps
             self.lapse = self.lapse or old.stopped
         return wrong
@@ -97,8 +97,10 @@ class Judges(Observer):
     def __init__(self, transactions: TransactionSettings) -> None:
         self.cluster: Cluster | None = None
         self.partitions: dict[PartitionId, PartitionJudge] = {}
-        self.written = set[PartitionId]()
-        """The partitions that have got a batch since `renew` was last called."""
+        self.changed = set[PartitionId]()
+        """The partitions that have got a batch or were judged since `renew` was last called."""
+        self.metadata_offset = 0
+        """How long the metadata log was then."""
         self.groups = defaultdict[str, CoordinatorJudge](CoordinatorJudge)
         self.wrong: list[str] = []
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
@@ -107,20 +109,24 @@ class Judges(Observer):
     def create_partition(self, partition: Partition) -> None:
         """Begin a journal."""
         assert self.cluster is not None
-        states = PartitionStates(partition, self.cluster.metadata, ())
+        states = PartitionStates(partition, self.cluster.metadata)
         self.partitions[partition.id] = PartitionJudge(f"{partition.state.topic.name}-{partition.state.index}", states)
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note the partition."""
         del batch
-        self.written.add(partition.id)
+        self.changed.add(partition.id)
 
-    def renew(self, partitions: Iterable[PartitionId]) -> None:
-        """Between two events, give some partitions new journals, if they need them and are quiet enough."""
-        for it in map(self.partitions.__getitem__, partitions):
+    def renew(self) -> None:
+        """While no message is on its way, give partitions new journals, if they need them and are quiet enough."""
+        assert self.cluster is not None
+        for records in self.cluster.log[self.metadata_offset :]:
+            self.changed.update(it.partition for it in records if isinstance(it, PartitionChange))
+        self.metadata_offset = len(self.cluster.log)
+        for it in filter(None, map(self.partitions.get, self.changed)):
             if it.is_due and (offset := settled_offset(it.states.partition)) is not None:
                 self.wrong += filter(None, [it.renew(offset)])
-        self.written.clear()
+        self.changed.clear()
 
     def observe_group(self, group_id: str) -> CoordinatorJudge:
         """The judge of a group."""
@@ -142,7 +148,8 @@ class Judges(Observer):
         """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""
         news = {p: it for p, it in self.partitions.items() if is_last or len(it.states.journal) > it.judged}
         self.wrong += filter(None, (it.find_wrong_step(is_last=is_last) for it in news.values()))
-        self.renew(news)
+        self.changed.update(news)
+        self.renew()
         for name, group in self.groups.items():
             self.wrong += (f"group {name!r}: {complaint}" for complaint in group.wrong)
             group.wrong.clear()

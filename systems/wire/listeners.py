@@ -220,13 +220,14 @@ class Listeners:
         return b"" if response is None else encode_response(header, response)
 
     def _take_writes(self, first: Call, frames: deque[bytes]) -> Iterator[tuple[Header, Call]]:
-        """Remove the plain writes of the same version that follow one. A malformed frame stays for its turn."""
+        """Remove the plain writes that follow one and are like it. A malformed frame stays for its turn."""
         with suppress(Malformed):
             for _ in range(min(len(frames), TOGETHER_MAX - 1)):
                 if (header := read_header(frames[0]))[:2] != (API_KEYS[first.api], first.version):
                     return
                 call = Call(self.site, first.broker, first.api, first.version, *decode_request(header, frames[0]))
-                if not is_plain_write(call):
+                body, like = call.body, first.body
+                if not is_plain_write(call) or body["acks"] != like["acks"] or body["timeout"] != like["timeout"]:
                     return
                 frames.popleft()
                 yield header, call

@@ -54,7 +54,7 @@ SETTINGS: Final = replace(
     group_defaults=GROUPS,
     replica_fetch_backoff_ms=10,
     replica_fetch_wait_max_ms=1_000,
-    fetch_size=8,
+    fetch_size=64,
     producer_switches=ProducerStateSwitches(any_first_sequence=True),  # as in Apache Kafka 4.4
     load_batches=1_000,
 )
@@ -141,31 +141,23 @@ class LiveCluster:
 
     def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
         """Take a request to a broker. Cancel the future if no response is to come."""
-        return self.ask_together(broker, (request,))[0]
-
-    def ask_together(self, broker: int, requests: Iterable[Request]) -> list[asyncio.Future[Any]]:
-        """The same for several requests, which the broker handles before any message between nodes arrives."""
-        answers, now, self._has_news = list[asyncio.Future[Any]](), self.now, True
-        request_ids = list[RequestId]()
-        for request in requests:
-            request_ids.append(RequestId(OUTSIDE, next(self._numbers)))
-            answers.append(self._waiting.setdefault(request_ids[-1], self.loop.create_future()))
-            if broker not in self.down:
-                self._handle(broker, request_ids[-1], request, now)
-        self._nodes.send_answers()
+        request_id, self._has_news = RequestId(OUTSIDE, next(self._numbers)), True
+        answer = self._waiting[request_id] = self.loop.create_future()
+        if broker not in self.down:
+            self._handle(broker, request_id, request)
         self._settle()
-        for request_id, answer in zip(request_ids, answers, strict=True):
-            if not answer.done():
-                answer.add_done_callback(partial(self._waiting.pop, request_id))
-        return answers
+        if not answer.done():
+            answer.add_done_callback(partial(self._waiting.pop, request_id))
+        return answer
 
-    def _handle(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+    def _handle(self, broker: int, request_id: RequestId, request: Request) -> None:
         if self._is_judged and isinstance(request, GroupRequest):
             self.judges.show_group(broker, request, is_handled=False)
-            self.model.handle(broker, request_id, request, now)
+            self.model.handle(broker, request_id, request, self.now)
             self.judges.show_group(broker, request, is_handled=True)
         else:
-            self.model.handle(broker, request_id, request, now)
+            self.model.handle(broker, request_id, request, self.now)
+        self._nodes.send_answers()
 
     def perform(self, event: Event) -> bool:
         """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
@@ -250,8 +242,8 @@ class LiveCluster:
             if future is not None and not future.done() and answer.broker not in self.down:
                 future.set_result(answer.response)
         model.answers.clear()
-        if self.judges.written:
-            self.judges.renew(self.judges.written)
+        if self._is_judged:
+            self.judges.renew()
 
     def _fetch(self, timer: Timer, partition: PartitionId) -> None:
         """A follower fetches again after each change of its partition. It need not wait for the event loop."""

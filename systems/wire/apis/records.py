@@ -82,24 +82,25 @@ OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
 
 
 class Write(NamedTuple):
-    """The partitions of a Produce, each with the error that keeps it from the broker, and the request for the rest."""
+    """The partitions of a Produce, each with the error that keeps it from the broker, and the batches of the rest."""
 
     named: list[tuple[RequestedPartition, int]]
-    request: ProduceRequest
+    batches: list[tuple[PartitionId, bytes]]
 
     @staticmethod
     def of(call: Call) -> Write:
         """That of a call."""
-        asked = call.partitions(call.body["topic_data"], "partition_data", "index")
-        named = [(one, refusal_of_batch(call, one)) for one in asked]
-        batches = [(one.partition or 0, with_max_timestamp(one.fields["records"])) for one, error in named if not error]
-        return Write(named, ProduceRequest(call.body["acks"], call.body["timeout"], tuple(batches)))
+        write = Write([], [])
+        for one in call.partitions(call.body["topic_data"], "partition_data", "index"):
+            write.named.append((one, error := refusal_of_batch(call, one)))
+            if not error:
+                write.batches.append((one.partition or 0, with_max_timestamp(one.fields["records"])))
+        return write
 
-    def response(self, call: Call, results: Iterable[Produced]) -> Fields:
-        """The response, from the results of the request."""
-        left = iter(results)
+    def response(self, call: Call, results: Iterator[Produced]) -> Fields:
+        """The response. It takes the next result for each of its batches."""
         answers = [
-            (one, produced(call, one, Produced(cast("Error", error)) if error else next(left)))
+            (one, produced(call, one, Produced(cast("Error", error)) if error else next(results)))
             for one, error in self.named
         ]
         return {"responses": by_topic(answers, "partition_responses")}
@@ -107,15 +108,15 @@ class Write(NamedTuple):
 
 async def produce(call: Call) -> Fields | None:
     """Append batches. With acks=0, there is no response, and a refusal closes the connection."""
-    named, request = write = Write.of(call)
-    if not request.acks:
-        response = await call.ask(ProduceRequest(1, request.timeout_ms, request.batches))  # only to learn of refusals
-        if call.refusal or any(error for _, error in named) or any(it.error for it in response.partitions):
-            raise Disconnect
-        return None
-    if not any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in request.batches):
-        return write.response(call, (await call.ask(request)).partitions)
-    return write.response(call, [await produce_in_transaction(call, *batch) for batch in request.batches])
+    named, batches = write = Write.of(call)
+    acks = call.body["acks"]
+    if acks and any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in batches):
+        return write.response(call, iter([await produce_in_transaction(call, *batch) for batch in batches]))
+    request = ProduceRequest(acks or 1, call.body["timeout"], tuple(batches))  # with acks=0, only to learn of refusals
+    results = (await call.ask(request)).partitions
+    if not acks and (call.refusal or any(error for _, error in named) or any(it.error for it in results)):
+        raise Disconnect
+    return write.response(call, iter(results)) if acks else None
 
 
 def is_plain_write(call: Call) -> bool:
@@ -124,12 +125,11 @@ def is_plain_write(call: Call) -> bool:
 
 
 async def produce_together(calls: Sequence[Call]) -> list[Fields]:
-    """Serve plain writes of one connection. The followers fetch when the leader has appended all of them."""
-    writes = list(map(Write.of, calls))
-    responses = calls[0].site.cluster.ask_together(calls[0].broker, [it.request for it in writes])
-    return [
-        it.response(call, (await found).partitions) for it, call, found in zip(writes, calls, responses, strict=True)
-    ]
+    """Serve plain writes with the same acks and timeout as one. Followers fetch when the leader has appended all."""
+    writes, first = list(map(Write.of, calls)), calls[0]
+    batches = tuple([batch for it in writes for batch in it.batches])
+    results = iter((await first.ask(ProduceRequest(first.body["acks"], first.body["timeout"], batches))).partitions)
+    return [it.response(call, results) for it, call in zip(writes, calls, strict=True)]
 
 
 async def produce_in_transaction(call: Call, partition: PartitionId, batch: bytes) -> Produced:

@@ -9,6 +9,7 @@ from functools import partial
 import pytest
 
 from logproof.model import protocol
+from logproof.model.cluster import events
 from logproof.model.cluster.replica import Replica
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
@@ -17,6 +18,7 @@ from logproof.model.group.partitions import set_of
 from logproof.model.transactions.settings import TransactionSettings, TransactionSwitches
 from logproof.systems.wire import live_cluster
 from logproof.systems.wire.control import Control, until
+from logproof.systems.wire.settings import topic_of
 
 CONSUMERS = 4
 
@@ -184,6 +186,16 @@ async def judges_of_a_long_life(seed, batches, outage):
     return cluster.judges
 
 
+@pytest.fixture
+def little_room(monkeypatch):
+    """The spec can't grow, and brokers that return are soon in sync."""
+    monkeypatch.setattr("logproof.checkers.refinement.cluster_states.ROOM_MAX", 512)
+    monkeypatch.setattr(live_cluster, "LOSS_SECONDS", 0.01)
+    quick = replace(live_cluster.SETTINGS, broker_heartbeat_interval_ms=20, replica_fetch_wait_max_ms=50)
+    monkeypatch.setattr(live_cluster, "SETTINGS", quick)
+
+
+@pytest.mark.usefixtures("little_room")
 @pytest.mark.parametrize(
     ("seeds", "batches", "outage"),
     [
@@ -191,10 +203,7 @@ async def judges_of_a_long_life(seed, batches, outage):
         pytest.param(range(1, 6), 3200, 500, marks=pytest.mark.deep),
     ],
 )
-def test_the_spec_follows_a_partition_beyond_its_room(monkeypatch, seeds, batches, outage):
-    monkeypatch.setattr("logproof.checkers.refinement.cluster_states.ROOM_MAX", 512)
-    monkeypatch.setattr(live_cluster, "LOSS_SECONDS", 0.01)
-    monkeypatch.setattr(live_cluster, "SETTINGS", replace(live_cluster.SETTINGS, broker_heartbeat_interval_ms=20))
+def test_the_spec_follows_a_partition_beyond_its_room(seeds, batches, outage):
     for seed in seeds:
         judges = asyncio.run(judges_of_a_long_life(seed, batches, outage))
         assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
@@ -212,6 +221,126 @@ def test_a_bug_is_refused_in_a_later_journal(monkeypatch):
     assert wrong.startswith("t-0: leader_advance_high_watermark")
 
 
+async def judges_of_many_changes(seed, changes, outage, earlier_restarts=0):
+    """Leaders, ISR and min.insync.replicas change, while a broker that may take writes is away for so many changes."""
+    chance, control = random.Random(seed), Control()  # noqa: S311
+    for broker in [1] * earlier_restarts:
+        control.cluster.kill(broker)
+        control.cluster.restart(broker)
+    await until(lambda: not control.cluster.model.metadata.fenced, "the heartbeats")
+    await control.start()
+    await control.create_topic("t")
+    cluster, partition, data = control.cluster, control.partition("t", 0), control.batch_of([(None, b"")])
+    faults = (cluster.kill, cluster.restart), (cluster.cut_off, cluster.reconnect)
+    while (begun := len(cluster.model.partitions[partition].states)) < changes:
+        (begin, end), broker = chance.choice(faults), chance.choice((control.leader("t", 0), chance.randrange(3)))
+        begin(broker)
+        for _ in range(outage if begun < 9 else chance.randrange(9)):
+            cluster.move_leader(partition)
+            if chance.random() < 0.05:
+                await set_min_isr(control, chance.choice((1, 2, 2, 3)))
+            if chance.random() < 0.1:
+                write = protocol.ProduceRequest(chance.choice((1, -1)), 0, ((partition, data),))
+                cluster.ask(chance.choice((broker, *[control.leader("t", 0)] * 3)), write).cancel()
+                await asyncio.sleep(0.011)  # followers find their leader
+        end(broker)
+        await until(lambda: len(cluster.model.partitions[partition].state.isr) == 3, "a full ISR")
+    with suppress(AssertionError):
+        cluster.close()
+    return cluster.judges
+
+
+async def judges_of_any_faults(seed):
+    """Up to two brokers are away, any one gets writes, and the partition may get an unclean leader."""
+    chance, control = random.Random(seed), Control()  # noqa: S311
+    await control.start()
+    await control.create_topic("t")
+    cluster, partition, data = control.cluster, control.partition("t", 0), control.batch_of([(None, b"")] * 2)
+    for _ in range(150):
+        broker, kind = chance.randrange(3), chance.randrange(12)
+        if kind < 2 and len(cluster.down | cluster.cut | {broker}) < 3:
+            (cluster.kill, cluster.cut_off)[kind](broker)
+        elif kind < 5:
+            cluster.restart(broker)
+            cluster.reconnect(broker)
+        elif kind == 5:
+            cluster.perform(events.ElectUncleanly(partition, broker)) or cluster.move_leader(partition)
+        elif kind == 6:
+            await set_min_isr(control, chance.choice((1, 2, 2, 3)))
+        for leader in chance.choices(range(3), k=chance.randrange(9)):
+            cluster.ask(leader, protocol.ProduceRequest(chance.choice((1, -1)), 0, ((partition, data),))).cancel()
+        await asyncio.sleep(chance.choice((0, 0, 0.012)))
+    with suppress(AssertionError):
+        cluster.close()
+    return cluster.judges
+
+
+@pytest.mark.usefixtures("little_room")
+@pytest.mark.parametrize(
+    "seeds", [pytest.param(range(2), marks=pytest.mark.slow), pytest.param(range(2, 60), marks=pytest.mark.deep)]
+)
+def test_a_journal_may_begin_in_the_midst_of_any_faults(monkeypatch, seeds):
+    monkeypatch.setattr("logproof.systems.wire.judges.JOURNAL_MAX", 1500)
+    for seed in seeds:
+        judges = asyncio.run(judges_of_any_faults(seed))
+        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
+        assert any(it.earlier_steps > 100 for it in judges.partitions.values())
+
+
+async def set_min_isr(control, count):
+    topic = topic_of("t", 0, 0, {"min.insync.replicas": str(count)})
+    await control.cluster.ask(control.cluster.running, protocol.AlterConfigsRequest((topic,)))
+
+
+@pytest.mark.usefixtures("little_room")
+@pytest.mark.parametrize(
+    ("seeds", "changes", "restarts"),
+    [
+        pytest.param(range(1), 800, 520, marks=pytest.mark.slow),
+        pytest.param(range(1, 4), 3000, 8200, marks=pytest.mark.deep),
+    ],
+)
+def test_the_spec_follows_a_partition_through_any_number_of_changes(seeds, changes, restarts):
+    for seed in seeds:
+        judges = asyncio.run(judges_of_many_changes(seed, changes, 600, restarts))
+        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
+        assert judges.steps["replication"] > 3 * changes
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("little_room")
+def test_a_bug_is_refused_after_many_changes(monkeypatch):
+    def forget_followers(self, now):
+        return None if self.state.leader_epoch > 600 else right(self, now)
+
+    right = Replica.forget_followers
+    monkeypatch.setattr(Replica, "forget_followers", forget_followers)
+    (wrong,) = asyncio.run(judges_of_many_changes(0, 620, 620)).wrong
+    assert wrong.startswith("t-0: broker_read_metadata")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("first", "is_cut_off"), [(2, False), (3, True)])
+def test_a_leader_is_judged_by_the_min_insync_replicas_that_it_knows(monkeypatch, first, is_cut_off):
+    async def run():
+        control = Control()
+        await control.start()
+        await control.create_topic("t", config={"min.insync.replicas": str(first)})
+        cluster, leader = control.cluster, control.leader("t", 0)
+        cluster.kill((leader + 1) % 3)
+        if is_cut_off:
+            cluster.cut_off(leader)
+        await set_min_isr(control, 5 - first)
+        batches = ((control.partition("t", 0), control.batch_of([(None, b"")])),)
+        cluster.ask(leader, protocol.ProduceRequest(-1, 0, batches)).cancel()
+        cluster.judges.judge()
+        return cluster.judges.wrong
+
+    monkeypatch.setattr(Replica, "accepts_acks_all", lambda _: True)
+    (wrong,) = asyncio.run(run())
+    assert wrong.startswith("t-0: leader_append(")
+
+
 def test_the_spec_goes_on_when_the_replicas_and_their_minimum_change():
     async def run():
         control = Control()
@@ -227,6 +356,6 @@ def test_the_spec_goes_on_when_the_replicas_and_their_minimum_change():
         steps = cluster.judges.steps["replication"]
         await control.write("t", 0, data)
         cluster.close()
-        return len(control.read("t", 0)), cluster.judges.steps["replication"] - steps
+        return len(control.read("t", 0)), cluster.judges.steps["replication"] - steps, cluster.judges.unjudged
 
-    assert asyncio.run(run()) == (4, 10)
+    assert asyncio.run(run()) == (4, 10, [])
