@@ -22,7 +22,7 @@ CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {
     ("checkers/clock.py", "time"),
     ("checkers/files/atomic_write.py", "secrets"),
-    ("systems/wire/codec.py", "datetime"),
+    ("systems/wire/coders.py", "datetime"),
     ("logproof/reproductions/copying_workers.py", "datetime"),
 }
 """The modules that own the clock and, for names of temporary files, chance. The last two only have durations."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import json
 import re
 import signal
@@ -100,6 +101,8 @@ async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> int:
         write_atomically(arguments.tls, authority)
     recorder = None if arguments.out is None else Recorder(arguments.out)
     listeners.intercept = pass_through if recorder is None else Recording(recorder.record).intercept
+    gc.freeze()  # the modules stay anyway
+    gc.set_threshold(10_000)
     stop = next_signal()
     ready = f"three brokers serve until Ctrl-C: bootstrap.servers={listeners.bootstrap_servers}"
     print(json.dumps({"bootstrap_servers": listeners.bootstrap_servers}) if arguments.json else ready, flush=True)

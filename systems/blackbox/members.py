@@ -8,7 +8,6 @@ Source: KIP-62, KIP-345, KIP-394, KIP-848; ConsumerProtocolSubscription and Cons
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -22,7 +21,14 @@ from logproof.checkers.violation import Place
 from logproof.systems.blackbox.client import Client, Stuck, error_name, error_of
 from logproof.systems.blackbox.oracle import Violated
 from logproof.systems.blackbox.stage import Skipped, Stage
-from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.wire.codec import (
+    ASSIGNMENT,
+    SUBSCRIPTION,
+    ErrorCode,
+    Fields,
+    decode_for_consumers,
+    encode_for_consumers,
+)
 
 SESSION_MS, REBALANCE_MS = 120_000, 10_000
 """The session must outlast the wait for a fault. Without faults, the patience is enough: Tansu holds up each JoinGroup
@@ -208,8 +214,6 @@ class ClassicProtocol:
 
     def __init__(self, group: Group) -> None:
         self.group, self.leader = group, ""
-        name = group.stage.topic.encode()
-        self._topic = struct.pack(">hih", 0, 1, len(name)) + name
         self._listed: dict[int, set[str]] = {}
         """The members of each generation, as its leader was told."""
         self._has_failed = False
@@ -257,7 +261,8 @@ class ClassicProtocol:
             raise
 
     def _join(self, member: Member, began: float) -> None:
-        protocols = [{"name": "range", "metadata": self._topic + b"\xff" * 4}]
+        subscription = encode_for_consumers(SUBSCRIPTION, {"topics": [self.group.stage.topic]})
+        protocols = [{"name": "range", "metadata": subscription}]
         fields = {"session_timeout": self._session_ms, "rebalance_timeout": REBALANCE_MS, "protocol_type": "consumer"}
         joined = self.group.ask(member, "JoinGroup", fields | {"protocols": protocols})
         if (error := error_of(joined)) in (0, ErrorCode.member_id_required, ErrorCode.unknown_member_id):
@@ -273,8 +278,8 @@ class ClassicProtocol:
             if is_leader:  # a generation that nobody was assigned anything in may come again
                 self._listed.pop(generation, None)
             return
-        data = synced["assignment"][len(self._topic) + 4 : -4]
-        owned = frozenset(int.from_bytes(data[at : at + 4]) for at in range(0, len(data), 4))
+        topics = decode_for_consumers(ASSIGNMENT, synced["assignment"]).get("assigned_partitions", ())
+        owned = frozenset(partition for it in topics for partition in it["partitions"])
         for other in self.group.members.values():
             if other is not member and other.generation == generation and (both := other.owned & owned):
                 found = f"{member.name} and {other.name} get t-{min(both)} in generation {generation}"
@@ -295,8 +300,8 @@ class ClassicProtocol:
         self.leader, names = leader.id, {it.id: it.name for it in self.group.members.values()}
         plan, count = [], len(self.group.stage.described["partitions"])
         for index, member in enumerate(sorted(ids, key=lambda it: names.get(it, "~"))):
-            share = range(index, count, len(ids))
-            data = self._topic + struct.pack(f">{len(share) + 2}i", len(share), *share, -1)
+            share = {"topic": self.group.stage.topic, "partitions": range(index, count, len(ids))}
+            data = encode_for_consumers(ASSIGNMENT, {"assigned_partitions": [share]})
             plan.append({"member_id": member, "assignment": data})
         return plan
 

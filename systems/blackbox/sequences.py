@@ -33,7 +33,7 @@ FOREIGN = re.compile(r"'(s\d+-\w+|barrier|x|__\w+)'")
 PLACED = {"replica_nodes", "isr_nodes"}
 IDENTIFYING = (
     *("name", "topic", "group_id", "transactional_id", "resource_name", "resource_type", "key", "member_id"),
-    *("broker_id", "index", "partition", "partition_index", "user"),
+    *("broker_id", "index", "partition", "partition_index", "user", "mechanism"),
 )
 
 

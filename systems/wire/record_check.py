@@ -1,6 +1,7 @@
-"""Checks the records of a large batch in machine code, without decoding them. See `model.log.records.record`.
+"""Checks the records of a batch without decoding them: many in machine code, and a single one in Python.
 
 It only ever says that all is well. Any other batch goes to the model's check, which finds the error if there is one.
+See `model.log.records.record` for the format.
 """
 
 from __future__ import annotations
@@ -13,9 +14,10 @@ from logproof.checkers.machine_code.kernel import machine_code
 from logproof.model.log.config import LogConfig
 from logproof.model.log.records.batch import HEADER_BYTES, ITEMS_MAX, UNCOMPRESSED_BYTES_MAX, BatchHeader
 from logproof.model.log.records.compression import CompressionError, decompress
-from logproof.model.log.records.header import APPEND_TIME_BIT, DELETE_HORIZON_BIT
+from logproof.model.log.records.header import APPEND_TIME_BIT, DELETE_HORIZON_BIT, TRANSACTIONAL_BIT
 from logproof.model.log.records.record import RECORD_BYTES_MIN
 from logproof.model.log.validation import check_records
+from logproof.systems.wire.coders import read_varint
 
 RECORDS_MIN: Final = 40
 """Fewer records are decoded sooner than machine code is called."""
@@ -25,8 +27,24 @@ UNUSUAL: Final = -1 << 60
 
 def check_records_quickly(header: BatchHeader, data: bytes, config: LogConfig) -> None:
     """The same as `check_records`."""
+    if header.record_count == 1 and is_one_sound_record(header, data, config):
+        return
     if header.record_count < RECORDS_MIN or not is_sound(header, data, config):
         check_records(header, data, config)
+
+
+def is_one_sound_record(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
+    """Whether a batch has one record without compression, deltas or headers. Lengths are doubled, and null is 1."""
+    if header.attributes & ~TRANSACTIONAL_BIT or header.max_timestamp != header.base_timestamp:
+        return False
+    try:
+        length, start = read_varint(data, HEADER_BYTES)
+        key, at = read_varint(data, start + 3)
+        value, at = read_varint(data, at + key // 2)
+    except (IndexError, ValueError):
+        return False
+    is_whole = length == 2 * (len(data) - start) and data[start + 1 : start + 3] + data[at + value // 2 :] == bytes(3)
+    return is_whole and (not config.compacts if key == 1 else key % 2 == 0) and (value == 1 or value % 2 == 0)
 
 
 def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:

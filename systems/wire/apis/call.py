@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Awaitable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
@@ -105,8 +104,7 @@ class Offer(NamedTuple):
     protocols: tuple[tuple[str, bytes], ...]
 
 
-@dataclass(slots=True)
-class LastHeartbeat:
+class LastHeartbeat(NamedTuple):
     """What a member has last said. A heartbeat of KIP-848 leaves out what has not changed."""
 
     client_id: str = ""
@@ -123,7 +121,8 @@ class Registry:
     instances: Numbering[str] = field(default_factory=Numbering)
     offers: Numbering[Offer] = field(default_factory=Numbering)
     assignments: Numbering[bytes] = field(default_factory=lambda: Numbering(b""))
-    heard: dict[int, LastHeartbeat] = field(default_factory=lambda: defaultdict(LastHeartbeat))
+    heard: dict[tuple[str, int], LastHeartbeat] = field(default_factory=dict)
+    """By the group and the member, since clients choose their member ids."""
     protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
     """The last generation of each classic group, with the type and the name of its protocol."""
     credentials: Credentials = field(default_factory=dict)

@@ -162,7 +162,7 @@ def applied(old: Mapping[str, str], changes: list[Fields]) -> dict[str, str]:
         require(value is not None or operation == DELETE, ErrorCode.invalid_request, f"{name} needs a value.")
         if operation in (APPEND, SUBTRACT):
             require(name in OF_TOPICS and OF_TOPICS[name].kind == LIST, ErrorCode.invalid_config, f"{name} is no list.")
-            there, named = (re.findall(r"[^,\s]+", text) for text in (value_in(config, name), value))
+            there, named = re.findall(r"[^,\s]+", value_in(config, name)), [it.strip() for it in value.split(",")]
             value = ",".join(it for it in dict.fromkeys(there + named) if operation == APPEND or it not in named)
         config[name] = value
         if operation == DELETE:

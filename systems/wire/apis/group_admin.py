@@ -11,7 +11,7 @@ from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.coordinator.generations import State
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import DeleteGroupRequest
-from logproof.systems.wire.apis.call import Call, failure
+from logproof.systems.wire.apis.call import Call, LastHeartbeat, failure
 from logproof.systems.wire.apis.membership import exists, hosted_group
 from logproof.systems.wire.codec import ErrorCode, Fields
 
@@ -41,9 +41,9 @@ def state_of(group: Group) -> str:
 
 def summary_of(call: Call, group_id: str, group: Group) -> Fields:
     """What all responses tell of a group."""
-    is_classic = isinstance(group, ClassicGroup)
-    protocol_type = call.registry.protocols.get(group_id, (0, ""))[1] if is_classic else "consumer"
-    kind = "classic" if is_classic else "consumer"
+    kind = protocol_type = "consumer"
+    if isinstance(group, ClassicGroup):  # without a generation, the protocol is that of an earlier group with this id
+        kind, protocol_type = "classic", call.registry.protocols.get(group_id, (0, ""))[1] if group.generation else ""
     return {"group_id": group_id, "group_state": state_of(group), "group_type": kind, "protocol_type": protocol_type}
 
 
@@ -58,14 +58,17 @@ async def list_groups(call: Call) -> Fields:
     return {"groups": groups}
 
 
-def member_of(call: Call, number: int, instance: int | None) -> Fields:
+def member_of(call: Call, group_id: str, number: int, instance: int | None) -> Fields:
     """What both protocols tell of a member."""
     registry = call.registry
+    heard = registry.heard.get((group_id, number), LastHeartbeat())
     return {
         "member_id": registry.member_id(number),
         **dict.fromkeys(("group_instance_id", "instance_id"), registry.instance_id(instance)),
-        "client_id": registry.heard[number].client_id,
+        "client_id": heard.client_id,
         "client_host": CLIENT_HOST,
+        "subscribed_topic_names": heard.topics,
+        "subscribed_topic_regex": heard.pattern,
     }
 
 
@@ -88,7 +91,7 @@ async def describe_groups(call: Call) -> Fields:
             continue
         name = registry.protocols[group_id][2] if group.state is State.STABLE else ""
         members = [
-            member_of(call, number, member.instance)
+            member_of(call, group_id, number, member.instance)
             | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(name, b"")}
             | {"member_assignment": registry.assignments.values[member.assignment]}
             for number, member in group.members.items()
@@ -99,7 +102,7 @@ async def describe_groups(call: Call) -> Fields:
 
 async def consumer_group_describe(call: Call) -> Fields:
     """Describe groups of KIP-848."""
-    groups, heard = list[Fields](), call.registry.heard
+    groups = list[Fields]()
     for group_id in call.body["group_ids"]:
         group = find(call, group_id)
         if not isinstance(group, ConsumerGroup):
@@ -107,9 +110,8 @@ async def consumer_group_describe(call: Call) -> Fields:
             groups.append({"group_id": group_id} | failure(error if group_id else ErrorCode.invalid_group_id))
             continue
         members = [
-            member_of(call, number, member.instance)
+            member_of(call, group_id, number, member.instance)
             | {"member_epoch": member.epoch, "member_type": 1}
-            | {"subscribed_topic_names": heard[number].topics, "subscribed_topic_regex": heard[number].pattern}
             | {
                 name: {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
                 for name, partitions in (

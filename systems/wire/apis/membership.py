@@ -11,7 +11,6 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import Final
 
 from msgspec import structs
@@ -38,8 +37,8 @@ from logproof.model.protocol import (
     LeaveGroupRequest,
     SyncGroupRequest,
 )
-from logproof.systems.wire.apis.call import Call, Offer, failure
-from logproof.systems.wire.codec import Cursor, ErrorCode, Fields
+from logproof.systems.wire.apis.call import Call, LastHeartbeat, Offer, failure
+from logproof.systems.wire.codec import SUBSCRIPTION, ErrorCode, Fields, decode_for_consumers
 
 ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
 GROUP, TRANSACTION = 0, 1
@@ -99,13 +98,9 @@ def elected(offers: Sequence[Offer]) -> str | None:
 
 
 def subscription_in(offer: Offer) -> tuple[str, ...]:
-    """The topics of a consumer. In each version of its metadata, they follow the number of that."""
-    with suppress(ValueError):
-        if offer.protocol_type == "consumer" and offer.protocols:
-            cursor = Cursor(offer.protocols[0][1], 2)
-            count = cursor.count("topics", int.from_bytes(cursor.take(4)))
-            return tuple(cursor.take(int.from_bytes(cursor.take(2))).decode() for _ in count)
-    return ()
+    """The topics of a consumer."""
+    is_consumer = offer.protocol_type == "consumer" and offer.protocols
+    return tuple(decode_for_consumers(SUBSCRIPTION, offer.protocols[0][1]).get("topics", ())) if is_consumer else ()
 
 
 async def join_group(call: Call) -> Fields:
@@ -124,7 +119,9 @@ async def join_group(call: Call) -> Fields:
         return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
     call.site.members.add((group_id, spare))
-    registry.heard[spare].client_id = call.client_id
+    registry.heard.setdefault((group_id, spare), LastHeartbeat(call.client_id))
+    if (group := classic_group(call, group_id)) and not group.generation:  # an earlier group may have had this id
+        registry.protocols.pop(group_id, None)
     request = JoinGroupRequest(
         *(member, spare, instance, NO_GENERATION, registry.offers.number(offer)),
         timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
@@ -233,25 +230,27 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
         return failure(ErrorCode.unsupported_assignor, f"The assignors are: {', '.join(ASSIGNORS)}")
     member, instance = registry.member(body["member_id"]), registry.instance(body["instance_id"])
     member = registry.new_member(call.client_id) if member == NO_MEMBER else member
+    had = assignment_of(hosted_group(call, group_id := body["group_id"]), member)
+    is_new = had is None and body["member_epoch"] == JOINS
     try:
-        topics = hear(call, member)
+        said = heard_in(call, None if is_new else registry.heard.get((group_id, member)))
     except re.error as error:
-        return {"error_code": ErrorCode.invalid_regular_expression, "error_message": str(error)}
-    call.site.members.add((body["group_id"], member))
-    owned, timeout_ms = (
-        registry.heard[member].owned,
-        body["rebalance_timeout"] if body["rebalance_timeout"] > 0 else None,
-    )
+        return failure(ErrorCode.invalid_regular_expression, str(error))
+    matches = (name for name in call.metadata.topics if said.pattern and re.fullmatch(said.pattern, name))
+    topics, timeout_ms = tuple(sorted({*said.topics, *matches})), max(body["rebalance_timeout"], 0) or None
+    call.site.members.add((group_id, member))
     request = ConsumerGroupHeartbeatRequest(
-        member, instance, body["member_epoch"], owned, topics, timeout_ms, group_id=body["group_id"]
+        member, instance, body["member_epoch"], said.owned, topics, timeout_ms, group_id=group_id
     )
-    had = assignment_of(hosted_group(call, body["group_id"]), member)
+    if is_new:  # it is a member before it has its response
+        registry.heard[group_id, member] = said
     response = await call.ask(request)
     if response.error:
         is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
         is_unknown = response.error == Error.UNKNOWN_MEMBER_ID and not call.refusal
-        is_missing = is_unknown and not exists(hosted_group(call, body["group_id"]))
+        is_missing = is_unknown and not exists(hosted_group(call, group_id))
         return failure(ErrorCode.group_id_not_found if is_classic or is_missing else response.error)
+    registry.heard[group_id, member] = said
     interval_ms = call.settings.number("group.consumer.heartbeat.interval.ms")
     assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
     return {
@@ -293,16 +292,14 @@ def complaint_about_heartbeat(call: Call) -> str | None:
     return next((text for text, is_so in faults.items() if is_so), None)
 
 
-def hear(call: Call, member: int) -> tuple[str, ...]:
-    """Note what a heartbeat has changed. Returns the topics of the member. Raises re.error."""
-    body, heard = call.body, call.registry.heard[member]
-    heard.client_id = call.client_id
+def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
+    """What a heartbeat says, with what it leaves out. Raises re.error."""
+    body, (_, topics, pattern, owned) = call.body, before or LastHeartbeat()
     if body["subscribed_topic_names"] is not None:
-        heard.topics = body["subscribed_topic_names"]
+        topics = body["subscribed_topic_names"]
     if body.get("subscribed_topic_regex") is not None:
-        heard.pattern = re.compile(body["subscribed_topic_regex"]).pattern
+        pattern = re.compile(body["subscribed_topic_regex"]).pattern
     if body["topic_partitions"] is not None:
         named = call.partitions(body["topic_partitions"], "partitions")
-        heard.owned = set_of(one.partition for one in named if one.partition is not None)
-    matches = (name for name in call.metadata.topics if heard.pattern and re.fullmatch(heard.pattern, name))
-    return tuple(sorted({*heard.topics, *matches}))
+        owned = set_of(one.partition for one in named if one.partition is not None)
+    return LastHeartbeat(call.client_id, topics, pattern, owned)

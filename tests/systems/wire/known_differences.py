@@ -96,6 +96,11 @@ KNOWN = (
         sent="'timestamp': -3",
     ),
     Known(
+        r"Fetch .responses.partitions.last_stable_offset: 0 there, 1 here",
+        "if a log starts within the first batch of an open transaction, the last stable offset is before that there",
+        after="DeleteRecords 0",
+    ),
+    Known(
         r'AlterConfigs : \{"connection": "silent"\} there, .*"error_code": 42.*',
         "a request that names a resource twice gets no response there",
         diverges=True,
@@ -118,12 +123,6 @@ KNOWN = (
         "the assignment of a group gets a new epoch there when the last member leaves",
     ),
     Known(
-        r"OffsetCommit .topics.partitions.error_code: 0 there, 113 here",
-        "a member of KIP-848 with the present epoch may also commit partitions that it does not have there",
-        diverges=True,
-        after="ConsumerGroupHeartbeat 0",
-    ),
-    Known(
         r"InitProducerId .error_code: 0 there, (47|90) here",
         "the request of a fenced producer counts as the retry of the one that has fenced it there",
         diverges=True,
@@ -135,7 +134,9 @@ KNOWN = (
         after="SyncGroup 0",
     ),
     Known(
-        r"(OffsetDelete|DeleteGroups) .*error_code: 0 there, 69 here",
+        r"(OffsetDelete|DeleteGroups|DescribeGroups) .*error_code: 0 there, 69 here"
+        r'|DescribeGroups .groups.group_state: "Empty" there, "Dead" here'
+        r'|ListGroups .groups: .*"\$g".* there, \[\] here',
         "a group that never had members ends with its last offset here, and at the next check of expiry there",
         diverges=True,
         after="OffsetDelete 0",
@@ -164,6 +165,12 @@ KNOWN = (
         "the first batch of a producer may have any sequence, also in a transaction of version 2",
         diverges=True,
         versions=range(12, 14),
+    ),
+    Known(
+        r"Produce .responses.partition_responses.error_code: 45 there, 0 here",
+        "the sequence of a batch that has failed its verification is the highest that the next one may have there",
+        diverges=True,
+        after="Produce (47|48|49|120)",
     ),
     Known(
         r"(DeleteGroups|OffsetDelete|OffsetCommit) .*error_code: (0|25) there, (69|22) here|ListGroups .groups.*"

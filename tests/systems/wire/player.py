@@ -14,7 +14,8 @@ from logproof.systems.blackbox.sequences import OF_GROUPS, OF_THE_CONTROLLER, OF
 from logproof.systems.kafka_client.requests import errors_in, exchange
 from tests.systems.wire.scripts import pause
 
-SECONDS = 60
+SECONDS, JOIN_SECONDS = 60, 6
+"""A JoinGroup may wait for a member that never comes."""
 TOPICS_AT_ONCE = 25
 OF_GROUPS_ALONE = re.compile("Group|^Heartbeat|^Offset(Commit|Fetch|Delete)")
 """A sequence of such requests leaves its topic as it is, and so can share it."""
@@ -58,6 +59,7 @@ class Cluster(ExitStack):
     def ask(self, broker, api, version, fields):
         if broker not in self.connections:
             self.connections[broker] = self.enter_context(socket.create_connection(self.addresses[broker], SECONDS))
+        self.connections[broker].settimeout(JOIN_SECONDS if api == "JoinGroup" else SECONDS)
         try:
             return exchange(self.connections[broker], api, version, {"timeout": 1000 * SECONDS} | fields)
         except OSError as error:

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from kio.serial import entity_reader, entity_writer
 
-from logproof.systems.wire import codec
+from logproof.systems.wire import codec, coders
 from logproof.systems.wire.apis.table import APIS
 from tests.systems.wire.scripts import frame_of
 
@@ -26,7 +26,7 @@ def random_fields(schema, random):
             return None
         return [value_of(field) for _ in range(random.integers(1, 3))] if field.is_array else value_of(field)
 
-    return {field.name: whole(field) for field in codec.layout_of(schema)}
+    return {field.name: whole(field) for field in coders.layout_of(schema)}
 
 
 def plain(value):
@@ -45,17 +45,17 @@ def test_messages_are_read_and_written_as_kio_does(key, monkeypatch):
     for version in range(api.lowest, api.highest + 1):
         for body in (codec.request_schema(key, version), codec.response_schema(key, version)):
             for schema in (body.__header_schema__, body):
-                fields, coder, buffer = random_fields(schema, random), codec.entity_coder(schema), BytesIO()
-                entity, size = entity_reader(schema)(data := coder.write(fields), 0)
+                fields, coder, buffer = random_fields(schema, random), coders.entity_coder(schema), BytesIO()
+                entity, size = entity_reader(schema)(data := coder.bytes_of(fields), 0)
                 entity_writer(schema)(buffer, entity)
                 assert (plain(entity), size) == (fields, len(data))
-                assert (buffer.getvalue(), coder.read(codec.Cursor(data, 0))) == (data, fields)
+                assert (buffer.getvalue(), coder.read(data, 0, [0])) == (data, (fields, size))
 
 
 def test_the_arrays_of_a_request_share_one_limit(monkeypatch):
     frame = frame_of("ListOffsets", 1, {"topics": [{"partitions": [{}] * 4}] * 2})[4:]
-    monkeypatch.setattr(codec, "ELEMENTS_MAX", 10)
+    monkeypatch.setattr(coders, "ELEMENTS_MAX", 10)
     codec.decode_request(codec.read_header(frame), frame)
-    monkeypatch.setattr(codec, "ELEMENTS_MAX", 9)
+    monkeypatch.setattr(coders, "ELEMENTS_MAX", 9)
     with pytest.raises(codec.Malformed, match="more than 9 elements"):
         codec.decode_request(codec.read_header(frame), frame)

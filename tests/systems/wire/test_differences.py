@@ -33,15 +33,19 @@ SHARED = {
 }
 OF_APACHE_KAFKA = {
     "auto.leader.rebalance.enable": "false",
+    "background.threads": "2",
     "broker.session.timeout.ms": "60000",
     "group.consumer.assignment.interval.ms": "0",
     "group.consumer.assignor.offload.enable": "false",
+    "group.coordinator.threads": "1",
     "log.initial.task.delay.ms": "3600000",
+    "num.io.threads": "2",
+    "num.network.threads": "1",
     "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",
     "transaction.state.log.num.partitions": "1",
     "transactional.id.expiration.ms": "120000",
 }
-"""With these, its responses do not depend on the time, and it forgets the ids of earlier sequences."""
+"""With these, its responses do not depend on the time, it forgets earlier sequences, and it has few threads."""
 
 
 @contextmanager

@@ -74,7 +74,7 @@ async def answers_to(frames):
         (bytes(4), "too short"),
         (b"\0\0\0\x08\0\x63" + bytes(6), "API with key 99"),
         (b"\0\0\0\x08" + bytes(8), "Produce has versions 3 to 13, not 0"),
-        (b"\0\0\0\x0e\0\3\0\1\0\0\0\0\0\0\x7f\xff\xff\xff", "version 1: topics claims 2,147,483,647 elements"),
+        (b"\0\0\0\x0e\0\3\0\1\0\0\0\0\0\0\x7f\xff\xff\xff", "of MetadataRequest claims 2,147,483,647 elements"),
     ],
 )
 def test_a_malformed_frame_closes_its_connection(frame, complaint):

@@ -1,0 +1,257 @@
+"""Turns each of kio's schemas into two functions, which read and write its entities as dicts.
+
+kio's own readers reserve the memory for an array before they have seen its elements, and its writers need an object
+for each entity. So only its schemas are used, and the tests compare the bytes with its own. For speed, a field takes
+one call at most, and numbers in a row take none.
+
+Source: Apache Kafka's protocol guide; KIP-482 for tagged fields, KIP-893 for structs that are null.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import struct
+import typing
+from collections.abc import Callable, Iterator, Mapping
+from datetime import timedelta  # noqa: TID251 - it reads no clock
+from functools import cache
+from itertools import groupby
+from typing import Any, Final, NamedTuple, cast
+from uuid import UUID
+
+Fields = dict[str, Any]
+Put = Callable[[bytes], object]
+NUMBERS: Final[Mapping[str, str]] = {
+    "bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q", "float64": "d",
+    "error_code": "h", "timedelta_i32": "i", "timedelta_i64": "q", "datetime_i64": "q",
+}  # fmt: skip
+BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"", "uuid": None, "datetime_i64": -1}
+"""What a field has if nobody sets it, and the protocol has no default. For other types, it is 0."""
+ELEMENTS_MAX: Final = 1_000_000
+"""So many elements all arrays of a message may have together. One that takes two bytes becomes a dict of 200."""
+
+
+class Coder(NamedTuple):
+    """Reads and writes the values of one type.
+
+    `read` takes a frame, a position, and a list whose only item counts the elements of the message's arrays. It returns
+    the value and the position behind it. It raises ValueError, and at the frame's end IndexError or struct.error.
+    """
+
+    read: Callable[[bytes, int, list[int]], tuple[Any, int]]
+    write: Callable[[Any, Put], object]
+
+    def bytes_of(self, value: object) -> bytes:
+        """Those of a value."""
+        parts = list[bytes]()
+        self.write(value, parts.append)
+        return b"".join(parts)
+
+
+Tagged = Mapping[int, tuple[str, Coder]]
+
+
+class Field(NamedTuple):
+    """A field of an entity: its type in the protocol, or the entity that it holds."""
+
+    name: str
+    kind: str
+    nested: type | None
+    is_array: bool
+    is_nullable: bool
+    tag: int | None
+    default: Any
+
+
+@cache
+def layout_of(schema: type) -> tuple[Field, ...]:
+    """The fields of an entity."""
+    found = list[Field]()
+    for field in dataclasses.fields(schema):
+        options = (field.type, *typing.get_args(field.type))
+        parts = (*options, *(inner for option in options for inner in typing.get_args(option)))
+        nested = next((part for part in parts if isinstance(part, type) and dataclasses.is_dataclass(part)), None)
+        is_array = any(typing.get_origin(option) is tuple for option in options)
+        kind, default = field.metadata.get("kafka_type", ""), cast("Any", field.default)
+        if default is dataclasses.MISSING or dataclasses.is_dataclass(default) or kind == "datetime_i64":
+            default = () if is_array else {} if nested else BLANKS.get(kind, 0)
+        elif isinstance(default, timedelta):
+            default //= timedelta(milliseconds=1)
+        is_nullable = type(None) in options
+        default = None if field.name == "error_message" else default
+        found.append(Field(field.name, kind, nested, is_array, is_nullable, field.metadata.get("tag"), default))
+    return tuple(found)
+
+
+def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
+    """The fields without tags.
+
+    For numbers in a row, it has their layout, names and defaults, and None. For any other field, it has None, the name,
+    the bytes of the default, and the coder.
+    """
+    plain = (it for it in layout_of(schema) if it.tag is None)
+    for key, group in groupby(plain, lambda it: (it.kind in NUMBERS and not it.is_array) or it.name):
+        first, *_ = run = list(group)
+        if key is True:
+            layout = struct.Struct(">" + "".join(NUMBERS[it.kind] for it in run))
+            yield layout, [it.name for it in run], [it.default for it in run], None
+        else:
+            coder = field_coder(schema, first)
+            yield None, first.name, coder.bytes_of(first.default), coder
+
+
+@cache
+def entity_coder(schema: Any) -> Coder:
+    """That of an entity. Tagged fields are only there if they are set."""
+    steps, is_flexible = list(steps_of(schema)), schema.__flexible__
+    tagged = {it.tag: (it.name, field_coder(schema, it)) for it in layout_of(schema) if it.tag is not None}
+    tagged_names = frozenset(name for name, _ in tagged.values())
+
+    def read(frame: bytes, at: int, elements: list[int]) -> tuple[Fields, int]:
+        values: Fields = {}
+        for layout, key, _, coder in steps:
+            if layout is None:
+                values[key], at = coder.read(frame, at, elements)
+            else:
+                values.update(zip(key, layout.unpack_from(frame, at)))  # noqa: B905 - a keyword would slow it down
+                at += layout.size
+        has_tags = is_flexible and frame[at]
+        return values, read_tags(frame, at, elements, tagged, values) if has_tags else at + is_flexible
+
+    def write(values: Fields, put: Put) -> None:
+        for layout, key, default, coder in steps:
+            if layout is not None:
+                put(layout.pack(*map(values.get, key, default)))
+            elif key in values:
+                coder.write(values[key], put)
+            else:
+                put(default)
+        if tagged and not tagged_names.isdisjoint(values):
+            write_tags(values, put, tagged)
+        elif is_flexible:
+            put(b"\0")
+
+    return Coder(read, write)
+
+
+def field_coder(schema: Any, field: Field) -> Coder:
+    """That of a field."""
+    if field.is_array:
+        return sized_coder(schema, field, field_coder(schema, field._replace(is_array=False, is_nullable=False)))
+    if field.nested is not None:
+        return nullable(entity_coder(field.nested)) if field.is_nullable else entity_coder(field.nested)
+    if field.kind == "uuid":
+        return Coder(read_uuid, lambda value, put: put(bytes(16) if value is None else value.bytes))
+    if field.kind not in NUMBERS:
+        return sized_coder(schema, field, None)
+    layout = struct.Struct(f">{NUMBERS[field.kind]}")
+    return Coder(
+        lambda frame, at, _: (layout.unpack_from(frame, at)[0], at + layout.size),
+        lambda value, put: put(layout.pack(value)),
+    )
+
+
+def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
+    """That of an array, a string or bytes. Their length is -1 for null. What can't be null is written as empty."""
+    is_text = element is None and field.kind == "string"
+    is_compact = schema.__flexible__ and (schema.__name__, field.name) != ("RequestHeader", "client_id")
+    fixed = struct.Struct(">h" if is_text else ">i")
+    none = varint(1 - field.is_nullable) if is_compact else fixed.pack(-field.is_nullable)
+
+    def read(frame: bytes, at: int, elements: list[int]) -> tuple[Any, int]:
+        if not is_compact:
+            (size,), at = fixed.unpack_from(frame, at), at + fixed.size
+        else:
+            size, at = (frame[at], at + 1) if frame[at] < 0x80 else read_varint(frame, at)
+            size -= 1
+        if not 0 <= size <= len(frame) - at:
+            require_null(schema, field, size, len(frame) - at)
+            return None, at
+        if element is None:
+            return frame[at : at + size].decode() if is_text else frame[at : at + size], at + size
+        items = []
+        for _ in count(size, elements):
+            item, at = element.read(frame, at, elements)
+            items.append(item)
+        return items, at
+
+    def write(value: Any, put: Put) -> None:
+        if value is None:
+            put(none)
+            return
+        value = value.encode() if is_text else value if element is None else [*value]
+        put(varint(len(value) + 1) if is_compact else fixed.pack(len(value)))
+        if element is None:
+            put(value)
+        else:
+            for item in value:
+                element.write(item, put)
+
+    return Coder(read, write)
+
+
+def nullable(entity: Coder) -> Coder:
+    """That of an entity that may be null."""
+    return Coder(
+        lambda frame, at, elements: (None, at + 1) if frame[at] == 0xFF else entity.read(frame, at + 1, elements),
+        lambda value, put: put(b"\xff" if value is None else b"\1" + entity.bytes_of(value)),
+    )
+
+
+def read_uuid(frame: bytes, at: int, _elements: list[int]) -> tuple[UUID | None, int]:
+    """An id. Zero is none."""
+    (data,) = struct.unpack_from("16s", frame, at)
+    return UUID(bytes=data) if any(data) else None, at + 16
+
+
+def varint(value: int) -> bytes:
+    """An unsigned number with seven bits in each byte."""
+    return value.to_bytes() if value < 0x80 else bytes((value & 0x7F | 0x80,)) + varint(value >> 7)
+
+
+def read_varint(frame: bytes, at: int) -> tuple[int, int]:
+    """Such a number, and the position behind it."""
+    value = 0
+    for place in range(5):
+        value |= (frame[at + place] & 0x7F) << 7 * place
+        if frame[at + place] < 0x80:
+            return value, at + place + 1
+    raise ValueError("a varint has more than five bytes")
+
+
+def require_null(schema: type, field: Field, size: int, left: int) -> None:
+    """Raise ValueError for a length that is negative or for which the frame has no room, unless it is a valid null."""
+    if size != -1:
+        claim = f"{size:,} {'elements' if field.is_array else 'bytes'} where {left:,} bytes are left"
+        raise ValueError(f"{field.name} of {schema.__name__} claims {claim}")
+    if not field.is_nullable:
+        raise ValueError(f"{field.name} of {schema.__name__} is null, which it can't be")
+
+
+def count(size: int, elements: list[int]) -> range:
+    """The elements of an array, if its message may have them."""
+    elements[0] += size
+    if elements[0] > ELEMENTS_MAX:
+        raise ValueError(f"its arrays have more than {ELEMENTS_MAX:,} elements")
+    return range(size)
+
+
+def read_tags(frame: bytes, at: int, elements: list[int], tagged: Tagged, values: Fields) -> int:
+    """Add the tagged fields that are known. Returns the position behind all."""
+    tags, at = read_varint(frame, at)
+    for _ in count(min(tags, len(frame)), elements):
+        tag, at = read_varint(frame, at)
+        size, at = read_varint(frame, at)
+        if size > len(frame) - at:
+            raise ValueError(f"tag {tag} claims {size:,} bytes where {len(frame) - at:,} are left")
+        if tag in tagged:
+            name, coder = tagged[tag]
+            values[name] = coder.read(frame[at : at + size], 0, elements)[0]
+        at += size
+    return at
+
+
+def write_tags(values: Fields, put: Put, tagged: Tagged) -> None:
+    """Write the tagged fields that are set."""
+    given = [(tag, coder.bytes_of(values[name])) for tag, (name, coder) in sorted(tagged.items()) if name in values]
+    put(varint(len(given)) + b"".join(varint(tag) + varint(len(data)) + data for tag, data in given))

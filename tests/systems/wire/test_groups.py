@@ -1,0 +1,91 @@
+"""What the brokers remember of a member or a group belongs to it alone, and only comes from requests that count."""
+
+import asyncio
+
+from logproof.model.protocol import OFFSETS_TOPIC, Error
+from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.table import APIS
+from logproof.systems.wire.codec import API_KEYS, decode_request, read_header
+from logproof.systems.wire.control import Control
+from tests.systems.wire.scripts import frame_of
+
+UNCHANGED = dict.fromkeys(("subscribed_topic_names", "subscribed_topic_regex", "topic_partitions"))
+JOINS = {"member_epoch": 0, "rebalance_timeout": 9000, "topic_partitions": []}
+
+
+def with_coordinator(script, settings=None):
+    """Run a script, which can ask the coordinator in the highest version of an API, or in another one."""
+
+    async def run():
+        control = Control(settings=settings, is_judged=False)
+        await control.start()
+        for name in "ab":
+            await control.create_topic(name)
+
+        async def ask(name, version=None, **fields):
+            api = APIS[API_KEYS[name]]
+            header = read_header(frame := frame_of(name, version or api.highest, fields)[4:])
+            broker = control.leader(OFFSETS_TOPIC, 0)
+            return await api.handle(
+                Call(control.new_site(), broker, name, header.version, *decode_request(header, frame))
+            )
+
+        result = await script(ask)
+        control.cluster.close()
+        return result
+
+    return asyncio.run(run())
+
+
+def beat(ask, group_id, **fields):
+    return ask("ConsumerGroupHeartbeat", **UNCHANGED | {"group_id": group_id, "member_id": "m"} | fields)
+
+
+async def topics_after_a_heartbeat(ask, group_id, joined):
+    await beat(ask, group_id, member_epoch=joined["member_epoch"])
+    (member,) = (await ask("ConsumerGroupDescribe", group_ids=[group_id]))["groups"][0]["members"]
+    return member["subscribed_topic_names"], [it["name"] for it in member["target_assignment"]["topic_partitions"]]
+
+
+def test_two_groups_may_have_one_member_id():
+    async def script(ask):
+        joined = {it: await beat(ask, it, **JOINS, subscribed_topic_names=[it]) for it in "ab"}
+        return [await topics_after_a_heartbeat(ask, *it) for it in joined.items()]
+
+    assert with_coordinator(script) == [(["a"], ["a"]), (["b"], ["b"])]
+
+
+def test_a_refused_heartbeat_changes_no_subscription():
+    async def script(ask):
+        joined = await beat(ask, "g", **JOINS, subscribed_topic_names=["a"])
+        refused = await beat(ask, "g", member_epoch=99, subscribed_topic_names=["b"])
+        return refused["error_code"], await topics_after_a_heartbeat(ask, "g", joined)
+
+    assert with_coordinator(script) == (Error.FENCED_MEMBER_EPOCH, (["a"], ["a"]))
+
+
+def test_a_member_that_has_left_comes_back_without_its_pattern():
+    async def script(ask):
+        await beat(ask, "g", **JOINS, subscribed_topic_regex="b")
+        await beat(ask, "g", member_epoch=-1)
+        return await topics_after_a_heartbeat(ask, "g", await beat(ask, "g", **JOINS, subscribed_topic_names=["a"]))
+
+    assert with_coordinator(script) == (["a"], ["a"])
+
+
+def test_a_group_does_not_inherit_the_protocol_of_a_deleted_one():
+    async def life(ask, protocol, members):
+        fields = {"session_timeout": 9000, "rebalance_timeout": 9000, "protocols": [{"name": protocol}]}
+        joins = (ask("JoinGroup", 3, group_id="g", protocol_type=protocol, **fields) for _ in range(members))
+        joined = await asyncio.gather(*joins)
+        await ask("LeaveGroup", group_id="g", members=[{"member_id": it["member_id"]} for it in joined])
+        await ask("DeleteGroups", groups_names=["g"])
+        return [(it["generation_id"], it["protocol_name"]) for it in joined]
+
+    async def script(ask):
+        lives = [await life(ask, "old", 1), await life(ask, "new", 2)]
+        await ask("OffsetCommit", 9, group_id="g", topics=[{"name": "a", "partitions": [{}]}])
+        return lives, [it["protocol_type"] for it in (await ask("ListGroups"))["groups"]]
+
+    delay = {"group.initial.rebalance.delay.ms": 20}
+    assert with_coordinator(script, delay) == ([[(1, "old")], [(1, "new")] * 2], [""])
