@@ -148,7 +148,7 @@ def safety_properties(spec: Spec) -> tuple[str, ...]:
 
 def compiled_group(instance: Instance) -> str:
     """A name for all instances that share a compiled spec, since compiling is most of the work."""
-    return repr((instance.spec.name, instance.bounds, [action.source.__module__ for action in instance.actions]))
+    return repr((instance.spec.name, instance.bounds, [action.__module__ for action in instance.declared_actions]))
 
 
 def explore_fixed(spec: str, **bounds: int) -> Outcome:

@@ -146,11 +146,16 @@ class Instance:
         """The packed form of the state."""
         return packing(self.struct)
 
+    @property
+    def declared_actions(self) -> tuple[Callable[..., bool], ...]:
+        """The functions of this variant's actions, without values for the bounds."""
+        replaced = dict(self.variant.replaces)
+        return tuple(replaced.get(action, action) for action in (*self.spec.actions, *self.variant.adds))
+
     @cached_property
     def actions(self) -> tuple[BoundAction, ...]:
         """The actions of this variant."""
-        replaced = dict(self.variant.replaces)
-        actions = tuple(self.bound_action(replaced.get(a, a)) for a in (*self.spec.actions, *self.variant.adds))
+        actions = tuple(map(self.bound_action, self.declared_actions))
         refuse_namesakes(self.spec, "actions", [action.name for action in actions])
         return actions
 

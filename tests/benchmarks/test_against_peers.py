@@ -84,11 +84,15 @@ def build(folder, program, *arguments):
 
 
 @cache
-def explorer_command(shape, folder, *options):
+def cached_command(shape, folder):
     """The command, after it has run once and has filled the cache."""
-    command = [*PROGRAM, *SPECS[shape], "--no-symmetry", "--workers", "2", *options]
+    command = [*PROGRAM, *SPECS[shape], "--no-symmetry", "--workers", "2"]
     measure(command, DISTINCT, folder)
     return command
+
+
+def explorer_command(shape, folder, *options):
+    return [*cached_command(shape, folder), *options]
 
 
 def explorer(shape, folder, *options):
@@ -170,22 +174,6 @@ def test_beside_a_peer(benchmark, folder, shape, peer):
     print(f"\n{shape}: {peer.__name__} {theirs}; logproof {ours}; {ratios}")
 
 
-@pytest.mark.parametrize("shape", SPECS)
-def test_two_threads_beside_two_searches(benchmark, folder, shape):
-    """Two searches that share nothing show what a second core can give on this machine."""
-    alone, places = one_thread(shape, folder), [folder / f"{shape}-{number}" for number in range(2)]
-    command = explorer_command(shape, folder, "--workers", "1")
-    for place in places:
-        place.mkdir()
-    with ThreadPoolExecutor(2) as pool:
-        both = list(pool.map(lambda place: measure(command, DISTINCT, place), places))
-    ours = benchmark.pedantic(explorer, (shape, folder))
-    assert {run.states for run in (alone, ours, *both)} == {STATES[shape]}
-    gain, most = alone.wall / ours.wall, 2 * alone.wall / max(run.wall for run in both)
-    benchmark.extra_info |= {"one thread": str(alone), "two threads": str(ours), "gain": gain, "of two searches": most}
-    print(f"\n{shape}: one thread {alone}; two {ours}; {gain:.2f} times as fast, two searches {most:.2f} times")
-
-
 SERIAL = """
 import sys, time
 from logproof.checkers.explore.search.state_store import Partition
@@ -204,17 +192,30 @@ def timed(function):
 
 Call.__call__, Partition.grow = timed(Call.__call__), timed(Partition.grow)
 main(sys.argv[1:])
-print(f"{round(1000 * (1 - shared / time.thread_time()))} serial")
+print(f"{1 - shared / time.thread_time():.0%} is serial")
 """
 
 
 @pytest.mark.parametrize("shape", SPECS)
-def test_the_serial_share(benchmark, folder, shape):
-    """The CPU time of one thread outside the machine code that threads share, with the start of the process."""
-    arguments = explorer_command(shape, folder, "--workers", "1")[len(PROGRAM) - 1 :]
-    run = benchmark.pedantic(measure, ([sys.executable, "-c", SERIAL, *arguments], r"(\d+) serial", folder))
-    benchmark.extra_info["serial share"] = run.states / 1000
-    print(f"\n{shape}: {run.states / 10} % of {run.cpu:.2f} s of CPU is serial")
+def test_two_threads_beside_two_searches(benchmark, folder, shape):
+    """Two searches that share nothing show what a second core can give on this machine.
+
+    The serial share is the CPU time of one thread outside the machine code that threads share, with the start.
+    """
+    command = explorer_command(shape, folder, "--workers", "1")
+    alone = measure([sys.executable, "-c", SERIAL, *command[len(PROGRAM) - 1 :]], DISTINCT, folder)
+    (serial,) = re.findall(r"\d+% is serial", (folder / "output").read_text())
+    places = [folder / f"{shape}-{number}" for number in range(2)]
+    for place in places:
+        place.mkdir()
+    with ThreadPoolExecutor(2) as pool:
+        both = list(pool.map(lambda place: measure(command, DISTINCT, place), places))
+    ours = benchmark.pedantic(explorer, (shape, folder))
+    assert {run.states for run in (alone, ours, *both)} == {STATES[shape]}
+    gain, most = alone.wall / ours.wall, 2 * alone.wall / max(run.wall for run in both)
+    figures = f"one thread {alone}, {serial}; two {ours}; {gain:.2f} times as fast, two searches {most:.2f} times"
+    benchmark.extra_info["figures"] = figures
+    print(f"\n{shape}: {figures}")
 
 
 def test_on_disk_beside_in_memory(benchmark, folder):

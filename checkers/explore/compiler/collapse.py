@@ -8,7 +8,7 @@ All threads share the pool, and add to it without a lock. So the numbers differ 
 them: a state is hashed by its packed form.
 
 Source: Holzmann, State compression in SPIN: recursive indexing and compression training runs (1997), for COLLAPSE.
-Left out: numbers for groups of numbers (tree compression).
+Left out: numbers for groups of numbers (tree compression), which saves memory and costs time.
 """
 
 from __future__ import annotations

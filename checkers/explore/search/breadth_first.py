@@ -25,7 +25,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice, zip_longest
+from itertools import count, islice, zip_longest
 from typing import Any
 
 import numpy as np
@@ -49,6 +49,8 @@ from logproof.specs.language.encoding import Words
 
 CHUNKS_PER_ROUND = 8
 """How many chunks a round expands."""
+ROUNDS_PER_REPORT = 16
+"""The progress is reported after so many rounds and after each level. Meanwhile, the other workers wait."""
 SPARE_SHARE = 16
 """A search has no second set of buffers unless it may use so many times their memory."""
 THIN_DEPTH_MIN = 64
@@ -125,6 +127,7 @@ class Search:
         self.control = np.array([*properties.control(deadlock=options.deadlock), *lines], np.int64)
         self.counters = Counters(*np.zeros((2, len(compiled.generator.actions) + 1), np.int64))
         self.chunks: deque[Chunk] = deque()
+        self.rounds = count()
         self.step_violation: Violation | None = None
         self.on_round: Callable[[], None] | None = None
         self.on_expanded: Callable[[Task], None] | None = None
@@ -237,7 +240,8 @@ class Search:
             for task in tasks:
                 self.on_expanded(task)
         self.insert(tasks)
-        self.report_progress()
+        if next(self.rounds) % ROUNDS_PER_REPORT == 0 or not self.chunks:
+            self.report_progress()
         if self.is_full():
             return self.stop_at_limit()
         if self.on_round is not None:
