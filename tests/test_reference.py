@@ -45,7 +45,8 @@ def describe_commands():
 
 def describe_command(name, parser):
     yield " ".join(
-        f"With `{option}`, it {role}." if option else f"It {role}." for option, role in sorted(roles_of(name).items())
+        f"With `{option}`, it [{role}](#exit-codes)." if option else f"It [{role}](#exit-codes)."
+        for option, role in sorted(roles_of(name).items())
     )
     if examples := [f"    logproof {line}" for line in EXAMPLES if f"{line} ".startswith(f"{name} ")]:
         yield "\n".join(examples)

@@ -50,7 +50,9 @@ def explain(bug: KnownBug) -> str:
     shown = (
         ["To see it, run:", *commands] if commands else [f"No command shows it yet. {bug.reason_not_shown}".rstrip()]
     )
-    return "\n".join([f"{bug.id}: {bug.title}", "", bug.description, *sources, "", *shown])
+    return "\n".join(
+        [f"{bug.id}: {bug.title}", *["", bug.description] * (bug.description != bug.title), *sources, "", *shown]
+    )
 
 
 def commands_for(bug: KnownBug) -> list[str]:

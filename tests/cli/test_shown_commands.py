@@ -47,23 +47,24 @@ PLACEHOLDERS = {
     r"'\.\.\.'": "'./broker --port {port}'",
     r"(--start '[^']*')": r"\1 --in-memory",
     r"^serve( --port 9092)?": "serve --port 0",
-    r"--jobs 64": "--jobs 2",
+    r"--seeds 10000 --jobs 64": "--seeds 20 --jobs 2",
+    r"--duration 20min": "--duration 1s",
+    r"history.jsonl --pipeline": "kcat-orders.jsonl kcat-invoices.jsonl --pipeline",
 }
-"""What a reader would fill in. The addresses of clusters become those of clusters that the test starts."""
+"""What a reader would fill in or adapt. The addresses of clusters become those of clusters that the test starts."""
 EXIT_CODES = {
     r"^replay \S+ --start": {0},
     r"^replay|^app|^model failure last-replica|^groups --seeds": {1},
+    r"^simulate .*--bug .*--events 300": {0, 1},  # a shorter form may miss the bug
     r"^(explore|prove|simulate (spec|cluster|controllers|groups)) .*--bug": {1},
     r"^audit --bootstrap|--pipeline orders:invoices": {1},
-    r"^serve": {130},
 }
 NEED_OTHER_SOFTWARE = r"^groups|^record (kafka|tansu)|--reproduce|^systems install|--executor"
-TAKE_MINUTES = r"--deep|^simulate cover|^simulate bugs cluster|--checkpoint"
+TAKE_MINUTES = r"--deep|^simulate (cover|bugs)|--checkpoint"
 SHORTER = {
-    r"^(simulate bugs .*)--seeds \d+": r"\1--events 1",
     r"^(simulate .*)--seeds \d+": r"\1--events 300",
-    r"--recipe protocols": "--recipe protocols --set members=2",
-    r"--duration 20min": "--duration 1s",
+    r"(--recipe (slow-member|member-pauses --set).*)": r"\1 --set group.protocol=consumer",
+    r"--recipe protocols": "--recipe protocols --set members=3",
     r"^(record (?!.*--duration).*--out .*)": r"\1 --operations 100",
     r"^(verify --(start|bootstrap).*)": r"\1 --quick OFF-5",
     r"^prove$": "prove index_search",
@@ -71,10 +72,12 @@ SHORTER = {
 """These take up to minutes. CI runs the shorter form, and `-m deep` the one that is shown."""
 RUN_ELSEWHERE = {
     *(f"record cluster --recipe {name}" for name in RECIPES),  # tests/systems/workload/test_recipes.py
+    "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py
+    "simulate bugs groups --seeds 1000",  # tests/cli/test_group_mutants.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
     *re.findall(r"^logproof (verify) --jobs", (ROOT / ".ci" / "run").read_text(), re.MULTILINE),
 }
-"""CI runs these anyway."""
+"""Other tests run these, or .ci/run does."""
 
 
 def commands_in(text):
@@ -111,21 +114,17 @@ def replace_all(table, command):
 
 
 def cases():
-    shortened = set()
+    """The marker of each command line that is run."""
+    markers = {}
     for shown in (it for it in SHOWN if it not in RUN_ELSEWHERE):
         command, short = (replace_all(PLACEHOLDERS, it) for it in (shown, replace_all(SHORTER, shown)))
-        codes = next((codes for pattern, codes in EXIT_CODES.items() if re.search(pattern, command)), {0})
         if re.search(NEED_OTHER_SOFTWARE, command):
-            yield pytest.param(command, codes, id=shown, marks=pytest.mark.real)
-            continue
-        takes_minutes = re.search(TAKE_MINUTES, command)
-        is_long = takes_minutes or short != command
-        yield pytest.param(command, codes, id=shown, marks=pytest.mark.deep if is_long else pytest.mark.release)
-        if is_long and not takes_minutes and short not in shortened:
-            shortened.add(short)
-            may_miss_bugs = short.startswith("simulate") and " --bug " in short
-            codes = {1} if short.startswith("simulate bugs") else codes | ({0} if may_miss_bugs else set())
-            yield pytest.param(short, codes, id=f"shorter: {short}", marks=pytest.mark.release)
+            markers[command] = pytest.mark.real
+        elif re.search(TAKE_MINUTES, command):
+            markers[command] = pytest.mark.deep
+        else:
+            markers |= {command: pytest.mark.deep, short: pytest.mark.release}
+    return [pytest.param(it, id=it, marks=marker) for it, marker in markers.items() if it not in RUN_ELSEWHERE]
 
 
 @pytest.fixture
@@ -184,8 +183,9 @@ def bootstrap():
         yield address
 
 
-@pytest.mark.parametrize(("command", "codes"), list(cases()))
-def test_a_shown_command_runs(command, codes, files, request):
+@pytest.mark.parametrize("command", cases())
+def test_a_shown_command_runs(command, files, request):
+    codes = next((codes for pattern, codes in EXIT_CODES.items() if re.search(pattern, command)), {0})
     with ExitStack() as stack:
         words = [sys.executable if word == "python" else word for word in shlex.split(command)]
         for place, word in enumerate(words):

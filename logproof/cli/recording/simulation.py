@@ -1,8 +1,8 @@
 """`logproof record cluster`: the history that the clients of the simulated reference cluster see.
 
 The seed decides everything, so the same seed gives the same file. The times are those of the simulated world. Without a
-recipe, the seed also draws the cluster, its clients and the faults. With settings of a consumer group, the clients are
-one (see `group`).
+recipe or settings, the seed also generates the cluster, its clients and the faults. With settings of a consumer group,
+the clients are one (see `group`).
 """
 
 from __future__ import annotations
