@@ -29,6 +29,8 @@ from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, Unexp
 
 IDEMPOTENT, TRANSACTIONAL = (0, 2), (3, 4, 5)
 """The ids of the producers."""
+KEYS: Final = b"key0", b"", b"\0\0\0\0", b"\0\0\0\1"
+"""An empty key is a key, too. The last two are also the keys of the markers, which must not supersede them."""
 SEQUENCES: Final = 1 << 31
 COORDINATOR_EPOCH: Final = 1
 
@@ -48,7 +50,7 @@ class LogClients:
         writer.now += 10
         first_ms, producer = writer.now - choices.choose(60, "delay in ms"), None
         records = [
-            Record(n, first_ms + 3 * (n % 2), b"key%d" % choices.choose(4, "key"), b"value%d" % writer.now)
+            Record(n, first_ms + 3 * (n % 2), choices.pick(KEYS, "key"), b"value%d" % writer.now)
             for n in range(choices.between(1, 3, "records"))
         ]
         if choices.happens("a tombstone", once_in=4):
@@ -101,7 +103,9 @@ class LogClients:
 
     def fetch(self) -> None:
         """A follower gets a batch, after a gap or not, and maybe the beginning of the next one."""
-        writer, data = self.subject.writer, encode(self.next_batch(None))
+        writer, batch = self.subject.writer, self.next_batch(None)
+        has_horizon = batch.records[-1].value is None  # the leader has cleaned it
+        data = encode(replace(batch, delete_horizon_ms=writer.now if has_horizon else None))
         gap = self.choices.choose(4, "gap") if writer.may_leave_gap else 0
         fetched = set_offset_and_epoch(data, writer.expected.end + gap, writer.epoch)
         rest = data[: self.choices.pick((0, 5, 30, len(data) - 1), "bytes of the next batch")]
