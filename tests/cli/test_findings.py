@@ -88,6 +88,9 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
     assert "\n    lost_write: An acknowledged message was never polled" in text
     assert "  round 2:\n    no verdict: TimeoutError: nobody was elected\n" in text
     assert text.endswith("seen in 1 of 3 rounds; clean: 1; without a verdict: 1")
+    code, lines = logproof("findings", "returning-leader", "--reproduce", "--json")
+    counts = {"rounds": 3, "seen": 1, "clean": 1, "unknown": 1}
+    assert json.loads("".join(lines)) == {"name": "returning-leader", "case": "bug", "as_expected": True, **counts}
 
 
 @pytest.mark.parametrize(
