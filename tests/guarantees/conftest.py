@@ -29,7 +29,7 @@ from tests.guarantees.plugin import BROKEN, SUPPORTS, is_long
 
 @pytest.fixture
 def mutant(request):
-    """The known bug that `--mutant` plants, or None."""
+    """The known bug that `--bug` plants, or None."""
     name = request.config.option.mutant
     return find_mutant(name) if name else None
 

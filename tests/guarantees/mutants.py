@@ -1,4 +1,4 @@
-"""The known bugs that `--mutant` can plant, and the tests that each one concerns."""
+"""The known bugs that `--bug` can plant, and the tests that each one concerns."""
 
 from dataclasses import dataclass
 from difflib import get_close_matches
@@ -45,12 +45,12 @@ def find_mutant(name):
     every = [expected for spec in all_specs() for expected in expected_violations(spec)]
     bug = next((bug for bug in KNOWN_BUGS if bug.id == name.upper()), None)
     if bug and bug.reason_not_shown:
-        raise pytest.UsageError(f"--mutant {name}: no test shows it. {bug.reason_not_shown}")
+        raise pytest.UsageError(f"--bug {name}: no test shows it. {bug.reason_not_shown}")
     found = [one for one in every if ((one.spec, one.variant) in bug.demonstrated_by if bug else one.variant == name)]
     names = [shown for _, shown in (*bug.demonstrated_by, *bug.simulated_by)] if bug else [name]
     switches = tuple(name for name in names if name in PROFILES)
     if not found and not switches:
         near = get_close_matches(name, sorted({one.variant for one in every} | set(PROFILES)))
         hint = f"did you mean {', '.join(near)}?" if near else "`logproof bugs` lists their ids"
-        raise pytest.UsageError(f"--mutant {name}: there is no such known bug; {hint}")
+        raise pytest.UsageError(f"--bug {name}: there is no such known bug; {hint}")
     return Mutant(tuple(found), switches)

@@ -78,7 +78,7 @@ def pytest_ignore_collect(collection_path, config):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    """`-k REP-1` does not select REP-10. `--mutant` selects the tests that the bug concerns, also deep ones."""
+    """`-k REP-1` does not select REP-10. `--bug` selects the tests that the bug concerns, also deep ones."""
     keyword = config.option.keyword.strip().upper()
     keep_only(config, items, lambda item: (OF_BROKER in item.nodeid) == has_broker(config))
     if keyword in GUARANTEES:
