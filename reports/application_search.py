@@ -9,9 +9,9 @@ from logproof.checkers.printable import printable, printable_lines
 from logproof.checkers.quantity import quantity
 from logproof.systems.applications.application import Task
 from logproof.systems.applications.causes import cause_of
-from logproof.systems.applications.search import Finding, Search
+from logproof.systems.applications.search import FoundViolation, Search
 from logproof.systems.applications.traffic import Event
-from logproof.systems.applications.trial import Outcome
+from logproof.systems.applications.trial import TrialResult
 
 SHOWN_MAX: Final = 3
 EVENTS_SHOWN: Final = 16
@@ -23,7 +23,7 @@ def listed(names: Sequence[str]) -> str:
     return ", ".join(name[:60] for name in names[:SHOWN_MAX]) + more
 
 
-def describe(task: Task, outcome: Outcome) -> str:
+def describe(task: Task, outcome: TrialResult) -> str:
     """A violation in a sentence."""
     assert outcome.violation is not None
     kind, names, found = outcome.violation
@@ -53,19 +53,19 @@ def headline(search: Search) -> str:
     return search.doubt or f"no violation in {scenarios}, but {search.scope.gaps[0].reason}"
 
 
-def repetition(finding: Finding) -> str:
+def repetition(finding: FoundViolation) -> str:
     """How well a violation repeats."""
     if not finding.runs:
         return "it was seen once, and the search ended before it was repeated"
     return f"it happened again in {finding.repeats} of {finding.runs} runs"
 
 
-def marked_in(event: Event, outcome: Outcome) -> str:
+def marked_in(event: Event, outcome: TrialResult) -> str:
     """The messages of the violation that a write has."""
     return listed([name for name in event.names if outcome.violation is not None and name in outcome.violation.names])
 
 
-def shown_events(outcome: Outcome) -> Iterator[str]:
+def shown_events(outcome: TrialResult) -> Iterator[str]:
     """Those around the first fault, and the last ones."""
     events, half = outcome.events, EVENTS_SHOWN // 2
     fault = next((n for n, event in enumerate(events) if event.lane == "fault"), 0)
@@ -100,7 +100,7 @@ def lines_of(search: Search) -> Iterator[str]:
         yield from (f"  {line}" for line in printable_lines(search.baseline.outcome.printed).splitlines())
 
 
-def finding_as_json(task: Task, finding: Finding) -> dict[str, Any]:
+def finding_as_json(task: Task, finding: FoundViolation) -> dict[str, Any]:
     """All about one violation."""
     found, cause = finding.outcome, cause_of(task, finding.outcome)
     assert found.violation is not None
@@ -117,7 +117,7 @@ def finding_as_json(task: Task, finding: Finding) -> dict[str, Any]:
     }
 
 
-def shown_outcome(search: Search) -> Outcome | None:
+def shown_outcome(search: Search) -> TrialResult | None:
     """The trial of the violation, or else the run without faults."""
     return search.failure or (search.baseline.outcome if search.baseline else None)
 

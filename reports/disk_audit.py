@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from logproof.checkers.audit.disks.audit import DiskAudit, PartitionAudit
-from logproof.checkers.audit.disks.findings import KINDS, Finding, Findings
+from logproof.checkers.audit.disks.findings import KINDS, DiskFinding, Findings
 from logproof.checkers.printable import printable
 from logproof.checkers.quantity import quantity
 
@@ -87,7 +87,7 @@ def as_json(result: DiskAudit) -> dict[str, Any]:
     }
 
 
-def finding_as_json(finding: Finding) -> dict[str, Any]:
+def finding_as_json(finding: DiskFinding) -> dict[str, Any]:
     """A finding for JSON."""
     place = {"file": str(finding.file), "position": finding.position, "offset": finding.offset}
     return {"kind": finding.kind, "severity": finding.severity, **place, "text": finding.text}

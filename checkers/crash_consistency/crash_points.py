@@ -98,7 +98,7 @@ class CrashedRun:
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class CrashViolation:
     """Programs and crashes that lead to a wrong log."""
 
     runs: tuple[CrashedRun, ...]
@@ -123,7 +123,7 @@ class CrashPoints:
     """How many outcomes all crashes had together."""
     images: int
     """How many different disks the crashes have left."""
-    finding: Finding | None = None
+    finding: CrashViolation | None = None
     reason: str = ""
     """Why the verdict is unknown."""
 
@@ -135,7 +135,7 @@ class _TooManyOutcomes(Exception):
 class _FindingReached(Exception):
     """Ends the search with a finding."""
 
-    def __init__(self, finding: Finding) -> None:
+    def __init__(self, finding: CrashViolation) -> None:
         super().__init__(str(finding))
         self.finding = finding
 
@@ -269,7 +269,7 @@ class _Search:
                 continue
             lives = (*point.start.runs, CrashedRun(point.program, Crash(at, what, lost)))
             if isinstance(left, str):
-                raise _FindingReached(Finding(lives, left))
+                raise _FindingReached(CrashViolation(lives, left))
             if afterwards is not None:
                 self._continue_after_crash(afterwards, _Start(image, point.state.after_crash(left), lives))
 

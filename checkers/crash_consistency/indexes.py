@@ -57,7 +57,7 @@ class Layout:
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class WrongIndex:
     """A layout for which an index is wrong."""
 
     layout: Layout
@@ -70,7 +70,7 @@ class IndexesResult:
 
     layouts: int
     lookups: int
-    finding: Finding | None
+    finding: WrongIndex | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ def check_indexes(domain: Domain = SMALL, make: MakeSegment = Segment) -> Indexe
         layouts += 1
         for what in _faults(layout, [(shape, encoded[shape]) for shape in layout.batches], make):
             if what:
-                return IndexesResult(layouts, lookups, Finding(layout, what))
+                return IndexesResult(layouts, lookups, WrongIndex(layout, what))
             lookups += 1
     return IndexesResult(layouts, lookups, None)
 

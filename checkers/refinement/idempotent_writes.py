@@ -16,7 +16,7 @@ from functools import partial
 from logproof.checkers.refinement.lockstep import InternalAction, Walk, walk
 from logproof.checkers.simulation.choices import Choices, choices_from_seed
 from logproof.model.client.producer import Producer, Sending
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.producer_state import NO_BUGS, MemoryProducers, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader
@@ -141,7 +141,7 @@ class IdempotentWrites:
     # -- the state
 
     def _acknowledged(self) -> int:
-        return sum(delivery.outcome is Outcome.ACKNOWLEDGED for delivery in self.producer.deliveries)
+        return sum(delivery.outcome is SendOutcome.ACKNOWLEDGED for delivery in self.producer.deliveries)
 
     def state(self) -> Record:
         """The state as one of the spec."""

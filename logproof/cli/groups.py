@@ -27,7 +27,7 @@ from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinato
 from logproof.systems.group_coordinator.search import (
     COMPACTIONS_OF_A_RUN,
     STEPS_OF_A_RUN,
-    Problem,
+    CoordinatorViolation,
     finding_of,
     problems_of,
     shrink,
@@ -92,7 +92,7 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
 
 
 def run_seeds(arguments: Namespace) -> int:
-    counts, found, started = Counter[str](), dict[str, list[Problem]](), now()
+    counts, found, started = Counter[str](), dict[str, list[CoordinatorViolation]](), now()
     try:
         with JudgedCoordinator({TOPIC: PARTITIONS}) as coordinator, status_line() as show:
             for seed in range(arguments.seed, arguments.seed + arguments.seeds):
@@ -116,11 +116,13 @@ def run_seeds(arguments: Namespace) -> int:
     return 1 if counts else 0
 
 
-def size(problem: Problem) -> int:
+def size(problem: CoordinatorViolation) -> int:
     return len(problem.plan.steps)
 
 
-def lines(arguments: Namespace, counts: Counter[str], smallest: Mapping[str, Problem], seconds: float) -> Iterator[str]:
+def lines(
+    arguments: Namespace, counts: Counter[str], smallest: Mapping[str, CoordinatorViolation], seconds: float
+) -> Iterator[str]:
     logs = quantity(arguments.seeds * COMPACTIONS_OF_A_RUN, "compacted log")
     runs = quantity(arguments.seeds, "run")
     yield f"Apache Kafka {VERSION}: {runs} of {STEPS_OF_A_RUN} steps, and {logs}, in {seconds:.0f} s"
@@ -135,7 +137,9 @@ def lines(arguments: Namespace, counts: Counter[str], smallest: Mapping[str, Pro
         yield from (f"  {number}. {step}" for number, step in enumerate(problem.describe(), 1))
 
 
-def as_json(arguments: Namespace, counts: Counter[str], smallest: Mapping[str, Problem]) -> dict[str, object]:
+def as_json(
+    arguments: Namespace, counts: Counter[str], smallest: Mapping[str, CoordinatorViolation]
+) -> dict[str, object]:
     problems = [
         {
             "reason": smallest[kind].reason,

@@ -25,7 +25,7 @@ from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetc
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.producer import NO_ID, Producer
-from logproof.model.client.producer_batch import Delivery, Outcome
+from logproof.model.client.producer_batch import Delivery, SendOutcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.events import NEVER, Effect, Timer
 from logproof.model.group.settings import Protocol
@@ -138,7 +138,7 @@ class Sender(NetworkClient):
             ticket, sent = self.unsent[0]
             partitions, key = self.metadata.newest.get(sent.topic), None if sent.key is None else b"%d" % sent.key
             if partitions is None and now >= sent.now + self.producer.settings.max_block_ms:
-                self.producer.deliveries.append(Delivery((ticket,), -1, Outcome.FAILED))
+                self.producer.deliveries.append(Delivery((ticket,), -1, SendOutcome.FAILED))
             elif partitions is None:
                 self.metadata.is_needed = True
                 return
@@ -159,7 +159,7 @@ class Sender(NetworkClient):
             left = left if self.unsent else 0
         for delivery in producer.deliveries:
             self.pending -= len(delivery.tickets)
-            self.is_in_doubt |= delivery.outcome is Outcome.UNKNOWN
+            self.is_in_doubt |= delivery.outcome is SendOutcome.UNKNOWN
             self.shared.seen.append(Delivered(now, self.number, delivery))
         producer.deliveries.clear()
         self.metadata.is_needed |= producer.needs_metadata

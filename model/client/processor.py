@@ -20,7 +20,7 @@ from logproof.model.client.applications import Applications, Consumer, Membershi
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, ReadRequest, Records
 from logproof.model.client.group_member import MemberObserver
 from logproof.model.client.producer import ProducerObserver
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.events import NEVER, Timer
 from logproof.model.protocol import OffsetCommitRequest, PartitionId, Response
@@ -180,7 +180,7 @@ class Processor(Consumer):
         self.supervisor.tell(now, self.number, "end", attempt)
         self.supervisor.observer.end(attempt)
         is_kept = self.supervisor.settings.switches.position_kept_after_abort
-        if attempt.transaction.outcome is not Outcome.ACKNOWLEDGED and not is_kept:
+        if attempt.transaction.outcome is not SendOutcome.ACKNOWLEDGED and not is_kept:
             self.fetcher.positions.clear()
 
     # -- events
@@ -220,5 +220,5 @@ class Processor(Consumer):
     def leave_attempt(self, now: int) -> None:
         """Never learn what becomes of the transaction."""
         if self.attempt is not None:
-            self.attempt.transaction.outcome = Outcome.UNKNOWN
+            self.attempt.transaction.outcome = SendOutcome.UNKNOWN
             self.end(self.attempt, now)

@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 from logproof.model.client.accumulator import RecordAccumulator
 from logproof.model.client.backoff import backoff_ms
 from logproof.model.client.partitioner import StickyBytes, partition_of
-from logproof.model.client.producer_batch import Delivery, Outcome, ProducerBatch, size_of
+from logproof.model.client.producer_batch import Delivery, ProducerBatch, SendOutcome, size_of
 from logproof.model.client.sequences import Sequences
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.events import NEVER
@@ -179,7 +179,7 @@ class Producer:
             self.waiting = None
         elif now >= deadline:
             self.waiting = None
-            self.deliveries.append(Delivery((ticket,), partition, Outcome.FAILED))
+            self.deliveries.append(Delivery((ticket,), partition, SendOutcome.FAILED))
 
     # -- metadata
 
@@ -251,7 +251,7 @@ class Producer:
         self.requests_sent += 1
         number = self.requests_sent
         if settings.acks == 0:
-            self.finish(batch, Outcome.ACKNOWLEDGED)
+            self.finish(batch, SendOutcome.ACKNOWLEDGED)
         else:
             batch.request = number
             self.requests[number] = SentRequest(batch, broker, now + settings.request_timeout_ms)
@@ -269,7 +269,7 @@ class Producer:
         batch, error = request.batch, response.error
         batch.request = None
         if error is Error.NONE or error is Error.DUPLICATE_SEQUENCE_NUMBER:
-            self.finish(batch, Outcome.ACKNOWLEDGED, base_offset=response.base_offset)
+            self.finish(batch, SendOutcome.ACKNOWLEDGED, base_offset=response.base_offset)
             self.observer.acknowledge(batch)
             return
         batch.is_doubtful = batch.is_doubtful or error not in NOTHING_APPENDED
@@ -304,9 +304,11 @@ class Producer:
 
     # -- outcomes
 
-    def finish(self, batch: ProducerBatch, outcome: Outcome, error: Error = Error.NONE, base_offset: int = -1) -> None:
+    def finish(
+        self, batch: ProducerBatch, outcome: SendOutcome, error: Error = Error.NONE, base_offset: int = -1
+    ) -> None:
         """Tell the application the outcome of a batch, and free its memory."""
-        if outcome is Outcome.ACKNOWLEDGED and batch.has_sequence:
+        if outcome is SendOutcome.ACKNOWLEDGED and batch.has_sequence:
             self.sequences[batch.partition].acknowledge(batch)
         self.accumulator.free(batch)
         self.deliveries.append(batch.end(outcome, error, base_offset))
@@ -316,7 +318,7 @@ class Producer:
         if batch.has_sequence:
             self.sequences[batch.partition].give_up(batch)
             (self.unresolved if batch.is_doubtful else self.restarting).add(batch.partition)
-        self.finish(batch, Outcome.UNKNOWN if batch.is_doubtful else Outcome.FAILED, error)
+        self.finish(batch, SendOutcome.UNKNOWN if batch.is_doubtful else SendOutcome.FAILED, error)
         self.observer.give_up(batch, error)
 
     def expire_batches(self, now: int) -> None:
@@ -358,7 +360,7 @@ class Producer:
                 self.accumulator.queues[batch.partition].remove(batch)
             else:
                 del self.requests[batch.request]
-            self.finish(batch, Outcome.UNKNOWN, Error.OUT_OF_ORDER_SEQUENCE_NUMBER)
+            self.finish(batch, SendOutcome.UNKNOWN, Error.OUT_OF_ORDER_SEQUENCE_NUMBER)
 
     # -- time
 

@@ -21,7 +21,7 @@ RECORD_OVERHEAD: Final = 21
 NO_SEQUENCE: Final = -1
 
 
-class Outcome(Enum):
+class SendOutcome(Enum):
     """How a record ends. UNKNOWN means that it may have been written, or may still be."""
 
     ACKNOWLEDGED = auto()
@@ -37,7 +37,7 @@ class Delivery(NamedTuple):
 
     tickets: tuple[int, ...]
     partition: int
-    outcome: Outcome
+    outcome: SendOutcome
     base_offset: int = NO_OFFSET
     error: Error = Error.NONE
 
@@ -110,6 +110,6 @@ class ProducerBatch:
         self.encoded = EncodedBatch(read_header(data), data)
         return self.encoded
 
-    def end(self, outcome: Outcome, error: Error = Error.NONE, base_offset: int = NO_OFFSET) -> Delivery:
+    def end(self, outcome: SendOutcome, error: Error = Error.NONE, base_offset: int = NO_OFFSET) -> Delivery:
         """The outcome for all of its records."""
         return Delivery(tuple(self.tickets), self.partition, outcome, base_offset, error)

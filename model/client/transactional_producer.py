@@ -20,7 +20,7 @@ from typing import Final
 from logproof.model.client.group_member import OTHER_COORDINATOR
 from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.producer import OUTDATED_METADATA, Producer, ProducerObserver
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.events import NEVER
 from logproof.model.log.records.record import Record
@@ -80,7 +80,7 @@ class Transaction:
     """False once the application or the producer has chosen to abort."""
     producer: tuple[int, int] = NO_PRODUCER_ID, NO_EPOCH
     is_fenced: bool = False
-    outcome: Outcome | None = None
+    outcome: SendOutcome | None = None
     """ACKNOWLEDGED if it is committed, and FAILED if it never will be."""
     keys: tuple[bytes, ...] = ()
     """Those of the records, if they have any."""
@@ -96,7 +96,7 @@ class TransactionalProducer:
         self.transactional_id, self.settings, self.client = transactional_id, settings, client
         self.phase, self.producer = Phase.STARTING, (NO_PRODUCER_ID, NO_EPOCH)
         self.records = self.new_records(observer)
-        self.transaction = Transaction((), outcome=Outcome.FAILED)
+        self.transaction = Transaction((), outcome=SendOutcome.FAILED)
         """The last one."""
         self.additions: list[Request] = []
         self.unacknowledged = 0
@@ -203,7 +203,7 @@ class TransactionalProducer:
         ready = records.poll(now, 0)
         client.metadata.is_needed |= records.needs_metadata
         records.needs_metadata = False
-        if any(delivery.outcome is not Outcome.ACKNOWLEDGED for delivery in records.deliveries):
+        if any(delivery.outcome is not SendOutcome.ACKNOWLEDGED for delivery in records.deliveries):
             self.abort()
             return NEVER
         self.unacknowledged -= sum(len(delivery.tickets) for delivery in records.deliveries)
@@ -257,10 +257,10 @@ class TransactionalProducer:
         """Be fenced. A commit may have succeeded before that."""
         transaction = self.transaction
         if transaction.outcome is None:
-            transaction.outcome, transaction.is_fenced = Outcome.FAILED, True
+            transaction.outcome, transaction.is_fenced = SendOutcome.FAILED, True
             if self.phase is Phase.ENDING and transaction.commits and self.is_in_doubt:
                 counts = self.settings.switches.unknown_commit_counts
-                transaction.outcome = Outcome.ACKNOWLEDGED if counts else Outcome.UNKNOWN
+                transaction.outcome = SendOutcome.ACKNOWLEDGED if counts else SendOutcome.UNKNOWN
         is_fatal = error is Error.INVALID_PRODUCER_ID_MAPPING and not self.settings.switches.expired_producer_recovers
         self.enter(Phase.FENCED if is_fatal or self.phase is Phase.STARTING else Phase.STARTING)
 
@@ -271,7 +271,7 @@ class TransactionalProducer:
             self.enter(Phase.ADDING if self.additions else Phase.WRITING)
             return
         if self.phase is Phase.ENDING:
-            self.transaction.outcome = Outcome.ACKNOWLEDGED if self.transaction.commits else Outcome.FAILED
+            self.transaction.outcome = SendOutcome.ACKNOWLEDGED if self.transaction.commits else SendOutcome.FAILED
         if self.phase is Phase.STARTING or self.settings.version == 2:
             self.producer, self.needs_epoch = (response.producer_id, response.producer_epoch), False
             self.records = self.new_records(self.records.observer)

@@ -14,7 +14,7 @@ from logproof.checkers.history.findings.failure_rule import (
     OTHERS,
     SHORTENED_LOG,
     STALE_END_OFFSET,
-    Finding,
+    HistoryFinding,
     Judgement,
 )
 from logproof.checkers.history.findings.faults import announced_faults, faults_of
@@ -153,7 +153,7 @@ def page_headline(found: CheckResult, judgement: Judgement, losses: Losses | Non
     return f"{text[0].upper()}{text[1:]}."
 
 
-def title(finding: Finding) -> str:
+def title(finding: HistoryFinding) -> str:
     """How a finding is called in a sentence: an anomaly by its name, everything else in words."""
     return finding.name.replace("_", " ") if finding.name in OTHERS else finding.name
 

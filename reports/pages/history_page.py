@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.check_history import CheckResult
-from logproof.checkers.history.findings.failure_rule import Finding, Judgement
+from logproof.checkers.history.findings.failure_rule import HistoryFinding, Judgement
 from logproof.checkers.history.findings.losses import Losses, lost_acknowledgements
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import NONE, History, Json
@@ -42,7 +42,7 @@ INVOLVED_MAX = 12
 class FindingView:
     """A finding with its evidence, as the template shows it."""
 
-    finding: Finding
+    finding: HistoryFinding
     severity: str
     is_tolerated: bool
     headings: tuple[str, ...]

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from logproof.checkers.quantity import quantity
-from logproof.checkers.simulator.scenarios.course import Course, Window, cost_of, window_of
-from logproof.checkers.simulator.scenarios.questions import SECOND, Question, name_of
+from logproof.checkers.simulator.scenarios.course import RebalanceResult, Window, cost_of, window_of
+from logproof.checkers.simulator.scenarios.questions import SECOND, GroupRecipe, name_of
 from logproof.checkers.simulator.scenarios.readers import Stretch
 from logproof.model.events import CLIENT
 from logproof.reports.pages.page import render_page
@@ -49,7 +49,9 @@ class Figure:
     """Each partition with the time for which nobody read it, and its boxes."""
 
 
-def rebalance_page(scenario: Question, courses: Sequence[Course], command: str, costs: Sequence[Sequence[str]]) -> str:
+def rebalance_page(
+    scenario: GroupRecipe, courses: Sequence[RebalanceResult], command: str, costs: Sequence[Sequence[str]]
+) -> str:
     """Render the page of a recipe. `costs` is a table of texts, and `command` makes the page again."""
     window = window_of(courses)
     return render_page(
@@ -66,7 +68,7 @@ def rebalance_page(scenario: Question, courses: Sequence[Course], command: str, 
     )
 
 
-def figure_of(course: Course, window: Window) -> Figure:
+def figure_of(course: RebalanceResult, window: Window) -> Figure:
     """Lay out what happens in a group."""
     events = [
         Box(
@@ -88,7 +90,7 @@ def figure_of(course: Course, window: Window) -> Figure:
     return Figure(course.protocol, course.assignor, seconds(course.uncommitted_ms()), tuple(events), tuple(partitions))
 
 
-def box_of(course: Course, window: Window, partition: int, stretch: Stretch) -> Box:
+def box_of(course: RebalanceResult, window: Window, partition: int, stretch: Stretch) -> Box:
     """A time in which the same happens to a partition."""
     place = place_of(window, stretch.start), width_of(window, stretch.start, stretch.end)
     details = "\n".join(describe(course, window, partition, stretch))
@@ -99,7 +101,7 @@ def box_of(course: Course, window: Window, partition: int, stretch: Stretch) -> 
     return Box(*place, "read" if stretch.is_read else "idle", hue_of(stretch.client), label, details)
 
 
-def describe(course: Course, window: Window, partition: int, stretch: Stretch) -> Iterator[str]:
+def describe(course: RebalanceResult, window: Window, partition: int, stretch: Stretch) -> Iterator[str]:
     """What happens to a partition, in lines of text."""
     owner = "nobody" if stretch.client is None else f"consumer {name_of(stretch.client)}"
     if stretch.is_read:
@@ -113,7 +115,7 @@ def describe(course: Course, window: Window, partition: int, stretch: Stretch) -
         yield f"{quantity(again, 'record')} had been read before"
 
 
-def repeated_in(course: Course, partition: int, stretch: Stretch) -> int:
+def repeated_in(course: RebalanceResult, partition: int, stretch: Stretch) -> int:
     """How many records the consumer of a stretch has read although somebody had read them before."""
     found = course.readers.partitions[partition].repetitions
     return sum(one.records for one in found if stretch.is_read and stretch.start <= one.at < stretch.end)

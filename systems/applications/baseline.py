@@ -10,7 +10,7 @@ from typing import Final
 
 from logproof.systems.applications.faults import COMMITS, Point
 from logproof.systems.applications.ledger import Due, Violation
-from logproof.systems.applications.trial import IDLE_SECONDS, Habits, Outcome, Trial
+from logproof.systems.applications.trial import IDLE_SECONDS, Habits, Trial, TrialResult
 
 ROUNDS_MAX: Final = 16
 LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS = 6.0, 5.0
@@ -26,7 +26,7 @@ LEARNING_PATIENCES: Final = 10.0
 class Baseline:
     """What a run without faults has shown."""
 
-    outcome: Outcome
+    outcome: TrialResult
     habits: Habits
     doubt: str = ""
     """Why no search can tell anything."""

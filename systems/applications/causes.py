@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from logproof.systems.applications.application import Task
-from logproof.systems.applications.trial import Outcome
+from logproof.systems.applications.trial import TrialResult
 
 
 class Cause(NamedTuple):
@@ -16,7 +16,7 @@ class Cause(NamedTuple):
     fix: str
 
 
-def cause_of(task: Task, outcome: Outcome) -> Cause:
+def cause_of(task: Task, outcome: TrialResult) -> Cause:
     """The first cause that fits a trial with a violation."""
     assert outcome.violation is not None
     kind = outcome.violation.kind
@@ -33,7 +33,7 @@ def cause_of(task: Task, outcome: Outcome) -> Cause:
     return next(causes_of_loss(outcome) if is_loss else causes_of_repetition(task, outcome))
 
 
-def causes_of_loss(outcome: Outcome) -> Iterator[Cause]:
+def causes_of_loss(outcome: TrialResult) -> Iterator[Cause]:
     """The likeliest first."""
     assert outcome.violation is not None
     actions, traits = {fault.action for fault in outcome.happened}, outcome.traits
@@ -63,7 +63,7 @@ def causes_of_loss(outcome: Outcome) -> Iterator[Cause]:
     yield Cause("its commit is ahead of the write", fix)
 
 
-def causes_of_repetition(task: Task, outcome: Outcome) -> Iterator[Cause]:
+def causes_of_repetition(task: Task, outcome: TrialResult) -> Iterator[Cause]:
     """The likeliest first."""
     actions, traits = {fault.action for fault in outcome.happened}, outcome.traits
     if "aborted input" in actions and "read_uncommitted" in traits:

@@ -33,7 +33,7 @@ from logproof.systems.applications.causes import cause_of
 from logproof.systems.applications.faults import Planner, Script, in_the_order_of, kind_of, simpler
 from logproof.systems.applications.ledger import Violation
 from logproof.systems.applications.process import require_program
-from logproof.systems.applications.trial import Outcome, Trial, open_trial
+from logproof.systems.applications.trial import Trial, TrialResult, open_trial
 
 T = TypeVar("T")
 REPEATS: Final = 4
@@ -60,10 +60,10 @@ class SearchOptions:
 
 
 @dataclass(slots=True)
-class Finding:
+class FoundViolation:
     """A violation, and in how many of some further runs it came again."""
 
-    outcome: Outcome
+    outcome: TrialResult
     repeats: int = 0
     runs: int = 0
 
@@ -82,7 +82,7 @@ class Search:
     """The scenarios of each kind that ended before the request of a fault came."""
     faults: Counter[str] = field(default_factory=Counter)
     """How many faults each kind of request has got."""
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[FoundViolation] = field(default_factory=list)
     """One for each cause, the best first."""
     doubt: str = ""
     """Why there is no verdict, unless there is a violation."""
@@ -92,7 +92,7 @@ class Search:
     baseline: Baseline | None = None
 
     @property
-    def failure(self) -> Outcome | None:
+    def failure(self) -> TrialResult | None:
         """The trial of the best finding."""
         return self.findings[0].outcome if self.findings else None
 
@@ -175,7 +175,7 @@ class Searcher:
         self.application, self.options, self.jobs, self.search = application, options, jobs, Search(task)
         self.habits, self.slots = first_habits(application.patience), asyncio.Semaphore(jobs)
         self.waiting: list[Script] = []
-        self.suspects: list[Outcome] = []
+        self.suspects: list[TrialResult] = []
 
     def tell(self, text: str) -> None:
         """Show the progress."""
@@ -311,20 +311,20 @@ class Searcher:
         search.faults.update(fault.at.api for fault in happened)
         self.tell(f"{search.planned - len(search.left)} of {search.planned} scenarios")
 
-    def suspect(self, outcome: Outcome) -> None:
+    def suspect(self, outcome: TrialResult) -> None:
         """Keep a violation at once, unless the application is only stuck, and have it examined."""
         assert outcome.violation is not None
         is_known = any(self.cause(it) == self.cause(outcome) for it in self.suspects)
         self.suspects += [] if is_known else [outcome]
         if outcome.violation.kind != "stuck":
-            self.keep(Finding(outcome))
+            self.keep(FoundViolation(outcome))
 
-    def cause(self, outcome: Outcome) -> tuple[str, str]:
+    def cause(self, outcome: TrialResult) -> tuple[str, str]:
         """What tells one finding from another."""
         assert outcome.violation is not None
         return outcome.violation.kind, cause_of(self.search.task, outcome).name
 
-    def keep(self, finding: Finding) -> None:
+    def keep(self, finding: FoundViolation) -> None:
         """Keep the best finding of each cause."""
         ranked = sorted([*self.search.findings, finding], key=lambda it: (-it.repeats, -it.runs))
         best = {self.cause(it.outcome): it for it in reversed(ranked)}
@@ -332,10 +332,10 @@ class Searcher:
         assert finding.outcome.violation is not None
         self.tell(f"repeating and shortening a scenario in which messages are {finding.outcome.violation.kind}")
 
-    async def repeats_of(self, script: Script, kind: str) -> list[Outcome]:
+    async def repeats_of(self, script: Script, kind: str) -> list[TrialResult]:
         """Those of several runs of a script that end with a kind of violation."""
 
-        async def run() -> Outcome:
+        async def run() -> TrialResult:
             async with self.trial(script.transaction_version) as trial:
                 await trial.start()
                 for scenario in (*script.rounds, ())[: max(self.habits.rounds, len(script.rounds))]:
@@ -346,7 +346,7 @@ class Searcher:
         outcomes = await all_of(run() for _ in range(REPEATS))
         return [it for it in outcomes if it.violation is not None and it.violation.kind == kind]
 
-    async def examine(self, suspect: Outcome) -> None:
+    async def examine(self, suspect: TrialResult) -> None:
         """Repeat a violation, and leave out the rounds and the faults that it does not need."""
         assert suspect.violation is not None
         kind, script = suspect.violation.kind, suspect.script
@@ -368,7 +368,7 @@ class Searcher:
             self.search.doubt = f"it worked at first, but not in later trials{said and f' ({said})'}; {right}"
         elif again or kind != "stuck":
             self.search.findings = [it for it in self.search.findings if it.outcome is not suspect]
-            self.keep(Finding(again[0] if again else suspect, len(again), REPEATS))
+            self.keep(FoundViolation(again[0] if again else suspect, len(again), REPEATS))
         elif self.search.planned:
             faults = "; ".join(map(str, scenario)) or "no fault"
             self.search.notes[f"it was slow once, but not in {quantity(REPEATS, 'further run')}, after: {faults}"] = (

@@ -60,7 +60,7 @@ class Habits:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class TrialResult:
     """What came of a trial. The script ends with the last round in which a fault happened."""
 
     script: Script
@@ -159,7 +159,7 @@ class Trial:
                 (self.directory / "events.txt").write_text("".join(lines), encoding="utf-8", errors="backslashreplace")
         self.topics.control.cluster.close()
 
-    def outcome(self, violation: Violation | None) -> Outcome:
+    def outcome(self, violation: Violation | None) -> TrialResult:
         """What came of the trial so far."""
         last, first_event, happened = self._last_faults or (len(self.rounds) - 1, self._first_event, ())
         if self.injector.happened:
@@ -170,7 +170,7 @@ class Trial:
             if happened
             else last_lines(first.output) or last_lines(first.output.with_name("instance-0-process-1.txt"))
         )
-        return Outcome(
+        return TrialResult(
             Script(tuple(self.rounds[: last + 1]), self.transaction_version),
             *(happened, violation, len(self.ledger.due), [point for _, point in self.traffic.requests]),
             *(self.traffic.events[first_event:], printed, frozenset(self.traffic.traits), self.injector.refused),

@@ -92,7 +92,7 @@ class Plan(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class CoordinatorViolation:
     """Something that went wrong in a run."""
 
     reason: str
@@ -150,24 +150,24 @@ def perform(coordinator: JudgedCoordinator, plan: Plan) -> Consumers:
     return consumers
 
 
-def problems_of(coordinator: JudgedCoordinator, seed: int) -> Iterator[Problem]:
+def problems_of(coordinator: JudgedCoordinator, seed: int) -> Iterator[CoordinatorViolation]:
     """All that goes wrong in the run of a seed."""
     choices = choices_from_seed(seed)
     plan = draw_plan(choices)
     consumers = perform(coordinator, plan)
     for crash in consumers.crashes:
-        yield Problem(f"{crash} in {crash.place}", plan)
+        yield CoordinatorViolation(f"{crash} in {crash.place}", plan)
     log = list(consumers.log)
     if not log:
         return
     if (unsettled := settle(coordinator, consumers, plan)) is not None:
         yield unsettled
     so_far = plan._replace(steps=tuple(consumers.steps))
-    refused = [Problem(complaint, so_far) for complaint in coordinator.complaints]
+    refused = [CoordinatorViolation(complaint, so_far) for complaint in coordinator.complaints]
     yield from {problem.kind: problem for problem in refused}.values()
     whole = load(coordinator, log, GROUP)
     if whole.failed_at is not None:
-        yield Problem(whole.error, plan, Compaction(0, 0, removes_tombstones=False))
+        yield CoordinatorViolation(whole.error, plan, Compaction(0, 0, removes_tombstones=False))
         return
     for _ in range(COMPACTIONS_OF_A_RUN):
         start = choices.choose(len(log), "begin of the stretch")
@@ -175,20 +175,20 @@ def problems_of(coordinator: JudgedCoordinator, seed: int) -> Iterator[Problem]:
         compaction = Compaction(start, end, choices.flag("tombstones are removed"))
         reason = problem(coordinator, log, compaction, whole, GROUP)
         if reason is not None:
-            yield Problem(reason, plan, compaction)
+            yield CoordinatorViolation(reason, plan, compaction)
 
 
-def settle(coordinator: JudgedCoordinator, consumers: Consumers, plan: Plan) -> Problem | None:
+def settle(coordinator: JudgedCoordinator, consumers: Consumers, plan: Plan) -> CoordinatorViolation | None:
     """Let the consumers run without disturbances. There is a problem if they don't share all partitions then."""
     try:
         if not consumers.settle():
             return None
     except CoordinatorCrash:  # the coordinator contradicts its own log, which is told elsewhere
         return None
-    return Problem(f"{UNSETTLED}, although the group is {coordinator.state(GROUP).get('state')}", plan)
+    return CoordinatorViolation(f"{UNSETTLED}, although the group is {coordinator.state(GROUP).get('state')}", plan)
 
 
-def shrink(coordinator: JudgedCoordinator, found: Problem) -> Problem:
+def shrink(coordinator: JudgedCoordinator, found: CoordinatorViolation) -> CoordinatorViolation:
     """The same kind of problem with as few steps as possible, and then with the longest stretch."""
     smallest = found
 
@@ -234,19 +234,19 @@ def begin_dynamic(plan: Plan, consumer: int) -> Plan:
     return plan._replace(static=tuple(is_static and number != consumer for number, is_static in enumerate(plan.static)))
 
 
-def find_again(coordinator: JudgedCoordinator, plan: Plan, found: Problem) -> Problem | None:
+def find_again(coordinator: JudgedCoordinator, plan: Plan, found: CoordinatorViolation) -> CoordinatorViolation | None:
     """A problem of the same kind in another run, if there is one."""
     consumers = perform(coordinator, plan)
     if found.reason.startswith(UNSETTLED):
         return settle(coordinator, consumers, plan)
     if found.compaction is None:
         reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.complaints)
-        return next((p for reason in reasons if (p := Problem(reason, plan)).kind == found.kind), None)
+        return next((p for reason in reasons if (p := CoordinatorViolation(reason, plan)).kind == found.kind), None)
     if not consumers.log or any(crash.has_written for crash in consumers.crashes):
         return None
     whole = load(coordinator, consumers.log, GROUP)
     for compaction in compactions(len(consumers.log), removes_tombstones=found.compaction.removes_tombstones):
         reason = problem(coordinator, consumers.log, compaction, whole, GROUP)
-        if reason is not None and (again := Problem(reason, plan, compaction)).kind == found.kind:
+        if reason is not None and (again := CoordinatorViolation(reason, plan, compaction)).kind == found.kind:
             return again
     return None

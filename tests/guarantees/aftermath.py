@@ -16,7 +16,7 @@ from logproof.checkers.simulator.workload import Send as SendAction
 from logproof.checkers.violation import Place, Property
 from logproof.model.client.applications import Delivered
 from logproof.model.client.events import Send
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 
 ACCEPTED = Property("REP-8", "new_records_are_accepted", "without faults, a send is acknowledged", "convergence")
 TRIES = 4
@@ -44,7 +44,7 @@ def is_accepted(simulation, sender, topic, key):
     with suppress(TimeoutError):
         simulation.run_until(lambda: not sender.pending, WAIT_MS)
     own = [it.delivery.outcome for it in seen[start:] if isinstance(it, Delivered) and it.client == sender.number]
-    return own == [Outcome.ACKNOWLEDGED]
+    return own == [SendOutcome.ACKNOWLEDGED]
 
 
 def find_refused(simulation):

@@ -5,7 +5,7 @@ from logproof.model import protocol
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.client.network_client import NetworkClient
 from logproof.model.client.producer import ProducerObserver
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.log.records.batch import read_header, records
 from logproof.model.protocol import Error, Leader
@@ -90,11 +90,15 @@ class TransactionWalk:
     def check_outcome(self):
         commits = [error for is_commit, error in self.ends if is_commit]
         if Error.NONE in commits:
-            assert self.transaction.outcome is Outcome.ACKNOWLEDGED, "TXN-6: a confirmed commit is told"
+            assert self.transaction.outcome is SendOutcome.ACKNOWLEDGED, "TXN-6: a confirmed commit is told"
         elif any(error in UNCLEAR for error in commits):
-            assert self.transaction.outcome is Outcome.UNKNOWN, "TXN-6: a commit without a clear response is unknown"
+            assert self.transaction.outcome is SendOutcome.UNKNOWN, (
+                "TXN-6: a commit without a clear response is unknown"
+            )
         else:
-            assert self.transaction.outcome is Outcome.FAILED, "TXN-6: a transaction that nobody has committed fails"
+            assert self.transaction.outcome is SendOutcome.FAILED, (
+                "TXN-6: a transaction that nobody has committed fails"
+            )
 
     def walk(self):
         idle = 0

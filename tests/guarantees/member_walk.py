@@ -183,7 +183,7 @@ class MemberWalk(MemberObserver):
             return protocol.HeartbeatResponse(error or (Error.REBALANCE_IN_PROGRESS if self.is_stale else Error.NONE))
         return protocol.LeaveGroupResponse(error)
 
-    def calm_down(self):
+    def heal(self):
         for _ in range(CALM_POLLS):
             self.poll_once()
             self.heartbeat()
@@ -198,7 +198,7 @@ class MemberWalk(MemberObserver):
             member = self.member
             was_member = not member.is_closed and member.owned and not self.is_fenced
             member.is_closing = not member.is_closed and self.choices.happens("the application closes it", once_in=3)
-            self.calm_down()
+            self.heal()
             if member.is_closing:
                 assert member.is_closed, "GRP-5: a member closes soon"
                 stays = self.is_classic and self.instance is not None

@@ -12,7 +12,7 @@ from logproof.checkers.audit.disks.copies import Copy
 from logproof.checkers.audit.disks.copy_audit import CopyAudit
 from logproof.checkers.audit.disks.directories import BOOTSTRAP, CLEAN_SHUTDOWN, REMOTE_CACHE, LogDirectory
 from logproof.checkers.audit.disks.discovery import Discovery
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.audit.disks.replicas import Comparison
 from logproof.checkers.audit.disks.snapshots import check_snapshot
 from logproof.checkers.conclusion import Conclusion, Examined, NotExamined, Scope
@@ -185,7 +185,7 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
             )
         if audit.end < result.committed and audit.findings.is_faithful:
             text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"
-            audit.findings.add(Finding("behind", audit.copy.path, text, None, audit.end))
+            audit.findings.add(DiskFinding("behind", audit.copy.path, text, None, audit.end))
     longest = max(result.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
     if longest.findings.is_faithful:  # or else the marker may be in what is damaged
         for finding in longest.producers.open_transactions(options.transaction_timeout_ms + LATE_MS):
@@ -233,7 +233,7 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
                 is_certain = any(is_complete_at(log, commit.time_ms) for log in logs if log.end == end)
                 kind = "committed offset beyond the log" if is_certain else "not decided"
                 why = "" if is_certain else ", but its copies may be older than that commit"
-                source.findings.add(Finding(kind, commit.place[0], text + why, *commit.place[1:]))
+                source.findings.add(DiskFinding(kind, commit.place[0], text + why, *commit.place[1:]))
 
 
 def is_complete_at(audit: CopyAudit, time_ms: int) -> bool:

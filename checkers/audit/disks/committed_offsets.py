@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.audit.disks.copies import Copy
-from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.findings import DiskFinding
 from logproof.checkers.audit.disks.segments import ATTRIBUTES, BASE, MARKER, POSITION, PRODUCER, Break, SegmentReader
 from logproof.checkers.files.regular_file import open_regular
 from logproof.model.group.coordinator.encoding.messages import decode_record
@@ -47,7 +47,7 @@ def commits_in(copy: Copy) -> Iterator[Commit]:
         try:
             record = decode_record(key, value)
         except CorruptBatch as error:
-            copy.findings.add(Finding("not read", path, str(error), position, at))
+            copy.findings.add(DiskFinding("not read", path, str(error), position, at))
             continue
         if isinstance(record.value, dict):
             topic_id = id_text(record.value["topic_id"]) if record.value["topic_id"].int else None
@@ -72,7 +72,7 @@ def latest_values(copy: Copy) -> dict[bytes, Stored]:
                 if record.key is not None and record.key[:2] in KEY_TYPES:
                     target[KEY_TYPES[1] + record.key[2:]] = record.value, path, row[POSITION], record.offset
         except CorruptBatch as error:
-            copy.findings.add(Finding("damaged batch", path, str(error), row[POSITION], row[BASE]))
+            copy.findings.add(DiskFinding("damaged batch", path, str(error), row[POSITION], row[BASE]))
     return latest
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.audit.disks.directories import LogDirectory
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.model.log.disk.file_names import LOG, SWAP, BadFileName, LogFile, TopicPartition, parse_file_name
 from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 
@@ -76,19 +76,19 @@ def list_files(copy: Copy) -> Copy:
         paths = sorted(copy.path.iterdir())
     except OSError as error:
         why = "it is a link to nothing" if isinstance(error, FileNotFoundError) else str(error.strerror)
-        copy.findings.add(Finding("not read", copy.path, why))
+        copy.findings.add(DiskFinding("not read", copy.path, why))
         return copy
     for path in paths:
         try:
             add_file(copy, path)
         except BadFileName as error:
-            copy.findings.add(Finding("damaged file", path, f"a broker refuses its name: {error}"))
+            copy.findings.add(DiskFinding("damaged file", path, f"a broker refuses its name: {error}"))
     if data := copy.findings.read(copy.path / TOPIC_ID):
         match = re.fullmatch(r"version: 0\s+topic_id: ([\w-]{22})\s*", data.decode("latin-1"), re.ASCII)
         copy.topic_id = match[1] if match else None
         if match is None:
             copy.findings.add(
-                Finding("damaged file", copy.path / TOPIC_ID, "it should have `version: 0` and a topic id")
+                DiskFinding("damaged file", copy.path / TOPIC_ID, "it should have `version: 0` and a topic id")
             )
     elif data is not None:
         copy.findings.excuse(copy.path / TOPIC_ID, "missing")
@@ -103,10 +103,12 @@ def add_file(copy: Copy, path: Path) -> None:
     if LEFTOVER.fullmatch(name):
         copy.findings.excuse(path, "leftover")
     elif file is not None and file.stage == SWAP:
-        copy.findings.add(Finding("not read", path, "compaction was interrupted, and a broker will put it in place"))
+        copy.findings.add(
+            DiskFinding("not read", path, "compaction was interrupted, and a broker will put it in place")
+        )
     elif copy.is_metadata and KRAFT_SNAPSHOT.fullmatch(name):
         copy.kraft_snapshots.append(name)
     elif file is None and re.match(r"[0-9]{20}\.log\W", name):
-        copy.findings.add(Finding("not read", path, "it is named like a segment, but has another suffix"))
+        copy.findings.add(DiskFinding("not read", path, "it is named like a segment, but has another suffix"))
     elif file is None and name not in (LEADER_EPOCH_CHECKPOINT, TOPIC_ID, *[QUORUM_STATE] * copy.is_metadata):
         copy.findings.excuse(path, "foreign")

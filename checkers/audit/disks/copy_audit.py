@@ -9,7 +9,7 @@ import numpy as np
 
 from logproof.checkers.audit.disks.copies import REMOTE_SNAPSHOT, Copy
 from logproof.checkers.audit.disks.directories import HIGH_WATERMARK, META, read_checkpoint
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.audit.disks.indexes import Indexes
 from logproof.checkers.audit.disks.producers import Producers
 from logproof.checkers.audit.disks.segments import (
@@ -47,7 +47,7 @@ class CopyAudit:
         self.is_after_break = False
         self.gaps = Findings()
         """Offsets without a batch. Whether that is damage is known only when it is known what is compacted."""
-        self.last_gap: Finding | None = None
+        self.last_gap: DiskFinding | None = None
         self.cleaned_end = max((self.after(file.offset) for file in copy.files if file.stage == SWAP), default=0)
         """The end of the last segment that shows compaction."""
         self.epoch_starts = self.read_epochs() if self.segments else np.zeros((0, 2), np.int64)
@@ -74,7 +74,7 @@ class CopyAudit:
                 yield from self.read_segment(reader, base_offset)
             except OSError as error:
                 path = Path(error.filename or self.copy.file(base_offset))
-                self.findings.add(Finding("not read", path, str(error.strerror)))
+                self.findings.add(DiskFinding("not read", path, str(error.strerror)))
                 self.is_after_break = True
         if self.segments or not self.findings.counts:
             self.check_start()
@@ -111,7 +111,9 @@ class CopyAudit:
     def report(self, kind: str, table: Table, wrong: Table, text: str) -> None:
         """Report the first of some rows of a table, and count the others."""
         row = table[wrong[0]].tolist()
-        self.findings.add(Finding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), len(wrong) - 1)
+        self.findings.add(
+            DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), len(wrong) - 1
+        )
 
     def check_offsets(self, table: Table, base_offset: int) -> Table:
         """Note gaps, report batches that go back, and return the others."""
@@ -142,7 +144,9 @@ class CopyAudit:
     def note_gap(self, path: Path, position: int, first: int, end: int) -> None:
         """Note offsets that no batch has, unless they are before the start of the log."""
         if end > (self.copy.checkpoint(LOG_START) or 0):
-            gap = Finding("records are missing", path, f"no batch has offsets {first} to {end - 1}", position, first)
+            gap = DiskFinding(
+                "records are missing", path, f"no batch has offsets {first} to {end - 1}", position, first
+            )
             self.gaps.add(gap)
             self.last_gap = gap if first >= self.start else self.last_gap or gap
 
@@ -153,7 +157,7 @@ class CopyAudit:
         starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
         if len(falls := np.flatnonzero((np.diff(starts[:, 0]) <= 0) | (np.diff(starts[:, 1]) < 0))):
             text = f"line {falls[0] + 4} has epoch {starts[falls[0] + 1, 0]}, after {starts[falls[0], 0]}"
-            self.findings.add(Finding("epochs go back", path, text, None, int(starts[falls[0] + 1, 1])))
+            self.findings.add(DiskFinding("epochs go back", path, text, None, int(starts[falls[0] + 1, 1])))
             return starts[:0]
         return starts
 
@@ -195,7 +199,7 @@ class CopyAudit:
             self.note_gap(copy.file(self.start), 0, min(first, first if noted is None else noted), self.start)
         elif first < self.start > (noted or 0) and not any(file.stage == DELETED for file in copy.files):
             text = f"its leader epochs begin at offset {first}, but no segment does; retention may just have removed it"
-            self.findings.add(Finding("not decided", copy.file(self.start), text, None, first))
+            self.findings.add(DiskFinding("not decided", copy.file(self.start), text, None, first))
 
     def check_end(self) -> None:
         """The log must reach every offset that the broker has noted."""
@@ -210,16 +214,18 @@ class CopyAudit:
             text = f"the log ends at offset {self.end}, below its {name} {offset}"
             if not is_clean:
                 text += " (if the broker ran while this was copied, copy its checkpoints first)"
-            self.findings.add(Finding("records are missing", path, text, None, self.end))
+            self.findings.add(DiskFinding("records are missing", path, text, None, self.end))
         elif snapshot > self.end:
             text = f"the log ends at offset {self.end}, below its snapshot of producers at {snapshot}"
-            self.findings.add(Finding("records are missing" if is_clean else "not decided", path, text, None, self.end))
+            self.findings.add(
+                DiskFinding("records are missing" if is_clean else "not decided", path, text, None, self.end)
+            )
         elif not self.segments:
-            self.findings.add(Finding("not decided", path, "it has no segment, though a broker always keeps one"))
+            self.findings.add(DiskFinding("not decided", path, "it has no segment, though a broker always keeps one"))
         elif copy.is_metadata or (offset is None and not (copy.directory.path / META).exists()):
             self.findings.excuse(copy.path, "metadata" if copy.is_metadata else "alone")
         elif offset is None:
-            self.findings.add(Finding("not decided", copy.path, "no checkpoint says where its log should end"))
+            self.findings.add(DiskFinding("not decided", copy.path, "no checkpoint says where its log should end"))
         elif None in noted.values():
             name = HIGH_WATERMARK if self.high_watermark is None else RECOVERY_POINT
             self.findings.excuse(f"the line of {copy.path.name} in {copy.directory.path / name}", "missing")
@@ -232,7 +238,7 @@ class CopyAudit:
         orphans = {file.offset: file for file in copy.files if file.kind != SNAPSHOT and not file.stage}
         for offset in sorted(orphans.keys() - logs):
             self.findings.add(
-                Finding("records are missing", copy.file(offset), "its index is there, but it is not", 0, offset)
+                DiskFinding("records are missing", copy.file(offset), "its index is there, but it is not", 0, offset)
             )
         for file in snapshots:
             path = copy.path / file.name
@@ -243,6 +249,6 @@ class CopyAudit:
             except CorruptSnapshot as error:
                 is_unfinished = file is snapshots[-1] and not copy.directory.is_clean and "CRC" not in str(error)
                 kind = "unfinished tail" if is_unfinished else "damaged file"
-                self.findings.add(Finding(kind, path, str(error).removeprefix(": "), 0, file.offset))
+                self.findings.add(DiskFinding(kind, path, str(error).removeprefix(": "), 0, file.offset))
             except OSError as error:
-                self.findings.add(Finding("not read", path, str(error.strerror)))
+                self.findings.add(DiskFinding("not read", path, str(error.strerror)))

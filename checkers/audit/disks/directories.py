@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final, TypeVar
 
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.audit.settings.properties import parse_properties
 from logproof.model.log.disk.checkpoints import (
     CLEANER,
@@ -52,7 +52,7 @@ class LogDirectory:
         lacks_cluster = found.get("version") == "1" and not found.get("cluster.id")
         if found.get("version", "0") not in ("0", "1") or not node.lstrip("-").isdecimal() or lacks_cluster:
             text = "it should have version=0 and a broker.id, or version=1, a node.id and a cluster.id"
-            self.findings.add(Finding("damaged file", self.path / META, text))
+            self.findings.add(DiskFinding("damaged file", self.path / META, text))
             return None
         return found.get("cluster.id") or None
 
@@ -68,11 +68,11 @@ def read_checkpoint(path: Path, findings: Findings, parse: Callable[[bytes, str]
     try:
         found = None if data is None else parse(data, "")
     except CorruptCheckpoint as error:
-        findings.add(Finding("damaged file", path, str(error).partition(": ")[2]))
+        findings.add(DiskFinding("damaged file", path, str(error).partition(": ")[2]))
         return None
     if data == b"" and path.name != CLEANER:  # a broker creates that one empty
         findings.excuse(path, "missing")
     if data and not data.endswith(b"\n"):
-        findings.add(Finding("damaged file", path, "its last line is cut off"))
+        findings.add(DiskFinding("damaged file", path, "its last line is cut off"))
         return None
     return found

@@ -21,7 +21,7 @@ from logproof.checkers.audit.disks.directories import (
     REMOTE_CACHE,
     LogDirectory,
 )
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.verdict import UserError
 from logproof.model.log.disk.checkpoints import RECOVERY_POINT
 from logproof.model.log.disk.file_names import TopicPartition
@@ -87,14 +87,14 @@ class Discovery:
                     raise OSError(None, f"it is more than {DEPTH_MAX} folders deep")
                 self._visited[real] = self._add_folder(path, depth)
             except OSError as error:
-                self.outside.add(Finding("not read", path, str(error.strerror)))
+                self.outside.add(DiskFinding("not read", path, str(error.strerror)))
         return self._visited[real]
 
     def _add_folder(self, path: Path, depth: int) -> bool:
         names = sorted(os.listdir(path))  # noqa: PTH208
         if is_partition(names):
             self.outside.add(
-                Finding("not read", path, "it has segments, but not the name of a partition: give it alone")
+                DiskFinding("not read", path, "it has segments, but not the name of a partition: give it alone")
             )
             return True
         is_log_directory = not OWN_FILES.isdisjoint(names) or any(
@@ -137,7 +137,7 @@ class Discovery:
         if is_of_broker or (os.path.exists(path) and not ARCHIVE.fullmatch(path.name)):  # noqa: PTH110
             return False
         why = "it is an archive: unpack it" if ARCHIVE.fullmatch(path.name) else "it is a link to nothing"
-        self.outside.add(Finding("not read", path, why))
+        self.outside.add(DiskFinding("not read", path, why))
         return True
 
     def _add_missing(self, directory: LogDirectory, names: Sequence[str]) -> None:
@@ -158,7 +158,9 @@ class Discovery:
                 continue
             copy = self._copies[directory.path.resolve() / partition.directory] = Copy(path, partition, directory)
             kind = "records are missing" if offset and not may_be_deleted else "not decided"
-            copy.findings.add(Finding(kind, path, f"its directory is gone, but the checkpoints have it up to {offset}"))
+            copy.findings.add(
+                DiskFinding(kind, path, f"its directory is gone, but the checkpoints have it up to {offset}")
+            )
 
 
 def missing_from(there: set[str], *checkpoints: dict[TopicPartition, int]) -> Iterator[TopicPartition]:

@@ -53,7 +53,7 @@ SHOWN_MAX: Final = 5
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class DiskFinding:
     """Something that is wrong or worth knowing, and where it is. `position` counts the bytes of the file."""
 
     kind: str
@@ -78,13 +78,13 @@ class Finding:
 class Findings:
     """The findings of one copy: the first few of each kind, and how many there are."""
 
-    shown: list[Finding] = field(default_factory=list)
+    shown: list[DiskFinding] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
     excused: list[NotExamined] = field(default_factory=list)
     snapshots: int = 0
     """The number of snapshots that were read."""
 
-    def add(self, finding: Finding, more: int = 0) -> None:
+    def add(self, finding: DiskFinding, more: int = 0) -> None:
         """Add a finding, and count `more` of its kind."""
         if self.counts[finding.kind] < SHOWN_MAX:
             self.shown.append(finding)
@@ -99,7 +99,7 @@ class Findings:
         try:
             data = read_regular(path, bytes_max)
         except OSError as error:
-            self.add(Finding("not read", path, str(error.strerror)))
+            self.add(DiskFinding("not read", path, str(error.strerror)))
             return None
         if data is None:
             self.excuse(path, "missing")

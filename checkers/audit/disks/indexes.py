@@ -14,7 +14,7 @@ from typing import Any, Final
 import numpy as np
 
 from logproof.checkers.audit.disks.copies import Copy
-from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.findings import DiskFinding
 from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, PRODUCER, TIME, Table, is_rewritten
 from logproof.model.log.disk.file_names import OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX
 from logproof.model.log.records.control import ControlType
@@ -57,7 +57,7 @@ class Index:
 
     def report(self, slot: int, text: str, offset: int | None = None, more: int = 0) -> None:
         """Say what is wrong with an entry."""
-        self.findings.add(Finding("wrong index", self.path, text, slot * self.size, offset), more)
+        self.findings.add(DiskFinding("wrong index", self.path, text, slot * self.size, offset), more)
 
     def within(self, table: Table, lasts: Table) -> tuple[slice, Table]:
         """The entries for the offsets of some batches, and the row of the batch of each. `lasts` is their column."""

@@ -12,7 +12,7 @@ from typing import Any, Final
 import numpy as np
 
 from logproof.checkers.audit.disks.copies import Copy
-from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.findings import DiskFinding
 from logproof.checkers.audit.disks.segments import (
     ATTRIBUTES,
     BASE,
@@ -63,7 +63,7 @@ class Producers:
                 f"producer {row[PRODUCER]} writes sequence {row[SEQUENCE]} in epoch {row[PRODUCER_EPOCH]}, "
                 "although the log has later ones: records are there twice, or out of order"
             )
-            finding = Finding("sequence repeats", self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE])
+            finding = DiskFinding("sequence repeats", self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE])
             self.copy.findings.add(finding, int(repeats.sum()) - 1)
         return starts
 
@@ -92,7 +92,7 @@ class Producers:
         self.states[np.searchsorted(self.ids, known)] = states
         return np.searchsorted(self.ids, ids)
 
-    def open_transactions(self, timeout_ms: int) -> Iterator[Finding]:
+    def open_transactions(self, timeout_ms: int) -> Iterator[DiskFinding]:
         """The transactions that have no marker. One hangs if the log has gone on for longer than it may be open.
 
         A producer may give its records the times of old events. So only a time of the broker proves that a transaction
@@ -116,7 +116,7 @@ class Producers:
                     f", {(latest - state[OPEN_TIME]) // 60_000:,} minutes before the log's end by the producers' "
                     "timestamps. It hangs, unless they are old ones: ask kafka-transactions.sh find-hanging"
                 )
-            yield Finding(kind, self.copy.file(state[OPEN_SEGMENT]), text, state[OPEN_POSITION], state[OPEN_OFFSET])
+            yield DiskFinding(kind, self.copy.file(state[OPEN_SEGMENT]), text, state[OPEN_POSITION], state[OPEN_OFFSET])
 
 
 @machine_code

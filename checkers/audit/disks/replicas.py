@@ -15,7 +15,7 @@ from itertools import permutations
 import numpy as np
 
 from logproof.checkers.audit.disks.copy_audit import CopyAudit
-from logproof.checkers.audit.disks.findings import Finding
+from logproof.checkers.audit.disks.findings import DiskFinding
 from logproof.checkers.audit.disks.segments import (
     BASE,
     COLUMNS,
@@ -105,7 +105,7 @@ class Comparison:
         """Report the first difference of a copy from another one."""
         (own, theirs), (audit, other) = self.differences[pair], (self.audits[k] for k in pair)
         text = f"{describe(own)} is here, and {describe(theirs)} in {other.copy.file(theirs[SEGMENT])}{why}"
-        audit.findings.add(Finding(kind, audit.copy.file(own[SEGMENT]), text, own[POSITION], own[BASE]))
+        audit.findings.add(DiskFinding(kind, audit.copy.file(own[SEGMENT]), text, own[POSITION], own[BASE]))
 
     def report_lacking(self) -> None:
         """Report batches that a copy lacks where no copy can have been compacted: in the last segments."""
@@ -115,7 +115,7 @@ class Comparison:
             if cleanable <= row[BASE] < audit.end and audit.findings.is_faithful and not audit.copy.has_changed:
                 text = f"it lacks {describe(row)}, which is in {self.audits[one].copy.file(row[SEGMENT])}"
                 audit.findings.add(
-                    Finding("records are missing", audit.copy.file(audit.segments[-1]), text, None, row[BASE])
+                    DiskFinding("records are missing", audit.copy.file(audit.segments[-1]), text, None, row[BASE])
                 )
 
 

@@ -13,7 +13,7 @@ from typing import Any, BinaryIO, Final
 
 import numpy as np
 
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.machine_code.bytes_in_memory import big_endian, crc32c
 from logproof.checkers.machine_code.kernel import machine_code, prepare
 from logproof.model.log.records.header import (
@@ -157,7 +157,7 @@ class SegmentReader:
             return
         else:
             kind, text = "damaged batch", f"{size:,} bytes are no batch"
-        findings.add(Finding(kind, path, text, gap.position, self.next_offset))
+        findings.add(DiskFinding(kind, path, text, gap.position, self.next_offset))
 
 
 def is_rewritten(table: Table) -> np.ndarray[Any, np.dtype[np.bool]]:

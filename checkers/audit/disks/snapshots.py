@@ -16,7 +16,7 @@ from typing import Final
 import numpy as np
 
 from logproof.checkers.audit.disks.copies import QUORUM_STATE, Copy
-from logproof.checkers.audit.disks.findings import Finding, Findings
+from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, Break, SegmentReader
 from logproof.checkers.files.regular_file import open_regular
 
@@ -36,15 +36,15 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
                     return False
                 if len(wrong := np.flatnonzero(part[:, BASE] != np.append(end, part[:-1, LAST] + 1))):
                     text = "its offsets do not follow each other"
-                    findings.add(Finding("damaged file", path, text, int(part[wrong[0], POSITION])))
+                    findings.add(DiskFinding("damaged file", path, text, int(part[wrong[0], POSITION])))
                     return False
                 markers, end = [*(markers or part[:1, MARKER].tolist())[:1], int(part[-1, MARKER])], part[-1, LAST] + 1
     except OSError as error:
         if not isinstance(error, FileNotFoundError):
-            findings.add(Finding("not read", path, str(error.strerror)))
+            findings.add(DiskFinding("not read", path, str(error.strerror)))
         return True
     if markers != [HEADER, FOOTER]:
-        findings.add(Finding("damaged file", path, f"it lacks its {'footer' if HEADER in markers else 'header'}"))
+        findings.add(DiskFinding("damaged file", path, f"it lacks its {'footer' if HEADER in markers else 'header'}"))
     findings.snapshots += 1
     return markers == [HEADER, FOOTER]
 
@@ -55,11 +55,11 @@ def check_metadata(copy: Copy) -> None:
     start = copy.segments[0] if copy.segments else 0
     if start > max((int(name[:OFFSET_DIGITS]) for name in whole), default=0):
         text = f"the log begins at offset {start}, and no whole snapshot has what is before it"
-        copy.findings.add(Finding("records are missing", copy.file(start), text, None, 0))
+        copy.findings.add(DiskFinding("records are missing", copy.file(start), text, None, 0))
     data = copy.findings.read(copy.path / QUORUM_STATE)
     try:
         is_sound = data is None or isinstance(json.loads(data)["leaderEpoch"], int)
     except (ValueError, KeyError, TypeError, RecursionError):
         is_sound = False
     if not is_sound:
-        copy.findings.add(Finding("damaged file", copy.path / QUORUM_STATE, "it should be JSON with a leaderEpoch"))
+        copy.findings.add(DiskFinding("damaged file", copy.path / QUORUM_STATE, "it should be JSON with a leaderEpoch"))

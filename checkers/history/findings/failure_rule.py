@@ -39,7 +39,7 @@ RANKS = tuple(SEVERITIES)
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class HistoryFinding:
     """Something that is wrong with a history, and how often it was found."""
 
     name: str
@@ -58,7 +58,7 @@ class FailureRule:
     def __str__(self) -> str:
         return ",".join([*([self.severity] if self.severity else []), *self.names])
 
-    def applies_to(self, finding: Finding) -> bool:
+    def applies_to(self, finding: HistoryFinding) -> bool:
         """Whether a finding makes a check fail."""
         is_severe = self.severity is not None and RANKS.index(finding.severity) <= RANKS.index(self.severity)
         return is_severe or finding.name in self.names
@@ -84,8 +84,8 @@ class Judgement:
 
     rule: FailureRule
     conclusion: Conclusion
-    failures: tuple[Finding, ...]
-    tolerated: tuple[Finding, ...]
+    failures: tuple[HistoryFinding, ...]
+    tolerated: tuple[HistoryFinding, ...]
 
     @property
     def verdict(self) -> VerdictName:
@@ -108,31 +108,31 @@ def judge(found: CheckResult, rule: FailureRule) -> Judgement:
     return Judgement(rule, Conclusion(scope, bool(failures)), failures, tolerated)
 
 
-def _findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
+def _findings(found: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
     """Yield all that is wrong. An anomaly that the settings allow is wrong only if the rule names it."""
     for name, evidence in found.anomalies.items():
         if name not in found.allowed or name in rule.names:
-            yield Finding(name, SEVERITY_OF[name], len(evidence), EXPLANATIONS[name])
+            yield HistoryFinding(name, SEVERITY_OF[name], len(evidence), EXPLANATIONS[name])
     for result in found.linearizabilities:
         if result.verdict == "violated":
             if result.model == LOG and found.shortened_logs:
-                yield Finding(SHORTENED_LOG, "loss", found.shortened_logs, OTHERS[SHORTENED_LOG])
+                yield HistoryFinding(SHORTENED_LOG, "loss", found.shortened_logs, OTHERS[SHORTENED_LOG])
                 if found.only_ends_are_stale:
                     continue
             name, severity = _classify(found, result.model)
             objects = sum(partition.verdict == "violated" for partition in result.partitions)
-            yield Finding(name, severity, max(objects, 1), OTHERS[name])
+            yield HistoryFinding(name, severity, max(objects, 1), OTHERS[name])
     yield from _other_findings(found, rule)
 
 
-def _other_findings(found: CheckResult, rule: FailureRule) -> Iterator[Finding]:
+def _other_findings(found: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
     for name, attribute in ON_REQUEST.items():
         if name in rule.names and found.account is not None and (count := len(getattr(found.account, attribute))):
-            yield Finding(name, "order", count, OTHERS[name])
+            yield HistoryFinding(name, "order", count, OTHERS[name])
     if found.final_reads is not None and found.final_reads.wrong:
-        yield Finding(WRONG_FINAL_READ, "loss", len(found.final_reads.wrong), OTHERS[WRONG_FINAL_READ])
+        yield HistoryFinding(WRONG_FINAL_READ, "loss", len(found.final_reads.wrong), OTHERS[WRONG_FINAL_READ])
     if found.violations:
-        yield Finding(INCONSISTENT, "order", len(found.violations), OTHERS[INCONSISTENT])
+        yield HistoryFinding(INCONSISTENT, "order", len(found.violations), OTHERS[INCONSISTENT])
 
 
 def _classify(found: CheckResult, model: str) -> tuple[str, Severity]:

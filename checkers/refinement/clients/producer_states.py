@@ -10,7 +10,7 @@ from typing import Final
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.spec_judge import Journal
 from logproof.model.client.producer import Producer, ProducerObserver
-from logproof.model.client.producer_batch import Outcome, ProducerBatch
+from logproof.model.client.producer_batch import ProducerBatch, SendOutcome
 from logproof.model.protocol import Error
 from logproof.specs.clients import producer as spec
 from logproof.specs.language import NONE
@@ -119,7 +119,7 @@ class ProducerStates(ProducerObserver, Journal):
     def give_up(self, batch: ProducerBatch, error: Error) -> None:
         """A batch has ended without success."""
         if batch in self.in_flight[batch.partition]:
-            has_failed = self.producer.deliveries[-1].outcome is Outcome.FAILED
+            has_failed = self.producer.deliveries[-1].outcome is SendOutcome.FAILED
             self.write_batch("give_up", batch, ERRORS.get(error, spec.UNCLEAR), has_failed)
 
     def resolve(self) -> None:

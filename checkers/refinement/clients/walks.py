@@ -18,7 +18,7 @@ from logproof.model import protocol
 from logproof.model.client.fetcher import ConsumerSettings, Fetcher, FetchState, Query, ReadRequest
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.client.producer import Producer, Sending
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.log.records import batch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
@@ -134,7 +134,7 @@ class ProducerWalk:
                 self.respond(Error.NONE)
         outcomes = [(t, it, at) for it in self.producer.deliveries for at, t in enumerate(it.tickets, it.base_offset)]
         require("each record has one outcome", sorted(it[0] for it in outcomes) == list(range(self.tickets)))
-        told = {ticket: offset for ticket, it, offset in outcomes if it.outcome is Outcome.ACKNOWLEDGED}
+        told = {ticket: offset for ticket, it, offset in outcomes if it.outcome is SendOutcome.ACKNOWLEDGED}
         require("records are acknowledged as the brokers have", told == self.offsets)
 
 

@@ -39,7 +39,7 @@ from logproof.checkers.simulator.run import Run
 from logproof.checkers.violation import Place, Property, Violation
 from logproof.model.client.applications import Consumer, Delivered, Polled, Sent
 from logproof.model.client.fetcher import ConsumedRecord, Position
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -189,7 +189,9 @@ def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
     """Each acknowledged record by its number, with how it was sent, and its partition."""
     sent = {ticket: item for item in seen if isinstance(item, Sent) for ticket in item.tickets}
     deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
-    return {t: (sent[t], it.partition) for it in deliveries if it.outcome is Outcome.ACKNOWLEDGED for t in it.tickets}
+    return {
+        t: (sent[t], it.partition) for it in deliveries if it.outcome is SendOutcome.ACKNOWLEDGED for t in it.tickets
+    }
 
 
 def find_misplaced(run: Run) -> Iterator[Violation]:

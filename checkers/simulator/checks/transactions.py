@@ -24,7 +24,7 @@ from logproof.checkers.simulator.run import Run
 from logproof.checkers.violation import NOWHERE, Place, Property, Violation
 from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.processor import Attempt
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.cluster.observer import TransactionObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.log.producers.state import decode_end_of_transaction
@@ -172,11 +172,13 @@ class TransactionRules(TransactionObserver):
         commits, transaction = self.outcomes.get(attempt.number), attempt.transaction
         if commits and not transaction.commits:
             self.report(ASKED, f"transaction {attempt.number} is committed, and its producer has aborted it")
-        elif transaction.outcome is (Outcome.FAILED if commits else Outcome.ACKNOWLEDGED) and commits is not None:
+        elif (
+            transaction.outcome is (SendOutcome.FAILED if commits else SendOutcome.ACKNOWLEDGED) and commits is not None
+        ):
             told, real = ("failed", "committed") if commits else ("is committed", "aborted")
             self.report(TOLD, f"its producer hears that transaction {attempt.number} {told}, and it is {real}")
-        if commits or transaction.outcome is Outcome.ACKNOWLEDGED:
-            earlier = (it for it in self.attempts[: attempt.number] if it.transaction.outcome is not Outcome.FAILED)
+        if commits or transaction.outcome is SendOutcome.ACKNOWLEDGED:
+            earlier = (it for it in self.attempts[: attempt.number] if it.transaction.outcome is not SendOutcome.FAILED)
             reached = {(p, records[-1].offset + 1) for it in earlier for p, records in it.inputs}
             for p, (first, *_) in attempt.inputs:
                 if first.offset and (p, first.offset) not in reached and self.keeps_all(p):

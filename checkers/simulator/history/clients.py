@@ -17,7 +17,7 @@ from logproof.checkers.simulator.history.recorder import Entry
 from logproof.checkers.simulator.ledger import Ledger, read_log
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import Records
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.deployment import Deployment
 
 Seen = Sent | Delivered | Polled
@@ -33,7 +33,7 @@ class Operation:
     def __init__(self, process: int, keys: Mapping[int, str]) -> None:
         """Begin the operation. `keys` has the partition of each of its records."""
         self.process, self.keys = process, keys
-        self.outcomes: dict[int, Outcome | None] = dict.fromkeys(keys)
+        self.outcomes: dict[int, SendOutcome | None] = dict.fromkeys(keys)
         self.offsets: dict[int, int] = {}
         self.errors: list[str] = []
 
@@ -44,7 +44,7 @@ class Operation:
             self.outcomes[ticket] = delivery.outcome
             if delivery.base_offset >= 0:
                 self.offsets[ticket] = delivery.base_offset + index
-        if delivery.outcome is not Outcome.ACKNOWLEDGED:
+        if delivery.outcome is not SendOutcome.ACKNOWLEDGED:
             self.errors.append(delivery.error.name)
         return None not in self.outcomes.values()
 
@@ -52,9 +52,9 @@ class Operation:
         """The end of the operation. Without acks=all, records can still be lost, so neither fate nor offset is sure."""
         found = set(self.outcomes.values())
         type_: Completion = "info"
-        if found == {Outcome.FAILED}:
+        if found == {SendOutcome.FAILED}:
             type_ = "fail"
-        elif found == {Outcome.ACKNOWLEDGED} and is_durable:
+        elif found == {SendOutcome.ACKNOWLEDGED} and is_durable:
             type_ = "ok"
         told = self.offsets if is_durable else {}
         value: list[Json] = [["send", self.keys[t], [told[t], t] if t in told else t] for t in self.outcomes]

@@ -15,10 +15,10 @@ from logproof.checkers.simulator.history.recorder import Entry
 from logproof.checkers.simulator.ledger import Ledger
 from logproof.model.client.applications import Polled
 from logproof.model.client.processor import Attempt, Supervisor
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.deployment import Deployment
 
-TYPES: Mapping[Outcome | None, Completion] = {Outcome.ACKNOWLEDGED: "ok", Outcome.FAILED: "fail"}
+TYPES: Mapping[SendOutcome | None, Completion] = {SendOutcome.ACKNOWLEDGED: "ok", SendOutcome.FAILED: "fail"}
 COMMITTED: Mapping[str, Json] = {"isolation": "read_committed"}
 
 

@@ -19,7 +19,7 @@ TICKS_S: Final = (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600)
 
 
 @dataclass(frozen=True, slots=True)
-class Course:
+class RebalanceResult:
     """What came of a scenario."""
 
     settings: Settings
@@ -73,7 +73,7 @@ class Window(NamedTuple):
         return range(self.zero, self.end, tick_s * SECOND)
 
 
-def window_of(courses: Sequence[Course]) -> Window:
+def window_of(courses: Sequence[RebalanceResult]) -> Window:
     """The time from shortly before the first disturbance until all groups are stable again."""
     zero = courses[0].start_ms
     last = max(course.last_change() for course in courses)
@@ -97,7 +97,7 @@ class Cost:
     """How many records were read twice."""
 
 
-def cost_of(course: Course, partitions: Iterable[int] | None = None) -> Cost:
+def cost_of(course: RebalanceResult, partitions: Iterable[int] | None = None) -> Cost:
     """What some partitions, or all of them, have cost from the first disturbance on."""
     start = course.start_ms
     moved, ownerless, repeated, still = 0, 0, 0, [0]

@@ -67,7 +67,7 @@ def system_of(setup: Setup) -> System:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class FailureResult:
     """What became of the acknowledged messages, which are numbered in the order in which they were sent."""
 
     acknowledged: int
@@ -141,7 +141,7 @@ class FailureRun:
         """Whether a broker has read who leads now."""
         return self.partition.replicas[broker].state.leader_epoch == self.state.leader_epoch
 
-    def finish(self) -> Outcome:
+    def finish(self) -> FailureResult:
         """End all faults, wait until all replicas are equal, and read the log."""
         self.simulation.end_faults()
         self.scheduler.fates = PROMPT
@@ -161,7 +161,7 @@ class FailureRun:
         return outcome_of(sorted(acknowledged(self.system.seen)), log)
 
 
-def outcome_of(promised: list[int], log: list[int]) -> Outcome:
+def outcome_of(promised: list[int], log: list[int]) -> FailureResult:
     """Compare the acknowledged messages with the log."""
     copies, known = Counter(log), set(promised)
     first = [number for number in copies if number in known]
@@ -170,7 +170,7 @@ def outcome_of(promised: list[int], log: list[int]) -> Outcome:
         "repeated": [number for number in promised if copies[number] > 1],
         "reordered": sorted(n for n, latest in zip(first, accumulate(first, max), strict=True) if n < latest),
     }
-    return Outcome(len(promised), harmed)
+    return FailureResult(len(promised), harmed)
 
 
 # ------------------------------------------------------------------------------------------------------------- failures

@@ -48,7 +48,7 @@ DEFAULTS: Final[Mapping[Protocol, Settings]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class GroupRecipe:
     """A question, its answer, and what happens."""
 
     question: str
@@ -93,40 +93,40 @@ def lose_coordinator(_members: int) -> Sequence[Disturbance]:
     return (Disturbance(START_MS, "the coordinator dies", "kill", 0, 60 * SECOND),)
 
 
-SCENARIOS: Final[Mapping[str, Question]] = {
-    "rebalance": Question(
+SCENARIOS: Final[Mapping[str, GroupRecipe]] = {
+    "rebalance": GroupRecipe(
         "What does it cost when a consumer joins my group?",
         "An eager group stops as a whole until all consumers have heard of it, which takes up to a "
         "heartbeat.interval.ms. In a cooperative group and with KIP-848, only the partitions that move stand still.",
         let_one_join,
         joining=1,
     ),
-    "member-pauses": Question(
+    "member-pauses": GroupRecipe(
         "What happens to my group when a member pauses for a minute?",
         "Nobody reads its partitions until its session.timeout.ms is over. Then the others take them, and read again "
         "what it had not committed. When it comes back, there is another rebalance.",
         pause_one,
     ),
-    "slow-member": Question(
+    "slow-member": GroupRecipe(
         "What happens when one application is slow while another consumer joins?",
         "An eager group stands still until the slow application polls again, or until max.poll.interval.ms is over. "
         "In a cooperative group and with KIP-848, the others go on.",
         keep_one_busy,
         joining=1,
     ),
-    "members-restart": Question(
+    "members-restart": GroupRecipe(
         "What does a rolling restart of my consumers cost?",
         "Two rebalances for each consumer. An eager group moves all partitions each time.",
         restart_all,
     ),
-    "static-members-restart": Question(
+    "static-members-restart": GroupRecipe(
         "Does a group.instance.id make a rolling restart cheaper?",
         "Yes. No partition moves if each consumer is back within its session.timeout.ms. Nobody reads its partitions "
         "meanwhile.",
         restart_all,
         static_members=True,
     ),
-    "coordinator-dies": Question(
+    "coordinator-dies": GroupRecipe(
         "Do my consumers stop when the group coordinator dies?",
         "No. They go on with their partitions, and find the new coordinator. Until then, nobody can commit or join.",
         lose_coordinator,

@@ -20,8 +20,8 @@ from logproof.checkers.simulator.faults.network import Network
 from logproof.checkers.simulator.faults.nodes import Kill, Pause, Stop
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scenario import Scenario
-from logproof.checkers.simulator.scenarios.course import Course
-from logproof.checkers.simulator.scenarios.questions import SECOND, START_MS, Question, Settings
+from logproof.checkers.simulator.scenarios.course import RebalanceResult
+from logproof.checkers.simulator.scenarios.questions import SECOND, START_MS, GroupRecipe, Settings
 from logproof.checkers.simulator.scenarios.readers import Readers
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.workload import Write
@@ -71,7 +71,7 @@ class WatchedReaders(Check):
         return self.readers
 
 
-def play(question: Question, settings: Settings) -> Course:
+def play(question: GroupRecipe, settings: Settings) -> RebalanceResult:
     """Let a group go through what answers a question. `settings.members` are there from the beginning."""
     disturbances = question.disturbances(settings.members)
     settings = replace(
@@ -92,4 +92,4 @@ def play(question: Question, settings: Settings) -> Course:
     simulation = Simulation(Scenario(system_of(settings), workload, faults, (WatchedReaders,)))
     end_ms = max(it.at_ms + it.duration_ms for it in disturbances) + 40 * SECOND
     simulation.run_for(end_ms)
-    return Course(settings, disturbances, simulation.check(WatchedReaders).readers, end_ms)
+    return RebalanceResult(settings, disturbances, simulation.check(WatchedReaders).readers, end_ms)

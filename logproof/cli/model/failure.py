@@ -7,7 +7,7 @@ from argparse import Namespace
 
 from logproof.checkers.audit.settings.risks import Producer, Setup
 from logproof.checkers.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureRun, Outcome
+from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureResult, FailureRun
 from logproof.checkers.verdict import EXIT_CODES, UserError, VerdictName
 from logproof.reports.settings_audit import describe_producer
 
@@ -51,7 +51,7 @@ def describe_setup(setup: Setup) -> str:
     return f"the reference cluster; {sizes}{more}; {describe_producer(setup.producer)}"
 
 
-def describe_outcome(outcome: Outcome) -> str:
+def describe_outcome(outcome: FailureResult) -> str:
     """How many messages were harmed, and which."""
     harms = [
         f"{len(numbers)} {harm} ({', '.join(map(str, numbers[:SHOWN]))}{', ...' * (len(numbers) > SHOWN)})"

@@ -20,7 +20,7 @@ EVIDENCE_MAX = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class RecipeOutcome:
     """Whether a recording shows what its recipe promises."""
 
     code: int
@@ -35,10 +35,10 @@ class Outcome:
         return tuple(finding.name for finding in self.judgement.failures)
 
 
-def judge_recording(recipe: Recipe, history: History) -> Outcome:
+def judge_recording(recipe: Recipe, history: History) -> RecipeOutcome:
     found = check_history(history, CheckOptions(settings=settings_of(history)))
     judgement = judge(found, FailureRule())
-    return Outcome(*_compare(recipe, history, judgement), found, judgement)
+    return RecipeOutcome(*_compare(recipe, history, judgement), found, judgement)
 
 
 def tell_verdict(history: History) -> tuple[VerdictName, list[str]]:
@@ -63,7 +63,7 @@ def _compare(recipe: Recipe, history: History, judgement: Judgement) -> tuple[in
     return 0, f"as expected, {recipe.outcome}"
 
 
-def tell_story(recipe: Recipe, history: History, outcome: Outcome) -> Iterator[str]:
+def tell_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Iterator[str]:
     """Yield what became of the acknowledged messages, or all findings if the outcome is not as expected."""
     found, judgement = outcome.found, outcome.judgement
     if outcome.code:

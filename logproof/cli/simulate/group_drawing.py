@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final
 
-from logproof.checkers.simulator.scenarios.course import Course, Window, cost_of
+from logproof.checkers.simulator.scenarios.course import RebalanceResult, Window, cost_of
 from logproof.checkers.simulator.scenarios.questions import SECOND, name_of
 from logproof.checkers.simulator.scenarios.readers import Stretch
 from logproof.model.events import CLIENT
@@ -27,7 +27,7 @@ COLOURS: Final = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)
 ALARM: Final = 31
 
 
-def draw(course: Course, window: Window, look: Look) -> Iterator[str]:
+def draw(course: RebalanceResult, window: Window, look: Look) -> Iterator[str]:
     """Who reads each partition, for how long nobody does, and what is read twice."""
     label, figures = len(LABEL.format("")), len(FIGURES.format("", ""))
     columns = max(min(look.width - label - figures, COLUMNS_MAX), TICK_ROOM)
@@ -67,7 +67,7 @@ def paint(cells: Iterator[str], look: Look) -> Iterator[str]:
         yield f"\x1b[{colour}m{text}\x1b[0m" if look.colour else text
 
 
-def axis(course: Course, window: Window, columns: int) -> Iterator[str]:
+def axis(course: RebalanceResult, window: Window, columns: int) -> Iterator[str]:
     """The numbers of what happens, and the time in seconds."""
     per_column = (window.end - window.start) / columns
 
@@ -84,7 +84,7 @@ def axis(course: Course, window: Window, columns: int) -> Iterator[str]:
     yield "".join(labels).rstrip()
 
 
-def disturbances_of(course: Course) -> Iterator[str]:
+def disturbances_of(course: RebalanceResult) -> Iterator[str]:
     """What happens when, with the numbers that the drawings have."""
     for number, disturbance in enumerate(course.disturbances, 1):
         yield f"  {number}  at {(disturbance.at_ms - course.start_ms) // SECOND} s: {disturbance.text}"

@@ -15,14 +15,14 @@ from textwrap import wrap
 from typing import Final
 
 from logproof.checkers.files.atomic_write import write_atomically
-from logproof.checkers.simulator.scenarios.course import Cost, Course, cost_of, window_of
+from logproof.checkers.simulator.scenarios.course import Cost, RebalanceResult, cost_of, window_of
 from logproof.checkers.simulator.scenarios.questions import (
     COMPARISON,
     PROTOCOLS,
     QUESTIONS,
     SCENARIOS,
     SECOND,
-    Question,
+    GroupRecipe,
 )
 from logproof.checkers.simulator.scenarios.rebalances import play
 from logproof.checkers.verdict import UserError
@@ -62,7 +62,7 @@ def run(arguments: Namespace) -> int:
     return 0
 
 
-def lines(scenario: Question, courses: Sequence[Course], rows: Sequence[Sequence[str]]) -> Iterator[str]:
+def lines(scenario: GroupRecipe, courses: Sequence[RebalanceResult], rows: Sequence[Sequence[str]]) -> Iterator[str]:
     look, window = terminal_look(), window_of(courses)
     yield from (scenario.question, *wrap(scenario.answer, look.width), "", *disturbances_of(courses[0]), "")
     if courses[0].settings.members <= LETTERS:
@@ -84,7 +84,7 @@ def table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
     return lines_of(cells, widths_of(cells, width), [str] * len(rows[0]))
 
 
-def as_json(course: Course) -> dict[str, object]:
+def as_json(course: RebalanceResult) -> dict[str, object]:
     settings = course.settings
     sizes = {"members": settings.members, "partitions": settings.partitions}
     costs = {**asdict(cost_of(course)), "uncommitted_ms": course.uncommitted_ms()}

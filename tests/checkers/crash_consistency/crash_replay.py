@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from logproof.checkers.crash_consistency.crash_points import NEW_LOG, Finding
+from logproof.checkers.crash_consistency.crash_points import NEW_LOG, CrashViolation
 from logproof.checkers.crash_consistency.expected_log import ExpectedLog, outcome_when_idle
 from logproof.checkers.crash_consistency.operations import CONFIG, DIRECTORY, NOW, run
 from logproof.checkers.crash_consistency.oracle import log_after_crash
@@ -15,7 +15,7 @@ from logproof.checkers.simulation.disk.disk import Crashed, SimulatedDisk
 from logproof.checkers.simulation.disk.medium import Medium
 
 
-def replay_crash(finding: Finding, medium: Medium) -> str | None:
+def replay_crash(finding: CrashViolation, medium: Medium) -> str | None:
     """Repeat the programs and crashes of a finding. Returns what is wrong, or None.
 
     Raises ChoicesDiffer if the possible losses have changed since.

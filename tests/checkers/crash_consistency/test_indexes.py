@@ -11,9 +11,9 @@ from logproof.checkers.crash_consistency.indexes import (
     SMALL,
     BatchShape,
     Domain,
-    Finding,
     IndexesResult,
     Layout,
+    WrongIndex,
     check_indexes,
 )
 from logproof.model.log.indexes import offset_index, time_index
@@ -144,7 +144,7 @@ def test_a_wrong_index_is_found_in_a_smallest_segment(make: type[Segment], batch
 
 
 def test_a_finding_is_the_first_one() -> None:
-    expected = Finding(Layout((BatchShape(0, (0,)),), 0), "read from files, they are ([], [], -1), not ([], [], 0)")
+    expected = WrongIndex(Layout((BatchShape(0, (0,)),), 0), "read from files, they are ([], [], -1), not ([], [], 0)")
     assert expected == check_indexes(TINY, NoLastTime).finding
 
 

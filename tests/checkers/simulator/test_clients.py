@@ -19,7 +19,7 @@ from logproof.checkers.simulator.reproduce import repeat
 from logproof.checkers.simulator.scenario import WITHOUT_SPECS
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import ConsumedRecord
-from logproof.model.client.producer_batch import Delivery, Outcome
+from logproof.model.client.producer_batch import Delivery, SendOutcome
 from logproof.model.protocol import Error
 from tests.checkers.simulator.driving import shrunk
 
@@ -62,8 +62,8 @@ def test_bugs_are_found_by_name() -> None:
 # ---------------------------------------------------------------------------------------------------------- the history
 
 
-def delivered(client: int, tickets: tuple[int, ...], outcome: Outcome, offset: int = -1) -> Delivered:
-    error = Error.NONE if outcome is Outcome.ACKNOWLEDGED else Error.REQUEST_TIMED_OUT
+def delivered(client: int, tickets: tuple[int, ...], outcome: SendOutcome, offset: int = -1) -> Delivered:
+    error = Error.NONE if outcome is SendOutcome.ACKNOWLEDGED else Error.REQUEST_TIMED_OUT
     return Delivered(9, client, Delivery(tickets, 0, outcome, offset, error))
 
 
@@ -73,11 +73,11 @@ def history_of(seen, **options):
 
 SEEN = (
     Sent(8, 200, range(2)),
-    delivered(200, (0,), Outcome.ACKNOWLEDGED, 5),
-    delivered(200, (1,), Outcome.UNKNOWN),
+    delivered(200, (0,), SendOutcome.ACKNOWLEDGED, 5),
+    delivered(200, (1,), SendOutcome.UNKNOWN),
     Sent(8, 200, range(2, 3)),
     Polled(9, 201, 8, 1, (ConsumedRecord(5, b"0"),)),
-    delivered(200, (2,), Outcome.ACKNOWLEDGED, 7),
+    delivered(200, (2,), SendOutcome.ACKNOWLEDGED, 7),
 )
 
 
@@ -95,7 +95,7 @@ def test_after_an_unknown_outcome_an_application_goes_on_as_another_process() ->
 def test_without_acks_all_an_acknowledged_record_may_be_lost() -> None:
     *_, (_, last) = history_of(SEEN, is_durable=False).events()
     assert (last.type, last.value) == ("info", [["send", "t-0", 2]])
-    lost = (*SEEN, Sent(9, 202, range(3, 4)), delivered(202, (3,), Outcome.ACKNOWLEDGED, 8))
+    lost = (*SEEN, Sent(9, 202, range(3, 4)), delivered(202, (3,), SendOutcome.ACKNOWLEDGED, 8))
     found = (
         [it.property for it in find_anomalies(history_of(lost).build(), Settings(drained=it))] for it in (True, False)
     )

@@ -11,7 +11,7 @@ from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.applications import Sent
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.simulator import Every, Send, cluster_with
 from tests.command_line import logproof
 
@@ -25,7 +25,7 @@ def test_each_input_is_processed_once(version, seeds):
         assert (seed, result.violation) == (seed, None)
         attempts = result.deployment.supervisor.attempts
         outcomes.update(attempt.transaction.outcome for attempt in attempts)
-    assert min(outcomes[Outcome.ACKNOWLEDGED], outcomes[Outcome.FAILED]) > 0
+    assert min(outcomes[SendOutcome.ACKNOWLEDGED], outcomes[SendOutcome.FAILED]) > 0
 
 
 def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
@@ -33,7 +33,7 @@ def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
     run = Simulation(Scenario(cluster_with(consumers=0, transactions=2), [Send(when=Every(20, times=10))])).run()
     system = run.deployment
     first = next(
-        attempt for attempt in system.supervisor.attempts if attempt.transaction.outcome is Outcome.ACKNOWLEDGED
+        attempt for attempt in system.supervisor.attempts if attempt.transaction.outcome is SendOutcome.ACKNOWLEDGED
     )
     system.supervisor.told[:] = [told for told in system.supervisor.told if told.item is first]
     values = {int(record.value) for _, records in first.inputs for record in records}

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from logproof.checkers.simulation.choices import Choices
 from logproof.model.client.producer import Producer, Sending
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.producer_state import MemoryProducers, ProducerStateSwitches
 from logproof.model.log.records.batch import BatchHeader, records
@@ -201,8 +201,8 @@ class Partition:
         for delivery in self.producer.deliveries:
             for index, ticket in enumerate(delivery.tickets):
                 is_right = ticket in offsets and delivery.base_offset in {-1, offsets[ticket] - index}
-                if delivery.outcome is Outcome.ACKNOWLEDGED and not is_right:
+                if delivery.outcome is SendOutcome.ACKNOWLEDGED and not is_right:
                     return f"{ticket} was acknowledged, but is at {offsets.get(ticket)}"
-                if delivery.outcome is Outcome.FAILED and ticket in offsets:
+                if delivery.outcome is SendOutcome.FAILED and ticket in offsets:
                     return f"{ticket} failed, but is at {offsets[ticket]}"
         return None

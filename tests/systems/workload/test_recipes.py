@@ -11,7 +11,7 @@ from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.scenarios.recording import FAULTS, Recording
 from logproof.checkers.verdict import UserError
-from logproof.cli.recording.recipe_outcome import Outcome, judge_recording
+from logproof.cli.recording.recipe_outcome import RecipeOutcome, judge_recording
 from logproof.specs.findings import FINDINGS
 from logproof.systems.workload.recipes import RECIPES, missing_parts
 from logproof.systems.workload.settings import draw_workload
@@ -28,7 +28,7 @@ def run(name: str, seed: int = 0, **given: object) -> Recording:
     return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(FAULTS)), seed, RECIPES[name].mutant)
 
 
-def judge(name: str, recorded: Recording) -> Outcome:
+def judge(name: str, recorded: Recording) -> RecipeOutcome:
     """What a recording shows of the question of a recipe."""
     return judge_recording(RECIPES[name], recorded.recorder.build())
 

@@ -34,7 +34,7 @@ from logproof.model.client.applications import Delivered, Sent
 from logproof.model.client.events import TakeAnswer
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.network_client import IDS_PER_MS
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.deployment import Deployment, System
@@ -230,7 +230,7 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
 def acknowledgements(cluster: Deployment) -> Iterator[tuple[int, int, int]]:
     """When each record was acknowledged, its offset, and its number."""
     for place, item in enumerate(cluster.seen):
-        if isinstance(item, Delivered) and item.delivery.outcome is Outcome.ACKNOWLEDGED:
+        if isinstance(item, Delivered) and item.delivery.outcome is SendOutcome.ACKNOWLEDGED:
             for index, ticket in enumerate(item.delivery.tickets):
                 yield place, item.delivery.base_offset + index, ticket
 
@@ -242,7 +242,7 @@ def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consume
         item.now
         for item in cluster.seen
         if isinstance(item, Delivered)
-        and (item.client, item.delivery.outcome) == (producer, Outcome.ACKNOWLEDGED)
+        and (item.client, item.delivery.outcome) == (producer, SendOutcome.ACKNOWLEDGED)
         and began[item.delivery.tickets[0]] >= CUT_MS
     ]
     reads = [end.now for end in ends if end.client == consumer and end.since_ms >= CUT_MS]

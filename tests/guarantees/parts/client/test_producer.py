@@ -12,7 +12,7 @@ from logproof.checkers.simulation.choices import choices_from_seed, first_altern
 from logproof.model.client.backoff import DRAWS, backoff_ms
 from logproof.model.client.partitioner import partition_of
 from logproof.model.client.producer import Producer, Sending
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings, ProducerSwitches
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.log.records.batch import check_batch, records
@@ -39,7 +39,7 @@ def send(producer: Producer, ticket: int, now: int = 0, partition: int = 0) -> l
     return producer.poll(now, 0)
 
 
-def outcomes(producer: Producer) -> list[tuple[int, Outcome]]:
+def outcomes(producer: Producer) -> list[tuple[int, SendOutcome]]:
     return [(ticket, delivery.outcome) for delivery in producer.deliveries for ticket in delivery.tickets]
 
 
@@ -66,7 +66,7 @@ def test_a_batch_fails_when_its_retries_are_used_up(retries: int) -> None:
         attempts += 1
         producer.handle_response(requests[0].number, Produced(Error.NOT_ENOUGH_REPLICAS), 500 * (attempts - 1), 0)
         requests = producer.poll(500 * attempts, 0)
-    assert (attempts, outcomes(producer)) == (retries + 1, [(0, Outcome.FAILED)])
+    assert (attempts, outcomes(producer)) == (retries + 1, [(0, SendOutcome.FAILED)])
 
 
 def test_a_full_buffer_blocks_the_application_until_memory_is_free_or_max_block_ms_have_passed() -> None:
@@ -81,7 +81,7 @@ def test_a_full_buffer_blocks_the_application_until_memory_is_free_or_max_block_
     assert producer.send(0, 3, Record(0, 100, None, b"3"))
     assert producer.next_poll_ms(100) == 400
     producer.poll(400, 0)
-    assert outcomes(producer) == [(0, Outcome.ACKNOWLEDGED), (3, Outcome.FAILED)]
+    assert outcomes(producer) == [(0, SendOutcome.ACKNOWLEDGED), (3, SendOutcome.FAILED)]
 
 
 def test_records_go_where_their_key_belongs_and_without_one_to_the_same_partition_for_a_batch() -> None:
@@ -129,7 +129,7 @@ def test_a_lost_batch_is_sent_again_as_the_same_bytes_until_its_time_is_up() -> 
     }
     assert list(sent) == [0, 1080, 2240, 3560]
     assert len({request.batch.data for request in sent.values()}) == 1
-    assert outcomes(producer) == [(0, Outcome.UNKNOWN)]
+    assert outcomes(producer) == [(0, SendOutcome.UNKNOWN)]
 
 
 def test_a_batch_that_waits_to_be_sent_again_takes_no_more_records() -> None:
@@ -144,14 +144,14 @@ def test_a_batch_that_was_surely_refused_has_failed() -> None:
     producer = connected(ONE_BY_ONE)
     (request,) = send(producer, 0)
     producer.handle_response(request.number, Produced(Error.NOT_ENOUGH_REPLICAS), 4000, 0)
-    assert outcomes(producer) == [(0, Outcome.FAILED)]
+    assert outcomes(producer) == [(0, SendOutcome.FAILED)]
 
 
 def test_a_deposed_leader_may_have_replicated_the_batch_that_it_refuses() -> None:
     producer = connected(ONE_BY_ONE)
     (request,) = send(producer, 0)
     producer.handle_response(request.number, Produced(Error.NOT_LEADER_OR_FOLLOWER), 4000, 0)
-    assert outcomes(producer) == [(0, Outcome.UNKNOWN)]
+    assert outcomes(producer) == [(0, SendOutcome.UNKNOWN)]
 
 
 def test_a_new_leader_gets_the_batch_without_waiting() -> None:
@@ -168,7 +168,7 @@ def test_with_acks_0_nobody_answers() -> None:
     producer = connected(replace(ONE_BY_ONE, enable_idempotence=False, acks=0))
     (request,) = send(producer, 0)
     assert (request.batch.header.producer_id, producer.requests) == (-1, {})
-    assert outcomes(producer) == [(0, Outcome.ACKNOWLEDGED)]
+    assert outcomes(producer) == [(0, SendOutcome.ACKNOWLEDGED)]
 
 
 # --------------------------------------------------------------------------------------------------- sequence numbers
@@ -253,7 +253,7 @@ def test_more_than_five_batches_in_flight_can_stop_the_producer_for_delivery_tim
     per_connection = ProducerSwitches(in_flight_limit_per_connection=True)
     stuck = change_leader_with_five_unanswered_batches(per_connection, is_answered=True)
     assert (stuck.complaint(), stuck.now) == (None, 4000)
-    assert outcomes(stuck.producer)[5:] == [(ticket, Outcome.UNKNOWN) for ticket in range(5)]
+    assert outcomes(stuck.producer)[5:] == [(ticket, SendOutcome.UNKNOWN) for ticket in range(5)]
     assert change_leader_with_five_unanswered_batches(ProducerSwitches(), is_answered=True).now == 1080
 
 

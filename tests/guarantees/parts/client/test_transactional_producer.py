@@ -6,7 +6,7 @@ from logproof.model.client.applications import Applications
 from logproof.model.client.network_client import NetworkClient
 from logproof.model.client.processor import Attempt, Processor, Supervisor
 from logproof.model.client.producer import ProducerObserver
-from logproof.model.client.producer_batch import Outcome
+from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.cluster.observer import GroupObserver, TransactionObserver
 from logproof.model.events import NEVER
@@ -71,7 +71,7 @@ def test_a_batch_whose_time_is_up_aborts_its_transaction_and_needs_a_new_epoch()
     assert [conversation.answer(DONE) for _ in range(2)] == [ABORT, InitTransactionsRequest("a", (7, 0), version=1)]
 
 
-@pytest.mark.parametrize(("lost", "outcome"), [((), Outcome.FAILED), ((None,), Outcome.UNKNOWN)])
+@pytest.mark.parametrize(("lost", "outcome"), [((), SendOutcome.FAILED), ((None,), SendOutcome.UNKNOWN)])
 def test_a_refused_commit_may_have_succeeded_if_an_answer_was_lost(lost, outcome):
     conversation = Conversation()
     for response in (WRITTEN, OffsetCommitResponse(Error.NONE), *lost, TransactionResponse(Error.PRODUCER_FENCED)):
@@ -95,14 +95,14 @@ def test_a_producer_whose_id_is_not_mapped_does_not_try_to_recover(responses, ph
     conversation = Conversation()
     for response in responses:
         conversation.answer(response)
-    assert (conversation.producer.phase, conversation.transaction.outcome) == (phase, Outcome.FAILED)
+    assert (conversation.producer.phase, conversation.transaction.outcome) == (phase, SendOutcome.FAILED)
 
 
-@pytest.mark.parametrize("outcome", Outcome)
+@pytest.mark.parametrize("outcome", SendOutcome)
 def test_a_processor_keeps_its_positions_only_after_a_commit_that_it_knows_of(outcome):
     processor = Processor(
         200, "a", Supervisor(SETTINGS, Applications(1, [], print), TransactionObserver(), GroupObserver()), range(9)
     )
     processor.fetcher.add(0, 5)
     processor.end(Attempt(0, "a", [], Transaction((), outcome=outcome)), 0)
-    assert bool(processor.fetcher.positions) == (outcome is Outcome.ACKNOWLEDGED)
+    assert bool(processor.fetcher.positions) == (outcome is SendOutcome.ACKNOWLEDGED)
