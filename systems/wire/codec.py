@@ -15,8 +15,8 @@ from io import BytesIO
 from typing import Any, Final, NamedTuple, cast
 
 from logproof.checkers.verdict import UserError
+from logproof.systems.wire.coders import UNREADABLE, Coder, entity_coder
 from logproof.systems.wire.coders import Fields as Fields  # noqa: PLC0414 - it is exported
-from logproof.systems.wire.coders import entity_coder
 
 # kio registers strategies if it can import Hypothesis, which takes a second and leaves a folder `.hypothesis`.
 sys.modules.setdefault("hypothesis", cast("Any", None))
@@ -82,26 +82,27 @@ def encode_response(header: Header, fields: Fields) -> bytes:
 
 def decode(schema: Any, frame: bytes) -> tuple[Fields, Fields]:
     """The header and the body of a message. Raises Malformed."""
-    head, at = read_entity(schema.__header_schema__, frame, 0)
-    return head, read_entity(schema, frame, at)[0]
-
-
-def read_entity(schema: Any, frame: bytes, at: int) -> tuple[Fields, int]:
-    """The fields from a position on, and the position behind them. Raises Malformed."""
+    of_header, of_body = coders_of(schema)
     try:
-        return entity_coder(schema).read(frame, at, [0])
-    except (ValueError, IndexError, struct.error) as error:
+        head, at = of_header.read(frame, 0, elements := [0])
+        return head, of_body.read(frame, at, elements)[0]
+    except UNREADABLE as error:
         reason = error if isinstance(error, ValueError) else "it ends too soon"
         raise Malformed(f"no {schema.__name__} of version {schema.__version__}: {reason}") from error
 
 
 def encode(schema: Any, head: Fields, body: Fields) -> bytes:
     """A message with its size."""
-    parts = [b""]
-    entity_coder(schema.__header_schema__).write(head, parts.append)
-    entity_coder(schema).write(body, parts.append)
-    parts[0] = sum(map(len, parts)).to_bytes(4)
-    return b"".join(parts)
+    (of_header, of_body), parts = coders_of(schema), [b""]
+    of_header.write(head, parts.append)
+    of_body.write(body, parts.append)
+    return len(data := b"".join(parts)).to_bytes(4) + data
+
+
+@cache
+def coders_of(schema: Any) -> tuple[Coder, Coder]:
+    """Those of the header and the body of a message."""
+    return entity_coder(schema.__header_schema__), entity_coder(schema)
 
 
 def encode_for_consumers(schema: Any, fields: Fields) -> bytes:
@@ -112,8 +113,8 @@ def encode_for_consumers(schema: Any, fields: Fields) -> bytes:
 def decode_for_consumers(schema: Any, data: bytes) -> Fields:
     """The fields with which each version of these begins. None of them if the bytes are something else."""
     try:
-        return read_entity(schema, data, 2)[0]
-    except Malformed:
+        return cast("Fields", entity_coder(schema).read(data, 2, [0])[0])
+    except UNREADABLE:
         return {}
 
 

@@ -29,13 +29,15 @@ BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"
 """What a field has if nobody sets it, and the protocol has no default. For other types, it is 0."""
 ELEMENTS_MAX: Final = 1_000_000
 """So many elements all arrays of a message may have together. One that takes two bytes becomes a dict of 200."""
+UNREADABLE: Final = ValueError, IndexError, struct.error
+"""The last two mean that the frame ends too soon."""
 
 
 class Coder(NamedTuple):
     """Reads and writes the values of one type.
 
     `read` takes a frame, a position, and a list whose only item counts the elements of the message's arrays. It returns
-    the value and the position behind it. It raises ValueError, and at the frame's end IndexError or struct.error.
+    the value and the position behind it. It raises one of `UNREADABLE`.
     """
 
     read: Callable[[bytes, int, list[int]], tuple[Any, int]]
@@ -90,9 +92,9 @@ def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
     the bytes of the default, and the coder.
     """
     plain = (it for it in layout_of(schema) if it.tag is None)
-    for key, group in groupby(plain, lambda it: (it.kind in NUMBERS and not it.is_array) or it.name):
+    for _, group in groupby(plain, lambda it: (it.kind in NUMBERS and not it.is_array) or it.name):
         first, *_ = run = list(group)
-        if key is True:
+        if len(run) > 1:
             layout = struct.Struct(">" + "".join(NUMBERS[it.kind] for it in run))
             yield layout, [it.name for it in run], [it.default for it in run], None
         else:

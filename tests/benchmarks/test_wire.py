@@ -53,33 +53,37 @@ def usage_of(pid):
     ) / 1e6
 
 
+TURNS = 8
 SERVERS = {"logproof": (*SERVE, "--topic", "t:8"), "peer": shlex.split(os.environ.get("LOGPROOF_PEER", ""))}
 
 
-@pytest.mark.parametrize("server", [name for name, command in SERVERS.items() if command])
-@pytest.mark.parametrize(("records", "in_a_batch"), [(1_000_000, 5_000), (10_000, 1)])
-def test_records_for_each_cpu_second(benchmark, records, in_a_batch, server):
+@pytest.mark.parametrize(("records", "in_a_batch"), [(200_000, 5_000), (5_000, 1)])
+def test_records_for_each_cpu_second(benchmark, records, in_a_batch):
+    """The servers take turns, so that they share the slow and the fast phases of a machine."""
+
     def write(count):
-        for _ in range(count):
-            producer.produce("t", bytes(100))
-        assert producer.flush(300) == 0
+        for producer in producers:
+            for _ in range(count):
+                producer.produce("t", bytes(100))
+            assert producer.flush(300) == 0
 
     with ExitStack() as stack:
-        pid, servers = serve(stack, command=SERVERS[server])
+        servers = {name: serve(stack, command=command) for name, command in SERVERS.items() if command}
         own = {
             "log_level": 0,
             "batch.num.messages": in_a_batch,
             "linger.ms": 500,
             "queue.buffering.max.messages": records,
         }
-        producer = Producer({"bootstrap.servers": servers} | own)
-        write(1)
+        producers = [Producer({"bootstrap.servers": address} | own) for _, address in servers.values()]
+        write(in_a_batch)
         pause(2)
-        before, _ = usage_of(pid)
-        benchmark.pedantic(write, (records,), rounds=1)
+        before = {name: usage_of(pid)[0] for name, (pid, _) in servers.items()}
+        benchmark.pedantic(write, (records,), rounds=TURNS)
         pause(2)  # the specs judge once a second
-        rate = records / (usage_of(pid)[0] - before)
-        print(f"\n{server}: {rate:,.0f} records for each CPU second, {in_a_batch} in a batch")
+        for name, (pid, _) in servers.items():
+            rate = TURNS * records / (usage_of(pid)[0] - before[name])
+            print(f"\n{name}: {rate:,.0f} records for each CPU second, {in_a_batch} in a batch")
 
 
 def test_idle_partitions(benchmark):

@@ -261,9 +261,11 @@ class Call:
         return "" if state is None or state.index else state.topic.name
 
     def partitions(
-        self, topics: Iterable[Fields], key: str, index: str = "partition_index"
+        self, topics: Iterable[Fields] | None, key: str = "partitions", index: str = "partition_index"
     ) -> list[RequestedPartition]:
-        """The partitions of a request. Each topic has them under a key, as numbers or as fields with an index."""
+        """The partitions of a request, or (None) all. A topic has them under a key, as numbers or as fields."""
+        if topics is None:
+            return self.partitions(self.as_topics(self.metadata.partitions))
         found = list[RequestedPartition]()
         for topic in topics:
             name = self.topic_name(topic)

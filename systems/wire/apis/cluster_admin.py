@@ -64,18 +64,11 @@ async def describe_quorum(call: Call) -> Fields:
     return {"topics": topics, "nodes": [{"node_id": CONTROLLER}]}
 
 
-def asked_or_all(call: Call, topics: list[Fields] | None, key: str = "partitions") -> list[RequestedPartition]:
-    """The partitions of a request in which null stands for all."""
-    if topics is None:
-        return call.partitions(call.as_topics(call.metadata.partitions), "partitions")
-    return call.partitions(topics, key)
-
-
 async def describe_log_dirs(call: Call) -> Fields:
     """Tell the sizes of the broker's logs."""
     sizes = [
         (one, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)})
-        for one in {it.partition: it for it in asked_or_all(call, call.body["topics"])}.values()
+        for one in {it.partition: it for it in call.partitions(call.body["topics"])}.values()
         if (replica := call.replica(one.partition)) is not None
     ]
     return {"results": [{"log_dir": LOG_DIR, "topics": by_topic(sizes)}]}
@@ -89,7 +82,7 @@ async def alter_replica_log_dirs(call: Call) -> Fields:
             return ErrorCode.log_dir_not_found
         return ErrorCode.replica_not_available if call.replica(one.partition) is None else Error.NONE
 
-    named = ((it["path"], one) for it in call.body["dirs"] for one in call.partitions(it["topics"], "partitions"))
+    named = ((it["path"], one) for it in call.body["dirs"] for one in call.partitions(it["topics"]))
     topics = by_topic((one, {"error_code": error_of(path, one)}) for path, one in named)
     return {"results": [it | {"topic_name": it["name"]} for it in topics]}
 
@@ -116,7 +109,7 @@ async def elect_leaders(call: Call) -> Fields:
 
     asked = call.body["topic_partitions"]
     results = [
-        (it, {"partition_id": it.number} | await outcome_of(elect(it.partition))) for it in asked_or_all(call, asked)
+        (it, {"partition_id": it.number} | await outcome_of(elect(it.partition))) for it in call.partitions(asked)
     ]
     told = (it for it in results if asked is not None or it[1].get("error_code") != ErrorCode.election_not_needed)
     return {"replica_election_results": by_topic(told, "partition_result")}
@@ -138,14 +131,14 @@ async def alter_partition_reassignments(call: Call) -> Fields:
         target = None if replicas is None else tuple(replicas)
         await call.ask_controller(AlterPartitionReassignmentsRequest(((partition, target),)))
 
-    named = call.partitions(call.body["topics"], "partitions")
+    named = call.partitions(call.body["topics"])
     results = [(it, await outcome_of(reassign(it.partition, it.fields["replicas"]))) for it in named]
     return {"allow_replication_factor_change": may_resize, "responses": by_topic(results)}
 
 
 async def list_partition_reassignments(call: Call) -> Fields:
     """Tell which partitions are being moved."""
-    named = (it for it in asked_or_all(call, call.body["topics"], "partition_indexes") if it.partition is not None)
+    named = (it for it in call.partitions(call.body["topics"], "partition_indexes") if it.partition is not None)
     moving = (
         (one, {"replicas": it.replicas, "adding_replicas": sorted(it.adding), "removing_replicas": sorted(it.removing)})
         for one in named

@@ -12,7 +12,7 @@ from logproof.model.group.coordinator.generations import State
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import DeleteGroupRequest
 from logproof.systems.wire.apis.call import Call, LastHeartbeat, failure
-from logproof.systems.wire.apis.membership import exists, hosted_group
+from logproof.systems.wire.apis.membership import exists
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 CLIENT_HOST = "/127.0.0.1"
@@ -25,7 +25,7 @@ def find(call: Call, group_id: str) -> Group | ErrorCode:
     coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
     if coordinator is None or not coordinator.is_active:
         return ErrorCode.not_coordinator if coordinator is None else ErrorCode.coordinator_load_in_progress
-    hosted = hosted_group(call, group_id)
+    hosted = coordinator.groups.get(group_id)
     return hosted.group if hosted and exists(hosted) else ErrorCode.group_id_not_found
 
 

@@ -300,6 +300,6 @@ def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
     if body.get("subscribed_topic_regex") is not None:
         pattern = re.compile(body["subscribed_topic_regex"]).pattern
     if body["topic_partitions"] is not None:
-        named = call.partitions(body["topic_partitions"], "partitions")
+        named = call.partitions(body["topic_partitions"])
         owned = set_of(one.partition for one in named if one.partition is not None)
     return LastHeartbeat(call.client_id, topics, pattern, owned)

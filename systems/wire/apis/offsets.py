@@ -56,7 +56,7 @@ def committed(call: Call, named: Sequence[RequestedPartition], error: int) -> Fi
 
 async def offset_commit(call: Call) -> Fields:
     """Commit offsets."""
-    body, named = call.body, call.partitions(call.body["topics"], "partitions")
+    body, named = call.body, call.partitions(call.body["topics"])
     generation, group_id = max(body["generation_id_or_member_epoch"], NO_GENERATION), body["group_id"]
     (member, instance), group = identity(call, body), find(call, group_id)
     if group is ErrorCode.group_id_not_found and generation >= 0 and not call.refusal:
@@ -80,10 +80,7 @@ async def offset_fetch(call: Call) -> Fields:
 async def offsets_of(call: Call, group: Fields) -> Fields:
     """The offsets of some partitions, or all that a group has."""
     group_id, wants_all = group["group_id"], group["topics"] is None
-    if wants_all:
-        named = call.partitions(call.as_topics(call.metadata.partitions), "partitions")
-    else:
-        named = call.partitions(group["topics"], "partition_indexes")
+    named = call.partitions(group["topics"], "partition_indexes")
     wanted = set_of(one.partition for one in named if one.partition is not None)
     member, epoch = call.registry.member(group.get("member_id")), group.get("member_epoch", NO_GENERATION)
     response = await call.ask(
@@ -110,7 +107,7 @@ async def offset_delete(call: Call) -> Fields:
         return {"error_code": group}
     if any(it.protocol_type != "consumer" for it in offers_in(call, group_id).values()):
         return {"error_code": ErrorCode.non_empty_group}
-    named = call.partitions(call.body["topics"], "partitions")
+    named = call.partitions(call.body["topics"])
     errors = dict[str, Error]()
     for name in {one.topic["name"]: None for one in named}:
         wanted = set_of(one.partition for one in named if one.partition is not None and one.topic["name"] == name)

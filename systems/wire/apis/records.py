@@ -241,7 +241,7 @@ def produced(call: Call, one: RequestedPartition, result: Produced) -> Fields:
 
 async def delete_records(call: Call) -> Fields:
     """Let logs start later. Of several offsets for a partition, the last one counts."""
-    named = {(it.topic["name"], it.number): it for it in call.partitions(call.body["topics"], "partitions")}.values()
+    named = {(it.topic["name"], it.number): it for it in call.partitions(call.body["topics"])}.values()
     parts = tuple(DeletePartition(it.partition, it.fields["offset"]) for it in named if it.partition is not None)
     response = await call.ask(DeleteRecordsRequest(parts, call.body["timeout"]))
     results = ((one, it or FoundOffset(one.unknown)) for one, it in paired(named, response.partitions))
@@ -338,7 +338,7 @@ def has_records(response: Fields | None) -> bool:
 
 async def list_offsets(call: Call) -> Fields:
     """Find offsets by time."""
-    named = call.partitions(call.body["topics"], "partitions")
+    named = call.partitions(call.body["topics"])
     counts = Counter((one.topic["name"], one.number) for one in named)
     answers = list[tuple[RequestedPartition, Fields]]()
     for place, one in {(one.topic["name"], one.number): one for one in named}.items():

@@ -65,7 +65,7 @@ async def init_producer_id(call: Call) -> Fields:
 async def add_partitions_to_txn(call: Call) -> Fields:
     """Add partitions to a transaction, one after the other. None is added if one is unknown."""
     body = {name.removeprefix("v3_and_below_"): value for name, value in call.body.items()}
-    named, error = call.partitions(body["topics"], "partitions"), 0
+    named, error = call.partitions(body["topics"]), 0
     if any(one.partition is None for one in named):
         error = ErrorCode.operation_not_attempted
         named = list({(one.topic["name"], one.number): one for one in named}.values())
@@ -86,7 +86,7 @@ async def add_offsets_to_txn(call: Call) -> Fields:
 
 async def txn_offset_commit(call: Call) -> Fields:
     """Stage offsets."""
-    body, named = call.body, call.partitions(call.body["topics"], "partitions")
+    body, named = call.body, call.partitions(call.body["topics"])
     if all(one.partition is None for one in named):
         return committed(call, named, Error.NONE)
     request = TxnOffsetCommitRequest(

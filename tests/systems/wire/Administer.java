@@ -27,7 +27,7 @@ public class Administer {
                 admin.describeProducers(List.of(first)).all().get().get(first).activeProducers().get(0).currentTransactionStartOffset().getAsLong(),
                 admin.listTransactions().all().get().iterator().next().state(),
                 admin.describeTransactions(List.of("x")).all().get().get("x").topicPartitions(),
-                admin.describeLogDirs(List.of(0)).allDescriptions().get().get(0).get("memory").replicaInfos().get(first).size(),
+                admin.describeLogDirs(List.of(0)).allDescriptions().get().get(0).get("/memory").replicaInfos().get(first).size(),
                 admin.describeMetadataQuorum().quorumInfo().get().observers().size(),
                 admin.describeConfigs(List.of(broker)).all().get().get(broker).get("num.partitions").value(),
                 admin.electLeaders(ElectionType.PREFERRED, null).partitions().get(),

@@ -101,6 +101,17 @@ KNOWN = (
         after="DeleteRecords 0",
     ),
     Known(
+        r"ListOffsets .topics.partitions.(offset|timestamp|leader_epoch): -1 there, .*",
+        "a search by time finds nothing there if it begins in a segment whose records are all deleted",
+        after="DeleteRecords 0",
+        sent="'timestamp': (0|1001)",
+    ),
+    Known(
+        r"(Produce|TxnOffsetCommit) .*error_code: 48 there, 120 here",
+        "a verification gets the error of an old version there if it is sent together with one of an old client",
+        sent="'Produce', 11|'TxnOffsetCommit', 4",
+    ),
+    Known(
         r'AlterConfigs : \{"connection": "silent"\} there, .*"error_code": 42.*',
         "a request that names a resource twice gets no response there",
         diverges=True,
