@@ -88,7 +88,7 @@ def values(_subcommand: str) -> Values:
 def run(arguments: Namespace) -> int:
     """Record a history. Returns 0, or 2 if a client gave up or not everything could be read at the end.
 
-    With a recipe, it is also 1 or 2 if the history does not show what the recipe promises (see `RecipeOutcome`). Without one,
+    With a recipe, it is also 1 or 2 if the history does not show what the recipe promises. Without one,
     the code for a user's cluster is that of the verdict on its history.
     """
     refuse_other_recipe(arguments.recipe, "record")
