@@ -1,7 +1,7 @@
 """The verdict on something that was examined part by part: files, settings, an application, a simulated run.
 
 Finding nothing is not a pass. A `Conclusion` has no field for its verdict, which follows from its `Scope`: it is
-"holds" only if something was examined, and a stated rule excuses each part that was not.
+"holds" only if something was examined, and a stated rule explains each part that was not.
 """
 
 from __future__ import annotations
@@ -87,8 +87,8 @@ class Scope:
         for (reason, rule), names in reasons if everything else reasons[:SHOWN]:
             shown = names if everything else names[:NAMED]
             what = ", ".join(shown) + (f" and {len(names) - len(shown):,} more" if shown != names else "")
-            excuse = f" That can't matter: {rule.rstrip('.')}." if rule else ""
-            yield f"Not examined: {what}: {reason.rstrip('.')}.{excuse}"
+            note = f" This does not affect the verdict: {rule.rstrip('.')}." if rule else ""
+            yield f"Not examined: {what}: {reason.rstrip('.')}.{note}"
         if not everything and len(reasons) > SHOWN:
             yield f"Not examined: {quantity(sum(len(names) for _, names in reasons[SHOWN:]), 'more part')}; see --json."
 

@@ -1,4 +1,4 @@
-"""Tells an account in words: its table, the pipelines, the jumps, and the options that would excuse what is wrong."""
+"""Tells an account in words: its table, the pipelines, the jumps, and the options that would allow what is wrong."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ COLUMNS = {
 RARE_COLUMNS = {"before_start": "before its start", "removed": "removed"}
 """These are shown only if they are not all 0."""
 MEANINGS = {
-    ("--partial",): "the recording is a window onto a running system",
+    ("--partial",): "the recording covers only part of a running system",
     ("--compacted",): "messages were removed by compaction",
-    ("--partial", "--compacted"): "the recording is a window onto a running system with compaction",
+    ("--partial", "--compacted"): "the recording covers only part of a running system with compaction",
 }
 
 
@@ -113,7 +113,7 @@ def _are(count: int, noun: str) -> str:
 def _tell_unacknowledged(balances: Sequence[Balance]) -> Iterator[str]:
     count = max((row.unacknowledged for row in balances if row.acknowledged), default=0)
     if count:
-        yield f"A group was given {quantity(count, 'message')} of which no acknowledgement is recorded."
+        yield f"A group received {quantity(count, 'message')} for which no acknowledgement is recorded."
 
 
 def _tell_throughput(each: Throughput) -> str:

@@ -27,18 +27,19 @@ def describe(task: Task, outcome: TrialResult) -> str:
     """A violation in a sentence."""
     assert outcome.violation is not None
     kind, names, found = outcome.violation
-    count = f"{len(names)} of {max(outcome.messages, len(names))} {'messages' if task.expect == 'input' else 'outputs'}"
+    noun = "message" if task.expect == "input" else "output"
+    count = f"{len(names)} of {max(outcome.messages, len(names))} {noun}s"
     if kind == "reordered":
-        return f"{names[1][:60]} came out before {names[0][:60]}, which has the same key, against the promise of order"
+        return f"{names[1][:60]} came out before {names[0][:60]}, which has the same key and was sent first"
     if kind == "stuck":
         return f"the application is stuck, with {count} not done: {listed(names)}"
     if kind == "unexpected":
-        return f"the run without faults does not have {listed(names)}, against exactly-once"
+        return f"exactly-once is broken by outputs that a run without faults does not have: {listed(names)}"
     if kind == "wrong":
         return f"the last values should be {listed(names)}, but are {listed(found) or 'missing'}"
-    return (
-        f"{count} {'is' if len(names) == 1 else 'are'} {kind}, against {' and '.join(task.promises)}: {listed(names)}"
-    )
+    verb, which = ("is", noun) if len(names) == 1 else ("are", f"{noun}s")
+    promises = " and ".join(task.promises)
+    return f"{count} {verb} {kind}, although the application promises {promises}. The {which}: {listed(names)}"
 
 
 def headline(search: Search) -> str:
@@ -123,7 +124,6 @@ def shown_outcome(search: Search) -> TrialResult | None:
 
 
 def as_json(search: Search) -> dict[str, Any]:
-    """All of it."""
     violations = [finding_as_json(search.task, finding) for finding in list(search.findings)]
     ran = dict(sorted(search.ran.items()))
     return {

@@ -19,7 +19,7 @@ def summary(result: DiskAudit) -> str:
     said = {
         "holds": f"no damage in {total}",
         "violated": f"damage in {damaged:,} of {total}" if damaged else "a file of a log directory is damaged",
-        "unknown": f"no damage was found in {total}, but not everything could be judged",
+        "unknown": f"no damage was found in {total}, but not everything could be checked",
     }
     return said[result.verdict]
 
@@ -35,7 +35,7 @@ def lines_of(result: DiskAudit) -> Iterator[str]:
             yield from describe_findings(audit.findings)
     notes = [f for one in result.partitions if one.verdict == "holds" for a in one.audits for f in a.findings.shown]
     if notes:
-        yield from ("", "no faults:")
+        yield from ("", "harmless:")
         for kind, count in Counter(note.kind for note in notes).items():
             first = next(note for note in notes if note.kind == kind)
             yield printable(f"  {kind} ({count:,}), such as {first.place}: {first.text}")
@@ -50,14 +50,13 @@ def describe_whole(one: PartitionAudit) -> str:
 def describe_findings(findings: Findings) -> Iterator[str]:
     """Two lines for each finding, and one for those that were only counted."""
     for finding in findings.shown:
-        yield printable(f"  {finding.kind}{' (no fault)' if finding.severity == 'note' else ''}: {finding.place}")
+        yield printable(f"  {finding.kind}{' (harmless)' if finding.severity == 'note' else ''}: {finding.place}")
         yield printable(f"    {finding.text}")
     for kind, count in (findings.counts - Counter(finding.kind for finding in findings.shown)).items():
         yield f"  {kind}: {count:,} more"
 
 
 def as_json(result: DiskAudit) -> dict[str, Any]:
-    """What --json prints."""
     return {
         "verdict": result.verdict,
         **result.conclusion.scope.as_json(),

@@ -82,7 +82,7 @@ def follow(history: History, lost: LostMessage) -> list[StoryStep]:
     steps = [
         StoryStep(
             lost.acknowledged,
-            f"{_who(history, lost.acknowledged)} is told that message {value} is in {key} at offset {lost.offset}",
+            f"{_who(history, lost.acknowledged)} gets an ack for message {value}: offset {lost.offset} of {key}",
         )
     ]
     if lost.polled is not None:
@@ -116,7 +116,7 @@ def _successor(history: History, lost: LostMessage) -> Iterator[StoryStep]:
     if lost.successor_sent is not None:
         who = _who(history, lost.successor_sent)
         if history.type[lost.successor_sent] == EventType.OK:
-            yield StoryStep(lost.successor_sent, f"{who} is told that message {other} is there")
+            yield StoryStep(lost.successor_sent, f"{who} gets an ack for message {other} at the same offset")
         else:
             yield StoryStep(lost.successor_sent, f"{who} has sent message {other}, and does not know what became of it")
     sentence = f"{_who(history, polled)} polls offset {lost.offset} of {format_name(lost.key)}, and finds {other}"

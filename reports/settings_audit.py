@@ -176,7 +176,7 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
         for answer, topics in section.topics.items():
             yield from details_of(answer, topics, section.client, width)
     if result.findings:
-        yield from ("", "Known bugs that can break these answers or affect consumers: logproof findings NAME")
+        yield from ("", "Known bugs that can invalidate these results or affect consumers: logproof findings NAME")
         for feature, names in result.findings.items():
             yield from indented(f"{feature}: {', '.join(names)}", 2, width)
     yield from ("", *(line for text in result.scope.lines() for line in indented(text, 0, width)))
@@ -193,7 +193,6 @@ def details_of(answer: Answer, topics: Sequence[str], client: Client | None, wid
 
 
 def as_json(result: SettingsAudit) -> dict[str, Any]:
-    """What --json prints."""
     cluster = result.cluster
     return {
         "verdict": result.verdict,

@@ -132,7 +132,7 @@ def _notes(timeline: Timeline, bars: Sequence[Bar], look: Look) -> Iterator[str]
     if any(timeline.why.get(bar.invoke) == "" and not bar.is_core for bar in bars):
         legend.append("---: these wrote the values that were read")
     if any(not bar.is_answered for bar in bars):
-        legend.append("->: no answer, may take effect at any later time")
+        legend.append("->: no response, may take effect at any later time")
     if legend:
         yield ""
         yield from wrap("; ".join(legend), look.width)

@@ -156,8 +156,8 @@ def _check_deadlock(instance: Instance, trace: Trace) -> Stale | None:
     try:
         enabled = next(instance.steps(trace.states[-1]), None)
     except FAULT_ERRORS as error:
-        return Stale(trace.depth, f"is no deadlock: a step fails: {message_of(error)}")
-    return enabled and Stale(trace.depth, f"is no deadlock: {enabled[0]} is enabled")
+        return Stale(trace.depth, f"is not a deadlock: a step fails: {message_of(error)}")
+    return enabled and Stale(trace.depth, f"is not a deadlock: {enabled[0]} is enabled")
 
 
 def _check_fails_only_at_end(name: str, held: Sequence[bool], first: int) -> Stale | None:

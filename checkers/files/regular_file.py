@@ -15,10 +15,10 @@ def open_regular(path: Path) -> BinaryIO:
         mode = path.stat().st_mode
     except FileNotFoundError:
         if path.is_symlink():
-            raise OSError(errno.ENOLINK, "it is a link to nothing", str(path)) from None
+            raise OSError(errno.ENOLINK, "it is a dangling link", str(path)) from None
         raise
     if not stat.S_ISREG(mode):
-        raise OSError(errno.EINVAL, "it is no regular file", str(path))
+        raise OSError(errno.EINVAL, "it is not a regular file", str(path))
     return path.open("rb", buffering=0)
 
 

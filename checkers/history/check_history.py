@@ -183,7 +183,7 @@ class CheckResult:
 
     @property
     def scope_of_verdict(self) -> Scope:
-        """The scope without what the options excuse, which takes time to count."""
+        """The scope without what the options allow, which takes time to count."""
         if self.families:
             return sum((each.scope_of_verdict for each in self.families), Scope())
         undecided = (
@@ -247,7 +247,7 @@ def unchecked_operations(found: CheckResult, ignored: Sequence[str]) -> Iterator
             rule = "--ignore names it" if name in ignored else "such operations don't change what the others return"
             yield NotExamined(f"{name} ({count:,})", "no selected model covers this function", rule)
     for model in found.silent_models:
-        why = f"No operation of the model {model} succeeded that could show a fault, such as a read or a poll."
+        why = f"No operation of the model {model} succeeded that could show a violation, such as a read or a poll."
         yield NotExamined(f"the model {model}", f"{why} So the history says nothing about that model.")
     if count := found.linearizability.sends_without_offset:
         what = f"the real-time order of {quantity(count, 'acknowledged send')}"

@@ -61,7 +61,7 @@ class OpenFile:
     def read_history(self) -> History:
         """The history. Raises UserError, with the place, if it is malformed or has no events."""
         if self.format not in READERS:
-            raise UserError(f"{self.name}: is no history of operations, but has the format {self.format}")
+            raise UserError(f"{self.name}: is not a history of operations, but has the format {self.format}")
         history = self.reader() if self.reader else READERS[self.format](self.chunks, self.name)
         if not len(history):
             raise UserError(f"{self.name}: has no events; a history has at least one")

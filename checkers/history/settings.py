@@ -25,7 +25,7 @@ class Settings:
     drained: bool = True
     """Whether consumers had time to poll everything before the history ended."""
     partial: bool = False
-    """Whether the recording is a window onto a running system: topics and groups existed before, not every producer was
+    """Whether this is only part of a running system: topics and groups existed before, not every producer was
     recorded, and a consumer may start anywhere whenever it is assigned."""
     compacted: tuple[str, ...] = ()
     """The topics or partitions that are compacted."""

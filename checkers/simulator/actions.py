@@ -59,7 +59,6 @@ class At:
         return f"at {self.ms} ms" if self.ms else "from the start"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        """See `Trigger`."""
         run.scheduler.after(max(self.ms - run.now, 0), lambda: retry(run, fire))
 
 
@@ -75,7 +74,6 @@ class When:
         return "on a condition"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        """See `Trigger`."""
 
         def fire_if_due() -> bool:
             return bool(self.condition(run)) and not (self.is_alone and run.noted_faults) and fire()
@@ -101,7 +99,6 @@ class Every:
         return f"{'' if self.is_exact else 'about '}every {self.ms} ms"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        """See `Trigger`."""
         left, after, choose = -1 if self.times is None else self.times, run.scheduler.after, run.choices.choose
 
         def tick(*, fires: bool = True) -> None:
@@ -131,7 +128,6 @@ class OnRequest:
         return f"at {'each' if self.once_in == 1 else f'one in {self.once_in}'} {self.api}"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        """See `Trigger`."""
         left = -1 if self.times is None else self.times
 
         def admit(event: HandleRequest) -> bool:
@@ -164,7 +160,6 @@ class OnState:
         return f"when {self.state.value}{f', once in {self.once_in} times' * (self.once_in > 1)}"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        """See `Trigger`."""
         left = -1 if self.times is None else self.times
 
         def strike(broker: int, partition: int | None) -> None:

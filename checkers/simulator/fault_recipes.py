@@ -13,9 +13,9 @@ FaultRecipe = Literal[
 FAULT_RECIPES: Final[Mapping[FaultRecipe, str]] = {
     "none": "messages take 1 to 10 ms, and nothing fails",
     "bad-network": "one of 16 messages is slow, one is lost, and one arrives twice",
-    "one-node-cut-off": "some node hears nobody for up to 1 s, and nobody hears it",
-    "split-network": "the network falls into halves for up to 1 s, or into halves with a bridge",
-    "one-way-links": "some node is unheard or deaf for up to 0.5 s",
+    "one-node-cut-off": "some node is isolated for up to 1 s",
+    "split-network": "the network splits in two for up to 1 s, perhaps with one node that reaches both sides",
+    "one-way-links": "some node can't send, or can't receive, for up to 0.5 s",
     "flapping-links": "links are cut and connected every 40 ms",
     "rolling-restarts": "one broker after the other has a controlled restart",
     "crashes": "some node stops for up to 50 ms",

@@ -102,7 +102,7 @@ class ClusterHealing:
                 return None
         return SERVED.violated("no request about topics gets the controller's decision")
 
-    def find_excuses(self) -> dict[str, str]:
+    def find_expected_stalls(self) -> dict[str, str]:
         """What has not converged and need not, with the faults that explain it."""
         run, stalled = self.run, convergence.find_stalled(self.run)
         orphaned = (group.group_id for group in run.system.cluster.groups if convergence.is_orphaned(run, group))
@@ -166,8 +166,12 @@ class QuorumHealing:
         if missing:
             found = self.commit_in_majority(missing, events_max)
         else:
-            is_right = self.advance(events_max, lambda: not self.pending() or bool(self.find_excuses()))
-            found = AGREE.violated(self.pending()) if is_right and self.pending() and not self.find_excuses() else None
+            is_right = self.advance(events_max, lambda: not self.pending() or bool(self.find_expected_stalls()))
+            found = (
+                AGREE.violated(self.pending())
+                if is_right and self.pending() and not self.find_expected_stalls()
+                else None
+            )
         return found and replace(found, event=start, missing=missing)
 
     def commit_in_majority(self, missing: tuple[int, ...], events_max: int) -> Violation | None:
@@ -208,7 +212,7 @@ class QuorumHealing:
             return "not everything is committed"
         return "" if all(node.state == leader.state for node in nodes) else "the state machines differ"
 
-    def find_excuses(self) -> dict[str, str]:
+    def find_expected_stalls(self) -> dict[str, str]:
         """Why there is no leader, if no voter can win an election after a fault that can do this."""
         for event, _ in () if can_elect(self.run.quorum.nodes.values()) else reversed(self.run.events):
             if isinstance(event, events.LoseDisk) or (

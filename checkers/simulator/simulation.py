@@ -201,7 +201,7 @@ class Simulation:
             stuck = healing.converge((), events_max)
         self._final = [] if stuck is None else [stuck]
         if stuck is None and not self._look(is_last=True):
-            excuses = healing.find_excuses()
+            excuses = healing.find_expected_stalls()
             run.excuses |= excuses
             self._final = list(self.find_in_histories(is_drained=not excuses))
         self._checked = len(self.events)

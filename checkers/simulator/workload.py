@@ -31,7 +31,6 @@ class Send(Action):
     producer: int | None = None
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         topic = run.find_topic(self.topic)
         idle = [it.number for it in run.deployment.senders if not it.pending and self.producer in (None, it.number)]
         idle = list(filter(run.scheduler.is_running, idle))
@@ -53,7 +52,6 @@ class Write(Action):
     """So many records are written at most, for each partition of the cluster."""
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         partition, cluster = self.target.partition(run), run.cluster
         if partition is None or (self.limit and cluster.context.values >= self.limit * len(cluster.partitions)):
             return False
@@ -68,7 +66,6 @@ class WriteMetadata(Action):
     """In a system of controllers alone, a client writes an entry to any node that believes to lead."""
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         leaders = believed_leaders(run)
         return bool(leaders) and run.scheduler.perform(Append(run.choices.pick(leaders, "leader")))
 
@@ -80,7 +77,6 @@ class CreateTopic(Action):
     topic: str
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         topic = run.find_topic(self.topic)
         return topic.name not in run.cluster.metadata.topics and run.scheduler.perform(
             client_events.CreateTopic(run.deployment.operator, topic)
@@ -95,7 +91,6 @@ class GrowTopic(Action):
     more_max: int = 2
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         count = len(run.cluster.metadata.topics.get(self.topic, ()))
         return 0 < count < run.find_topic(self.topic).partitions + self.more_max and run.scheduler.perform(
             client_events.GrowTopic(run.deployment.operator, self.topic, count + 1)
@@ -109,7 +104,6 @@ class DeleteTopic(Action):
     topic: str = OFFSETS_TOPIC
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         return run.find_topic(self.topic).name in run.cluster.metadata.topics and run.scheduler.perform(
             client_events.DeleteTopic(run.deployment.operator, self.topic)
         )
@@ -122,7 +116,6 @@ class DeleteOffsets(Action):
     group_id: str
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         broker = run.choices.choose(len(run.cluster.brokers), "broker")
         return run.scheduler.perform(client_events.DeleteOffsets(run.deployment.operator, self.group_id, broker))
 
@@ -135,7 +128,6 @@ class AlterTopic(Action):
     retention_ms: Amount = range(20, 401)
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         topic, kind = run.find_topic(self.topic), run.choices.pick(("LogAppendTime", "CreateTime"), "timestamps")
         topic = replace(topic, configs=tuple((dict(topic.configs) | {"message.timestamp.type": kind}).items()))
         if topic.retention_ms is not None:
@@ -154,7 +146,6 @@ class MoveReplicas(Action):
     replicas: tuple[int, ...] = ()
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         partition, share, choices = self.target.partition(run), run.system.cluster.share, run.choices
         if partition is None or (share is not None and partition.state.topic.name in share.topics):
             return False
@@ -175,7 +166,6 @@ class DeleteRecords(Action):
     target: Leader
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         partition = self.target.partition(run)
         if partition is None or partition.state.topic.retention_ms is None or partition.state.leader is None:
             return False

@@ -34,21 +34,27 @@ def add(parser: ArgumentParser) -> None:
     add("--output", action="append", metavar="TOPIC", help="a topic that it writes; repeatable")
     add("--effects", metavar="COMMAND", help="prints what it has stored elsewhere, one record on each line")
     add("--promise", action="append", choices=PROMISES, help="what it guarantees; repeatable (at-least-once)")
-    add("--expect", choices=EXPECTATIONS, help="outputs are like the input, or like those without faults (input)")
+    add("--expect", choices=EXPECTATIONS, help="what outputs must match: the input, or a run without faults (input)")
     add("--records", type=Path, metavar="FILE", help="the input: a payload on each line, or the output of kcat -J")
     add("--id", metavar="FIELD", help="the field that an output has in common with its input")
     add("--key", metavar="FIELD", help="the field of a payload that is its key")
     add("--topic", action="append", metavar="NAME[:PARTITIONS]", help="create this topic in advance; repeatable")
-    add("--port", type=int, default=0, metavar="N", help="serve at this port and the next two, one scenario at a time")
+    add("--port", type=int, default=0, metavar="N", help="listen on this port and the next two, one scenario at a time")
     add("--scenario", type=Path, metavar="FILE", help="repeat a saved scenario instead of searching")
     add("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({SAVED})")
     add("--deep", action="store_true", help="faults at every request, and outages of five minutes")
-    add("--max-seconds", type=float, metavar="N", help="end the search then, and say what is left")
+    add("--max-seconds", type=float, metavar="N", help="end the search after this time, and say what is left")
     add("--keep-going", action="store_true", help="go on after a violation, and show one for each cause")
-    add("--keep", type=Path, metavar="DIRECTORY", help="keep the logs, files and topics of each run there")
+    add("--keep", type=Path, metavar="DIRECTORY", help="keep the logs, files and topics of each run in this directory")
     add("--jobs", type=int, metavar="N", help="how many scenarios run at once (6 or 12 for each core)")
-    add("--patience", type=float, default=15.0, metavar="SECONDS", help="the timeout, beyond its usual pace (15)")
-    add("--html", type=Path, metavar="FILE", help="also write a page")
+    add(
+        "--patience",
+        type=float,
+        default=15.0,
+        metavar="SECONDS",
+        help="how much longer than usual it may be idle before it counts as stuck (15)",
+    )
+    add("--html", type=Path, metavar="FILE", help="also write an HTML report")
 
 
 def task_of(arguments: Namespace) -> tuple[Task, Script | None]:

@@ -41,7 +41,7 @@ FAIL_ON = {
 def add(parser: ArgumentParser) -> None:
     text = "a log directory, a partition or a folder with some; or a file with the output of kafka-topics --describe"
     parser.add_argument("directories", nargs="*", type=Path, metavar="PATH", help=text)
-    add_output(parser, "--html", "also write a page")
+    add_output(parser, "--html", "also write an HTML report")
     settings = parser.add_argument_group("settings")
     settings.add_argument("--bootstrap", metavar="HOST:PORT", help="audit the settings of this running cluster")
     text = "the file of a client, Spring Boot, Quarkus, Connect or Streams, or a library for its defaults (java)"
@@ -52,7 +52,7 @@ def add(parser: ArgumentParser) -> None:
     settings.add_argument("--fail-on", metavar="LIST", help=f"{text} (order)")
     disks = parser.add_argument_group("disks")
     add_list(disks, "--compacted", "TOPIC", "this topic is compacted, so gaps in it are expected")
-    add_number(disks, "--transaction-max-timeout-ms", TIMEOUT_MS, "the setting of the brokers")
+    add_number(disks, "--transaction-max-timeout-ms", TIMEOUT_MS, "the brokers' transaction.max.timeout.ms")
 
 
 def values(_subcommand: str) -> Values:

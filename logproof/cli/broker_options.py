@@ -17,10 +17,10 @@ def add_target(parser: ArgumentParser) -> _ArgumentGroup:
     """Declare how the broker is started or reached."""
     group = parser.add_argument_group("any broker that speaks Kafka's protocol")
     add = group.add_argument
-    add("--start", metavar="COMMAND", help="run this, with {port} and {directory} filled in, and kill and restart it")
+    add("--start", metavar="COMMAND", help="start the broker with this command, which may have {port} and {directory}")
     add("--bootstrap", metavar="HOST:PORT", help="use a cluster that runs already, without faults")
-    add("--nodes", type=int, metavar="N", help="start so many, each with its {node} and {peers} (1)")
-    add("--in-memory", action="store_true", help="it promises no durability, so it is not restarted")
+    add("--nodes", type=int, metavar="N", help="start N nodes, each with its {node} and {peers} (1)")
+    add("--in-memory", action="store_true", help="the broker promises no durability, so it is not restarted")
     add("--patience", type=float, metavar="SECONDS", help="the timeout of a request (15, and twice the time to start)")
     add_command_config(group)
     return group
@@ -29,9 +29,14 @@ def add_target(parser: ArgumentParser) -> _ArgumentGroup:
 def add_for_verify(parser: ArgumentParser) -> None:
     """Also declare what is checked and accepted."""
     add = add_target(parser).add_argument
-    add("--seed", type=int, metavar="N", help="that of the random scripts (0)")
+    add("--seed", type=int, metavar="N", help="the seed of the random scripts (0)")
     add("--strict", action="store_true", help="fail if responses differ from those of Apache Kafka")
-    add("--expected-failures", type=Path, metavar="FILE", help="accept what it lists, and fail if that is out of date")
+    add(
+        "--expected-failures",
+        type=Path,
+        metavar="FILE",
+        help="accept the failures in this file, and fail if one is gone",
+    )
     add("--scripts", type=Path, metavar="DIRECTORY", help=f"where violations are saved ({SCRIPTS})")
 
 

@@ -27,8 +27,8 @@ GROUPS: Final[Mapping[str, Mapping[str, str]]] = {
         "list": "list the specs, with their bounds, properties and bugs",
     },
     "a counterexample": {
-        "replay": "replay a saved counterexample step by step, or show it as a page",
-        "gallery": "list the included counterexamples, or write them as pages",
+        "replay": "replay a saved counterexample step by step, or write it as an HTML page",
+        "gallery": "list the included counterexamples, or write them as HTML pages",
     },
     "a question about Kafka": {
         "verify": "run the checks for all guarantees, or for the named ones, and show which evidence is missing",
@@ -122,7 +122,7 @@ ROLES: Final[Mapping[str, Role]] = {
         ("simulate spec", "replay"),
     ),
     "demonstrates": Role(
-        ("the outcome is as expected, also if that is a loss", "it is not as expected", "nothing was shown"),
+        ("the outcome is as expected, also if that is a loss", "it is not as expected", "the run was inconclusive"),
         ("record --recipe", "findings --reproduce", "simulate counterexamples", "simulate bugs"),
     ),
     "informs": Role(

@@ -59,37 +59,44 @@ def add(parser: ArgumentParser) -> None:
     text = "what makes the exit code 1, with commas: severities, each with all worse ones, or names of anomalies"
     add("--fail-on", default=str(FailureRule()), metavar="LIST", help=f"{text} ({FailureRule()})")
     add_verbose(parser, f"show all evidence, not the first {SHOWN} ({SHOWN_JSON} in JSON), and in JSON also the lag")
-    add_output(parser, "--html", "also write a page with the timeline and all anomalies")
-    group = parser.add_argument_group("what a history does not say")
-    group.add_argument("--model", default=AUTO, help=f"what was recorded, or path/to/own.py:SPEC ({AUTO})")
+    add_output(parser, "--html", "also write an HTML report with the timeline and all anomalies")
+    group = parser.add_argument_group("options for histories")
+    group.add_argument(
+        "--model", default=AUTO, help=f"the kind of object that was recorded, or path/to/own.py:SPEC ({AUTO})"
+    )
     add_list(group, "--set", "BOUND=N", "set a bound of your own SPEC")
     text = "the initial value of registers, counters, sets or keys, as JSON or plain text"
     group.add_argument("--initial", type=parse_value, metavar="VALUE", help=text)
     add_list(group, "--ignore", "FUNCTION", "ignore operations of this function, which must not affect others")
-    add_log_arguments(parser.add_argument_group("what a recording of logs does not say"))
-    group = parser.add_argument_group("what the output of a tool does not say, for all such files or for one")
+    add_log_arguments(parser.add_argument_group("options for recordings of logs"))
+    group = parser.add_argument_group("options for the output of tools, for all such files or for one")
     add_list(group, "--group", "[FILE=]NAME", "its consumer group, which all verifiable consumers otherwise share")
     add_list(group, "--topic", "[FILE=]NAME", "its topic, also in place of the one that it names")
     add_list(group, "--partition", "[FILE=]N", "its partition, if it names none")
-    add_list(group, "--sent", "FILE", "an export whose records were acknowledged, and not read")
+    add_list(group, "--sent", "FILE", "an export of what producers have sent and got acknowledged")
 
 
 def add_log_arguments(group: _ArgumentGroup) -> None:
     """Those of `LogOptions`."""
     add = group.add_argument
     text = (
-        "it is a window onto a running system: topics and groups existed before, not every producer is in it, "
-        "and a consumer may start anywhere whenever it is assigned (default: only for the output of tools)"
+        "the recording covers only part of a running system: topics and groups existed before, not every producer "
+        "is in it, and a consumer may start anywhere whenever it is assigned (default: only for the output of tools)"
     )
     add("--partial", action=BooleanOptionalAction, help=text)
     add_flag(group, "--ends-early", "allow unseen messages, because the consumers may not have polled everything")
-    text = "that of all consumers (default: that of the recording, else read_committed for a history)"
+    text = "the consumers' isolation level (default: as recorded, else read_committed for a history)"
     add("--isolation", choices=("read_committed", "read_uncommitted"), help=text)
     add_list(group, "--compacted", "TOPIC", "this topic is compacted")
     add_list(group, "--retention", "TOPIC", "its oldest messages may be deleted; orders-0=500 says up to which offset")
     add_list(group, "--recreated", "TOPIC", "this topic was deleted and created again")
     add_list(group, "--pipeline", "IN:OUT", "each committed input of IN must have its output or its copy in OUT")
-    add("--promise", choices=PROMISES, default=PROMISES[0], help=f"that of the pipelines ({PROMISES[0]})")
+    add(
+        "--promise",
+        choices=PROMISES,
+        default=PROMISES[0],
+        help=f"the delivery guarantee of the pipelines ({PROMISES[0]})",
+    )
     text = "what identifies a message: a JSON field of its payload, a header, or key; offset compares no payloads"
     add("--id", metavar="FIELD", help=text)
 

@@ -52,8 +52,18 @@ def add(parser: ArgumentParser) -> None:
     add("--symmetry", action=BooleanOptionalAction, default=None, help="treat ids as interchangeable")
     add_number(parser, "--jobs", None, "how many threads search (default: one for each processor)")
     add_number(parser, "--max-states", None, "stop with the verdict unknown after N states")
-    add("--max-memory", metavar="SIZE", help="for states, such as 4G; beyond it, the verdict is unknown unless --spill")
-    add("--compact", type=int, choices=(64, 128), default=0, help="store only a hash of each state, of so many bits")
+    add(
+        "--max-memory",
+        metavar="SIZE",
+        help="memory for states, such as 4G; beyond it, the verdict is unknown unless --spill",
+    )
+    add(
+        "--compact",
+        type=int,
+        choices=(64, 128),
+        default=0,
+        help="store only a hash of each state, with this number of bits",
+    )
     add("--checkpoint", type=Path, metavar="FILE", help="save the search to FILE, or resume it")
     add("--spill", type=Path, metavar="DIRECTORY", help="continue on disk when memory is full, or resume from there")
     add_executor(parser, "states")
@@ -229,7 +239,7 @@ def lines(arguments: Namespace, instance: Instance, result: Exploration) -> Iter
         steps = quantity(result.verdict.trace.depth, "step")
         yield f"violated: {result.verdict.broken}, by a counterexample of {steps}"
     else:
-        yield f"holds: {', '.join(result.properties) or 'nothing was asked'}"
+        yield f"holds: {', '.join(result.properties) or 'no property was checked'}"
     for option, names in groupby(not_checked(instance, result).items(), key=itemgetter(1)):
         yield f"not checked: {', '.join(name for name, _ in names)} (use {option})"
     yield (

@@ -41,7 +41,7 @@ ROUNDS = 3
 
 def add(parser: ArgumentParser) -> None:
     parser.add_argument("name", nargs="?", metavar="NAME", help="a finding (default: list all)")
-    add_output(parser, "--html", "write it as a page, with a recording of the real system")
+    add_output(parser, "--html", "write it as an HTML page, with a recording of the real system")
     group = parser.add_argument_group("on the real system")
     add_flag(group, "--reproduce", "reproduce the bug on this machine")
     group.add_argument("--kafka", default=VERSION, metavar="V", help=f"the version of Apache Kafka ({VERSION})")

@@ -21,7 +21,7 @@ from logproof.specs.language.instance import variants
 
 def add(parser: ArgumentParser) -> None:
     add_verbose(parser, "also say what each bug is, and in how many steps it shows")
-    parser.add_argument("--html", type=Path, metavar="DIRECTORY", help="write a page for each, and an index")
+    parser.add_argument("--html", type=Path, metavar="DIRECTORY", help="write an HTML page for each, and an index")
 
 
 def describe(name: str) -> dict[str, object]:

@@ -41,7 +41,7 @@ EXAMPLES = 3
 
 
 def add(parser: ArgumentParser) -> None:
-    text = "that of a partition of __consumer_offsets, or a copy of it"
+    text = "the directory of a partition of __consumer_offsets, or a copy"
     parser.add_argument("folder", nargs="?", type=Path, metavar="DIRECTORY", help=text)
     add_number(parser, "--seed", 0, "the same seed gives the same run", 0)
     add_number(parser, "--seeds", SEEDS, "run N seeds, from --seed on")

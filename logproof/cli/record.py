@@ -61,16 +61,16 @@ def add(parser: ArgumentParser) -> None:
     add("system", nargs="?", metavar="SYSTEM", help=f"`{SIMULATION}` is the simulated one; your own is {EXAMPLE}")
     add("--recipe", metavar="NAME", help="answer a question (see `logproof recipes`)")
     add_output(parser, "--out", "write the history, as JSON Lines (with --recipe: NAME.jsonl)")
-    add("--seed", type=int, default=0, metavar="N", help="generates the settings that --set does not give (0)")
+    add("--seed", type=int, default=0, metavar="N", help="the seed for the settings that --set does not give (0)")
     add("--operations", type=int, metavar="N", help=f"the number of operations ({OPERATIONS}, or the recipe's)")
     add_list(parser, "--set", "NAME=VALUE", "a setting that is otherwise random")
     add("--bug", metavar="NAME", help="inject a bug of clients or groups into the simulated cluster")
     add_flag(parser, "--plan", "print the operations and faults as lines of JSON, and record nothing")
     own = parser.add_argument_group("a cluster that you run yourself")
-    own.add_argument("--bootstrap", metavar="HOST:PORT", help="record it, in the place of SYSTEM")
+    own.add_argument("--bootstrap", metavar="HOST:PORT", help="record this cluster instead of a SYSTEM")
     add_list(own, "--client", "NAME=VALUE", "a setting of librdkafka")
     add_command_config(own)
-    text = "record at a low rate for so long, such as 20min; Ctrl-C ends early, with a verdict"
+    text = "record at a low rate for this time, such as 20min; Ctrl-C ends early, with a verdict"
     own.add_argument("--duration", type=positive_seconds, metavar="TIME", help=text)
 
 

@@ -32,7 +32,7 @@ def add(parser: ArgumentParser) -> None:
     text = "a counterexample that --save wrote, the name of one in the gallery, or that of a bug"
     parser.add_argument("file", type=Path, metavar="FILE", help=text)
     parser.add_argument("--spec", metavar="FILE:SPEC", help="where the spec's own file is now, if it was moved")
-    add_output(parser, "--html", "also show it as a page, to be read step by step")
+    add_output(parser, "--html", "also write it as an HTML page, to be read step by step")
     add_output(parser, "--svg", "also render it as an image, for documents")
     add_output(parser, "--itf", "also write it as ITF, the format of trace viewers")
     add_verbose(parser, "show whole states, and all events of a run")

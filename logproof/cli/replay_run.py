@@ -86,7 +86,7 @@ def refuse_drawings(arguments: Namespace, reason: str) -> None:
     """Raise UserError if a file is asked for that can't be written."""
     for name in ("html", "svg", "itf"):
         if (path := getattr(arguments, name)) is not None:
-            raise UserError(f"--{name} {path}: {reason}, which has no drawing; leave out --evidence")
+            raise UserError(f"--{name} {path}: {reason}, which has no diagram; leave out --evidence")
 
 
 def report_unknown(saved: SavedRun, arguments: Namespace, reason: str) -> int:

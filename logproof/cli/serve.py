@@ -29,7 +29,7 @@ def add(parser: ArgumentParser) -> None:
     add = parser.add_argument
     add("--port", type=int, default=9092, metavar="N", help="the first of three ports; 0 takes any free ones (9092)")
     add("--host", default="127.0.0.1", help="where to listen (127.0.0.1)")
-    add("--advertise", metavar="HOST", help="the name that clients are told, if it is not that of --host")
+    add("--advertise", metavar="HOST", help="the advertised host name, if it differs from --host")
     add_list(parser, "--topic", "NAME[:PARTITIONS]", "create this topic")
     add_list(parser, "--set", "NAME=VALUE", "a setting of the brokers, such as num.partitions=4")
     add("--transaction-version", type=int, choices=(1, 2), default=1, help="2 is KIP-890, for Java's client (1)")
@@ -61,7 +61,7 @@ def tell_steps(steps: Mapping[str, int], unjudged: Iterable[str], *, as_json: bo
     verdict = Conclusion(scope, is_violated=False).verdict
     if as_json:
         return [json.dumps({"verdict": verdict, **scope.as_json()})]
-    return [f"{verdict}: the specs allow all steps that they have judged", *scope.lines()]
+    return [f"{verdict}: the specs allow all steps that they have checked", *scope.lines()]
 
 
 def next_signal() -> asyncio.Future[int]:

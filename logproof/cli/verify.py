@@ -46,14 +46,19 @@ RESULTS: Final = "results"
 def add(parser: ArgumentParser) -> None:
     parser.add_argument("ids", nargs="*", metavar="ID", help="a guarantee such as REP-3, or an area such as REP")
     effort = parser.add_mutually_exclusive_group()
-    for name, text in (("quick", "some evidence for each, quickly"), ("deep", "also the checks that take minutes")):
+    for name, text in (
+        ("quick", "only a few fast checks for each guarantee"),
+        ("deep", "also the checks that take minutes"),
+    ):
         effort.add_argument(f"--{name}", action="store_const", const=name, dest="effort", help=text)
     add_flag(parser, "--fresh", "repeat all checks, not only those for which something has changed")
     add_verbose(parser, "show all evidence, as for a guarantee that is named")
-    parser.add_argument("--max-seconds", type=float, metavar="N", help="what is not done by then is unknown")
+    parser.add_argument(
+        "--max-seconds", type=float, metavar="N", help="stop after this time; checks that are not done are unknown"
+    )
     add_number(parser, "--jobs", None, "how many processes run checks (default: one for each processor)")
     add_executor(parser, "checks")
-    add_output(parser, "--html", "also write a page with everything that was checked")
+    add_output(parser, "--html", "also write an HTML report with everything that was checked")
     add_output(parser, "--junit", "also write a JUnit report")
     text = "github adds annotations for what has failed, and a job summary (text)"
     parser.add_argument("--format", choices=("text", "json", "github"), default="text", help=text)

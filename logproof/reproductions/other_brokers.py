@@ -32,6 +32,6 @@ def options_of(system: str) -> TargetOptions:
 def play_finding(finding: Finding, case: str, rounds: int) -> Iterator[Played]:
     """Play the script of the bug, of its control or of its remedy."""
     if case not in finding.scripts:
-        raise UserError(f"the remedy of {finding.name} can't be played; those of all findings that lose records can")
+        raise UserError(f"the remedy of {finding.name} can't be run; those of all findings that lose records can")
     with Runner(options_of(finding.system).target()) as runner:
         yield from runner.play([parse_script(finding.scripts[case])] * rounds)

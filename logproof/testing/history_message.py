@@ -122,7 +122,7 @@ def unseen_warning(result: CheckResult) -> str:
     """What a test that names only `lost_write` is told about acknowledged messages that nobody has read."""
     keys = "".join(f"\n  {format_evidence(one)}" for one in result.anomalies["unseen"][:SHOWN])
     return (
-        "acknowledged messages were never read. That is no lost_write, which needs a later message to be read. "
+        "acknowledged messages were never read. That is not a lost_write, which needs a later message to be read. "
         f'If the test reads everything, they are gone: use history.assert_no("lost_write", "unseen"){keys}'
     )
 

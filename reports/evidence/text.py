@@ -65,7 +65,7 @@ def paragraphs(one: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, 
     yield f"{one.guarantee.id} {one.guarantee.statement}", 2
     for evidence in (*one.evidence, *one.refuted):
         has_failed = any(r.outcome.complaint is not None for r in results if evidence in r.check.evidence)
-        reason = "does not count: " if has_failed else "does not count, since only planted bugs were checked: "
+        reason = "does not count: " if has_failed else "does not count, since only injected bugs were checked: "
         remark = reason if evidence in one.refuted else ""
         yield f"{evidence.kind} {evidence.subject}.{evidence.property}: {remark}{summarise(evidence, results)}", 4
     if breaking := [r.check.name for r in results if r.outcome.breaks == one.guarantee.id]:

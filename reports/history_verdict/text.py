@@ -128,7 +128,7 @@ def reasons_of(found: CheckResult, judgement: Judgement) -> Iterator[str]:
         if found.uncovered.counts:
             yield "operations that no model covers"
         if found.silent_models:
-            yield "no operation succeeded that could show a fault"
+            yield "no operation succeeded that could show a violation"
         is_told = found.uncovered.counts or found.silent_models or any(it.reason for it in found.linearizabilities)
         if (account is not None and account.doubts) or not is_told:
             yield "the recording does not show enough"

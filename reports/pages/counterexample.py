@@ -32,7 +32,6 @@ def counterexample_page(instance: Instance, violated: Violated, command: str) ->
 
 
 def title_of(instance: Instance, violated: Violated) -> str:
-    """The title of the page."""
     name = instance.spec.name if instance.variant.name == FIXED else f"{instance.variant.name} ({instance.spec.name})"
     return f"{name} breaks {violated.broken} after {quantity(violated.trace.depth, 'step')}"
 

@@ -129,7 +129,7 @@ def _story(history: History, losses: Losses | None, clock: Clock) -> tuple[list[
     events = [lost.acknowledged, lost.successor_sent, lost.successor_polled]
     involved = [_invocation(history, event) for event in events if event is not None]
     steps = [(clock.tell(step.event), step.sentence) for step in follow(history, lost)]
-    return steps, _draw(history, involved, "the operations of the story")
+    return steps, _draw(history, involved, "the operations on this message")
 
 
 def _invocation(history: History, event: int) -> int:

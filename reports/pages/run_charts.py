@@ -204,7 +204,7 @@ def _charts(series: Sequence[FunctionSeries], gone: Ints, seconds: float) -> lis
         charts += [_latencies(each, style, known) for each, style in zip(series, styles, strict=True)]
     if any(each.errors.any() for each in series):
         errors = [(each.name, each.errors / seconds) for each in series]
-        charts.append(_bars("failed or without an answer, per second", errors, styles))
+        charts.append(_bars("failed or without a response, per second", errors, styles))
     return charts
 
 

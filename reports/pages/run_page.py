@@ -11,7 +11,6 @@ from logproof.specs.guarantees import GUARANTEES
 
 
 def title_of(story: Story) -> str:
-    """The title of the page."""
     violation = story.violation
     return f"{violation.guarantee} ({violation.property}) is violated after {quantity(story.steps, 'event')}"
 

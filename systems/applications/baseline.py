@@ -148,7 +148,7 @@ def doubt_before_input(trial: Trial) -> str:
     names = {it.name for it in trial.due_in(0)}
     old = [name for name, it in trial.ledger.outputs if not it.topic and name in names]
     right = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
-    return f"the effects have {old[0][:60]} before there is any input; {right}" if old else ""
+    return f"--effects prints {old[0][:60]} before there is any input; {right}" if old else ""
 
 
 def doubt_after_input(trial: Trial) -> str:  # noqa: PLR0911 - one for each reason
@@ -168,7 +168,7 @@ def doubt_after_input(trial: Trial) -> str:  # noqa: PLR0911 - one for each reas
         return f"the application wrote nothing to {', '.join(task.outputs) or 'its effects'}{hint}"
     if ledger.due and len(ledger.missing) == len(ledger.due):
         right = "name a field that both have with --id, or use --expect baseline, or last-per-key for counts and sums"
-        return f"no output is like an input: the first is {ledger.outputs[0][0][:60]}; {right}"
+        return f"no output matches an input: the first is {ledger.outputs[0][0][:60]}; {right}"
     first = trial.instances[0]
     if first.is_ready and (unread := sorted(trial.topics.ends.keys() - first.resumed.keys())):
         topic, index = unread[0]

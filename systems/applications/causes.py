@@ -40,16 +40,16 @@ def causes_of_loss(outcome: TrialResult) -> Iterator[Cause]:
     if "acks=0" in traits:
         yield Cause("it writes with acks=0, so it never learns that a write has failed", "use acks=all")
     if "acks=1" in traits and "cut off leader" in actions:
-        yield Cause("it writes with acks=1, so a write counts that only the leader has", "use acks=all")
+        yield Cause("it writes with acks=1, so a write is acknowledged when only the leader has it", "use acks=all")
     if "reused sequence" in traits and actions & {"lose answer", "fail after"}:
         fix = "start a new producer after each abort; see logproof findings librdkafka-reused-sequence"
         yield Cause("its client gives new records the sequence numbers of earlier ones, so a broker drops them", fix)
     if outcome.is_dropped:
-        fix = "note that a message is done only when its outputs are acknowledged"
+        fix = "mark a message as done only when its outputs are acknowledged"
         yield Cause("it reads the message again after a restart, and drops it", fix)
     if any(name in outcome.refused for name in outcome.violation.names):
-        fix = "check the result of every send; at one that fails for good, stop, or write it to a topic of dead letters"
-        yield Cause("it goes past a write that the brokers have refused", fix)
+        fix = "check the result of every send; at one that fails for good, stop, or write it to a dead-letter topic"
+        yield Cause("it ignores that the brokers have refused a write", fix)
     if not outcome.is_committed:
         fix = "store a position only when its outputs are acknowledged, and go on from there after a restart"
         yield Cause("after a restart, it begins beyond a message that has no output, and that no commit covers", fix)
@@ -58,9 +58,9 @@ def causes_of_loss(outcome: TrialResult) -> Iterator[Cause]:
         yield Cause("it commits past the messages of a transaction that was aborted", fix)
     if actions & {"terminate after", "terminate before"}:
         fix = "on SIGTERM, finish and flush the messages in hand before you commit or close the consumer"
-        yield Cause("at shutdown, its commit is ahead of the write", fix)
+        yield Cause("at shutdown, it commits before the write is acknowledged", fix)
     fix = "commit an offset only when its outputs are acknowledged: flush without a limit, and turn auto-commit off"
-    yield Cause("its commit is ahead of the write", fix)
+    yield Cause("it commits before the write is acknowledged", fix)
 
 
 def causes_of_repetition(task: Task, outcome: TrialResult) -> Iterator[Cause]:
@@ -85,6 +85,6 @@ def causes_of_repetition(task: Task, outcome: TrialResult) -> Iterator[Cause]:
     if is_unsure and "no idempotence" in traits:
         yield Cause("it retries a write without idempotence", "enable idempotence, and leave retries to the producer")
     if not task.forbids("lost"):
-        yield Cause("its write is ahead of the commit", "wait for the commit before you write")
+        yield Cause("it writes before the commit is done", "wait for the commit before you write")
     fix = "write outputs and offsets in one transaction, or make the write idempotent"
     yield Cause("it writes and commits in two steps, so it processes a message again", fix)

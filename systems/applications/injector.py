@@ -200,7 +200,7 @@ class FaultInjector:
             instance.expel()
             await self._hold(lambda: not instance.must_rejoin, REJOIN_SECONDS)
             await self._hold(lambda: False, REJOINED_SECONDS)
-            self.traffic.note(f"the answer to {fault.at} arrives", "fault")
+            self.traffic.note(f"the response to {fault.at} arrives", "fault")
         else:
             if fault.action != "lose answer":
                 instance.kill(is_noticed=fault.action == "kill after")

@@ -68,7 +68,7 @@ class Ledger:
         self.task = task
         self.due: Sequence[Due] = ()
         self.dead_lettered = set[str]()
-        """The names of this round that are in a topic of dead letters instead."""
+        """The names of this round that are in a dead-letter topic instead."""
         self.outputs: list[tuple[str, Output]] = []
         self.missing: list[Due] = []
         """What is due and is not there."""

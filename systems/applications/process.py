@@ -28,7 +28,7 @@ def require_program(command: Sequence[str]) -> None:
     if not command:
         raise UserError("name the command that starts the application, as in: -- python worker.py")
     if shutil.which(command[0]) is None:
-        raise UserError(f"{command[0]!r} is no program on the PATH; give the program and each argument by itself")
+        raise UserError(f"{command[0]!r} is not a program on the PATH; give the program and each argument by itself")
 
 
 def last_lines(output: Path) -> str:

@@ -113,7 +113,7 @@ def read_lines(path: Path) -> Iterator[Line]:
         except UnicodeDecodeError as error:
             if whole_record(line) is None:
                 right = 'save it as UTF-8, and write a binary record as {"value_base64": "..."}'
-                raise UserError(f"{path}, line {number}: byte {error.start + 1} is no UTF-8; {right}") from error
+                raise UserError(f"{path}, line {number}: byte {error.start + 1} is not UTF-8; {right}") from error
         if line.strip():
             is_empty = False
             yield f"{path}, line {number}", line.rstrip(b"\r\n")

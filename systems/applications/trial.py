@@ -261,7 +261,7 @@ class Trial:
                 violation = await self._restart(is_stuck=not self._may_stop)
         self._stop_rival()
         if self.ledger.dead_lettered:
-            self.notes["it writes what it can't deliver to a topic of dead letters, which keeps its promise"] = None
+            self.notes["it writes what it can't deliver to a dead-letter topic, which keeps its promise"] = None
         return violation
 
     async def _restart(self, *, is_stuck: bool) -> Violation | None:

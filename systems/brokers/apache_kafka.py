@@ -114,7 +114,6 @@ class ApacheKafka:
         self._clients, self._peers = {}, {}
 
     def prepare(self, topics: Topics) -> None:
-        """Create the topics."""
         make_topics(self.endpoint, topics)
 
     def client(self, settings: ClientSettings) -> Client:

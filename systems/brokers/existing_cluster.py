@@ -105,7 +105,6 @@ class Cluster:
             self.left = remove_groups(self._endpoint, sorted(self._groups)) + remove_topics(self._endpoint, made)
 
     def prepare(self, topics: Topics) -> None:
-        """Create the topics."""
         self._made = topics.names
         make_topics(self._endpoint, topics)
 

@@ -100,7 +100,6 @@ class Tansu:
         self._service = self._proxy = self._folder = None
 
     def prepare(self, topics: Topics) -> None:
-        """Create the topics."""
         make_topics(self.endpoint, topics)
 
     def client(self, settings: ClientSettings) -> Client:

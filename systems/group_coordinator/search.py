@@ -49,7 +49,7 @@ KNOWN = {
 
 ACTS = {
     "heartbeat": "sends its next request",
-    "miss an answer": "sends its next request, but does not get the answer",
+    "miss an answer": "sends its next request, but does not get the response",
     "repeat": "has sent a request twice, and the first one arrives only now",
     "give up": "sends its next request, and has given up what it must",
     "unsubscribe": "unsubscribes",
@@ -61,7 +61,7 @@ ACTS = {
 }
 """What a consumer does in each step."""
 OF_NOBODY = {
-    "commit as nobody": "somebody who is no member commits an offset",
+    "commit as nobody": "a client that is not a member commits an offset",
     "delete the group": "the group is deleted",
     "fail over": "another broker becomes the coordinator",
 }
@@ -131,7 +131,7 @@ def finding_of(error: str) -> str | None:
 def draw_plan(choices: Choices) -> Plan:
     """A random run."""
     static = tuple(choices.flag(f"consumer {number} is static") for number in range(MEMBERS))
-    modern = tuple(choices.flag(f"consumer {number} is modern") for number in range(MEMBERS))
+    modern = tuple(choices.flag(f"consumer {number} uses KIP-848") for number in range(MEMBERS))
     left_out = {what for what in dict(STEPS) if what not in COMMON and choices.flag(f"there is no {what!r}")}
     steps = [step for step in STEPS for _ in range(COMMON.get(step[0], step[0] not in left_out))]
     return Plan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))

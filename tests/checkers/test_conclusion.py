@@ -37,7 +37,7 @@ def test_the_text_has_gaps_first_and_stays_short():
     assert Scope(READ, (EXCUSED, *many)).lines() == [
         "Examined: 2 files.",
         r"Not examined: 0\n.log, 1\n.log, 2\n.log and 2 more: it can't be read.",
-        "Not examined: .lock: it is empty. That can't matter: Kafka keeps no data in it.",
+        "Not examined: .lock: it is empty. This does not affect the verdict: Kafka keeps no data in it.",
     ]
     reasons = Scope((), tuple(NotExamined("a", str(number)) for number in range(11)))
     assert reasons.lines()[-1] == "Not examined: 3 more parts; see --json."

@@ -37,8 +37,8 @@ SPECS = {
 }
 
 HISTORIES = {
-    "10_log_only_assigned.edn": (NO_VERDICT, "unknown: no operation succeeded that could show a fault"),
-    "10_nothing_succeeded.edn": (NO_VERDICT, "unknown: no operation succeeded that could show a fault"),
+    "10_log_only_assigned.edn": (NO_VERDICT, "unknown: no operation succeeded that could show a violation"),
+    "10_nothing_succeeded.edn": (NO_VERDICT, "unknown: no operation succeeded that could show a violation"),
     "11_error_text_in_log.log": (HOLDS, "holds"),
     "12_reads_from_the_start_again.jsonl": (HOLDS, "holds"),
     "13_long_explanation.edn": (VIOLATED, "the first 403 events are linearizable"),
@@ -52,7 +52,7 @@ HISTORIES = {
     "4_history.txt": (HOLDS, "holds"),
     "5_jepsen_0.3.11_control.log": (HOLDS, "holds"),
     "5_jepsen_0.3.12.log": (HOLDS, "holds"),
-    "6_array.json": (NO_VERDICT, "unknown: no operation succeeded that could show a fault"),
+    "6_array.json": (NO_VERDICT, "unknown: no operation succeeded that could show a violation"),
     "7_elle_list_append.edn": (NO_VERDICT, "Elle can check these"),
     "7_elle_reads_in_f_read.edn": (NO_VERDICT, "Elle can check these"),
     "7_elle_without_f.edn": (NO_VERDICT, "Elle can check these"),

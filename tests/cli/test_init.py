@@ -78,5 +78,5 @@ def test_the_example_of_an_application_finds_its_bug(tmp_path, monkeypatch):
     assert logproof("init", "--app", "example")[0] == 0
     command = [sys.executable, "-m", "pytest", "-q", "example"]
     printed = subprocess.run(command, capture_output=True, text=True, check=False).stdout  # noqa: S603
-    assert "messages is lost, against at-least-once" in printed
+    assert "messages is lost, although the application promises at-least-once" in printed
     assert "1 failed, 1 passed" in printed

@@ -145,7 +145,7 @@ def set_at(*path: str | int, to: object) -> Callable[[Any], None]:
     [
         (set_at("events", 0, to={"event": "fence", "broker": 0, "at": 0}), "this event is impossible here"),
         (set_at("events", 0, to={"event": "fetch", "partition": 0, "follower": 99, "at": 0}), "is impossible here"),
-        (set_at("events", 0, "event", to="vote"), 'events[0].event = "vote": is no event of the cluster'),
+        (set_at("events", 0, "event", to="vote"), 'events[0].event = "vote": is not an event of the cluster'),
         (set_at("events", 0, to={"event": "elect", "at": 0}), "missing required field `partition`"),
         (set_at("events", 0, "at", to="x"), 'events[0].at = "x": must be an integer'),
         (set_at("settings", "cluster", "brokers", to=1000), "brokers must be from 1 to 8"),

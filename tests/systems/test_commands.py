@@ -77,7 +77,7 @@ def test_an_incomplete_recording_is_no_pass(toy: ToyLog, tmp_path: Path, monkeyp
     toy.down = True
     code, printed = call(record, "toy", "--out", str(tmp_path / "h"), "--operations", "20", *CALM)
     assert 2 == code
-    assert "incomplete: client-1 ended early, the system was out of its reach" == printed[-1]
+    assert "incomplete: client-1 ended early, because it could not reach the system" == printed[-1]
 
 
 def test_a_plan_is_printed_without_recording(toy: ToyLog) -> None:
@@ -114,7 +114,7 @@ def test_a_recipe_needs_its_fault_or_somebody_who_causes_it(toy: ToyLog, tmp_pat
         call(record, *arguments)
     code, printed = call(record, *arguments, "--set", "faults=0", "--set", "pause_milliseconds_max=0")
     assert (code, toy.said) == (2, [])
-    assert "acks-1: nothing is shown, because this run has none of inconsistent_offsets, lost_write" in printed
+    assert "acks-1: inconclusive, because this run has none of inconsistent_offsets, lost_write" in printed
 
 
 def test_a_cluster_that_does_not_answer_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -193,7 +193,9 @@ def test_messages_that_vanish_after_they_were_polled_are_lost(history: RecordedH
     history.assert_no()
     with history.call("end_offset", "orders") as call:
         call.ok({"orders": 0})
-    with pytest.raises(AssertionError, match="a log ends before messages that were there, and nobody saw them again"):
+    with pytest.raises(
+        AssertionError, match="an end offset below messages that had been written, and nobody saw them again"
+    ):
         history.assert_no()
 
 
@@ -249,7 +251,7 @@ def test_the_options_for_logs_are_those_of_the_command(history: RecordedHistory)
         call.ok(0)
     with history.call("commit", {"in-0": 3}, client="app", group="g"):
         pass
-    with pytest.raises(AssertionError, match=r"(?s)not read yet.*window onto a running system: use --partial\."):
+    with pytest.raises(AssertionError, match=r"(?s)not read yet.*part of a running system: use --partial\."):
         history.assert_no()
     history.assert_no(partial=True)
     history.assert_no("missed_by_group", "lost_write", compacted="in", ends_early=True)

@@ -75,7 +75,7 @@ def list_files(copy: Copy) -> Copy:
     try:
         paths = sorted(copy.path.iterdir())
     except OSError as error:
-        why = "it is a link to nothing" if isinstance(error, FileNotFoundError) else str(error.strerror)
+        why = "it is a dangling link" if isinstance(error, FileNotFoundError) else str(error.strerror)
         copy.findings.add(DiskFinding("not read", copy.path, why))
         return copy
     for path in paths:

@@ -136,7 +136,7 @@ class Discovery:
             return path.name not in (".git", "lost+found") and self._walk(path, depth + 1)
         if is_of_broker or (os.path.exists(path) and not ARCHIVE.fullmatch(path.name)):  # noqa: PTH110
             return False
-        why = "it is an archive: unpack it" if ARCHIVE.fullmatch(path.name) else "it is a link to nothing"
+        why = "it is an archive: unpack it" if ARCHIVE.fullmatch(path.name) else "it is a dangling link"
         self.outside.add(DiskFinding("not read", path, why))
         return True
 

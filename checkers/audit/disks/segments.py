@@ -156,7 +156,7 @@ class SegmentReader:
         elif gap.is_last and may_be_unfinished and self.is_zero(gap):
             return
         else:
-            kind, text = "damaged batch", f"{size:,} bytes are no batch"
+            kind, text = "damaged batch", f"{size:,} bytes are not a batch"
         findings.add(DiskFinding(kind, path, text, gap.position, self.next_offset))
 
 

@@ -142,11 +142,11 @@ def problem_of(topic: TopicFacts, cluster: ClusterFacts) -> str:
     if topic.problem:
         return topic.problem
     if not has_replicas(topic):
-        return "the broker does not tell the replicas"
+        return "the broker does not report the replicas"
     if min_isr_of(topic) is None:
-        return f"the broker does not tell {MIN_ISR}"
+        return f"the broker does not report {MIN_ISR}"
     if topic.config.get(UNCLEAN, "").lower() not in ("true", "false"):
-        return f"the broker does not tell {UNCLEAN}"
+        return f"the broker does not report {UNCLEAN}"
     return "" if cluster.is_kafka else "the broker is not Apache Kafka, and replicates by other rules"
 
 

@@ -157,7 +157,7 @@ def judged_settings(properties: Properties, library: str) -> Properties:
     for key, found in properties.items():
         if key not in names and looks_judged(key):
             shown = key if re.fullmatch(r"[\w.\"'{-]{1,100}", key) else "this"
-            raise UserError(f"{found.place}: {shown} is no setting of {library}; its names are {', '.join(names)}")
+            raise UserError(f"{found.place}: {shown} is not a setting of {library}; its names are {', '.join(names)}")
     return {names[key]: it for key, it in properties.items() if key in names and (it.value or "transaction" not in key)}
 
 

@@ -69,7 +69,7 @@ class Reader:
         elif found := FEATURE.fullmatch(text):
             self.features[found[1]] = int(found[2]) if found[2].isdecimal() else 1
         elif not CHATTER.fullmatch(text):
-            self.unread.append(f"{place}: it is no line of kafka-topics --describe")
+            self.unread.append(f"{place}: it is not a line of kafka-topics --describe")
             if last is not None:  # the terminal may have broken the line of its settings
                 last.config.clear()
         return found is not None

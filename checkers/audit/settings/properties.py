@@ -44,7 +44,7 @@ def read_text(path: Path) -> str:
 
     data, _ = peek(read_chunks(path), BYTES_MAX + 1)
     if len(data) > BYTES_MAX or b"\0" in data:
-        raise UserError(f"{path}: is no properties file, which is a text of at most {BYTES_MAX >> 20} MiB")
+        raise UserError(f"{path}: is not a properties file, which is a text of at most {BYTES_MAX >> 20} MiB")
     try:
         return data.decode()
     except UnicodeDecodeError:

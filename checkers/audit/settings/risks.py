@@ -66,7 +66,7 @@ FAILURES: Final[Mapping[str, Failure]] = {
     "leader-cut-off": Failure("lost", "a leader that is cut off acknowledges what its successor never gets"),
     "unclean-election": Failure("lost", "the replicas in sync fail, and one that lacks messages is elected"),
     "last-replica": Failure("lost", "the last replica in sync loses its disk or its power"),
-    "lost-answer": Failure("repeated", "an answer is lost, and the producer sends the batch again"),
+    "lost-answer": Failure("repeated", "a response is lost, and the producer sends the batch again"),
     "refused-request": Failure("reordered", "a batch is refused during an election, and later ones overtake its retry"),
     "slow-request": Failure("reordered", "a batch is slow, while the leader changes and changes back"),
 }

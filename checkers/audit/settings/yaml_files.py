@@ -29,9 +29,9 @@ def parse_yaml(text: str, name: str) -> list[Properties]:
         documents = [[*islice(_flatten(root, "", name), NODES_MAX + 1)] for root in roots]
     except yaml.MarkedYAMLError as error:
         line = f", line {error.problem_mark.line + 1}" if error.problem_mark else ""
-        raise UserError(f"{name}{line}: is no valid YAML") from None
+        raise UserError(f"{name}{line}: is not valid YAML") from None
     except (yaml.YAMLError, RecursionError):
-        raise UserError(f"{name}: is no valid YAML, or is nested too deeply") from None
+        raise UserError(f"{name}: is not valid YAML, or is nested too deeply") from None
     if sum(map(len, documents)) > NODES_MAX:
         raise UserError(f"{name}: has more than the limit of {NODES_MAX:,} settings")
     return [{it.name: it for it in document if it is not None} for document in documents]

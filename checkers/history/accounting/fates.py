@@ -1,20 +1,28 @@
-"""Decides what became of each message: who went past it without being given it, and whether it is gone.
+"""Decides what became of each message: who skipped it, and whether it is lost.
 
-What concerns a group is a set of ranges, in which a message counts as `group * len(messages) + message`. The same goes
-for a single client. Only the order within one file is used.
+The method is arithmetic on ranges of messages, so its cost grows with the number of gaps and not of messages:
 
-A reader goes past a message if it is given an earlier and then a later one, with no assignment in between. A member
-whose rebalances may be unrecorded is excused if its group was given the message. A group goes past a message if it
-commits an offset beyond it, and began at or before it.
+1. `Messages` numbers all messages in the order of their logs. A set of (group, message) is a `Ranges` of the numbers
+   `group * len(messages) + message`, and likewise a set of (client, message).
+2. A move is a range that a reader has left behind without receiving it: from one delivery to the next under one
+   assignment (`steps`), from its last delivery to its commit (`own_commits`), or from one commit of its group to the
+   next (`group_commits`).
+3. What has another explanation is subtracted: retention, compaction, and deliveries to other members of the group,
+   recorded or possibly unrecorded. The rest is skipped, and `missed` if the group has committed beyond it.
+
+Example: A receives offsets 0 and 3, and B of its group receives 1. A's move is [1, 3). If A subscribes, a rebalance
+may be unrecorded, so B's delivery explains 1 and the group has skipped only 2. If A assigns itself the partition, it
+has skipped both.
+
+A place is a file and a line in one number (`LINE_BITS`). Places are only compared within a file, since the clocks of
+files may differ. A message is seen if any reader received it, and read if the operation of that reader succeeded.
 
 In a partial recording:
 - A group begins with its first delivery, since a commit may be about what was delivered earlier.
-- A member that had its partition before its file begins may have been given all that directly precedes its position.
-- If a group has several files, a member whose start or end is missing from its file may have been given what lies
-  before or behind all its deliveries. That is a doubt.
+- A member that had its partition before its file begins may have received all that directly precedes its position.
+- If a group has several files, a member whose start or end is missing from its file may have received what lies
+  before or after all its deliveries. That makes the verdict unknown.
 - The only recorded member of a group may go on anywhere after an assignment, since others may have had the partition.
-
-A message is seen if any reader was given it, and read if the operation of that reader succeeded.
 """
 
 from __future__ import annotations
@@ -54,7 +62,7 @@ class Moves(Columns):
     high: Ints
     after: Ints
     place: Ints
-    shares: Bools
+    shares: Bools  # whether other members may have had the partition meanwhile, by an unrecorded rebalance
 
 
 class Fates:
@@ -130,9 +138,9 @@ class Fates:
         rows = np.flatnonzero(is_step & self.ledger.logs_with(offsets)[runs.log])
         shares = runs.shares[rows] | runs.shares[rows - 1]
         low, after = runs.high[rows - 1], runs.end[rows - 1]
-        return self._unexcused(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))
+        return self._unexplained(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))
 
-    def _unexcused(self, moves: Moves) -> Moves:
+    def _unexplained(self, moves: Moves) -> Moves:
         """Moves without what had been removed, and without those that an unrecorded transaction may explain."""
         start = self.removal.log_start_at(self.messages.log[moves.low], moves.place)
         moves = replace(moves, low=np.maximum(moves.low, start))
@@ -144,6 +152,8 @@ class Fates:
         is_blind = np.zeros(len(group), bool)
         rows = np.flatnonzero(self.given.count_between(base + moves.low, base + moves.high) < moves.high - moves.low)
         rows = rows[moves.shares[rows]]
+        # A blind spot is a transaction whose polls are unknown. It lasts from `place` to the place in its `offset`, and
+        # counts as simultaneous with whatever is in another file.
         for client, begin, end in zip(spots.client.tolist(), spots.place.tolist(), spots.offset.tolist(), strict=True):
             after, place, file = moves.after[rows], moves.place[rows], begin >> LINE_BITS
             overlaps = ((after >> LINE_BITS != file) | (after <= end)) & (
@@ -166,23 +176,24 @@ class Fates:
         chosen = np.append(group[is_vague | (is_loose & runs.shares)], committing)
         for number in np.unique(chosen).tolist() if is_loose.any() else ():
             own, latest = committing == number, np.zeros(len(self.ledger.logs), np.int64)
-            if not groups[number].is_group:
+            if not groups[number].is_group:  # a reader without a group may belong to any group that names no members
                 rows = is_vague
-            elif not groups[number].names_members:
+            elif not groups[number].names_members:  # any such reader, unless it read after the group's last event
                 np.maximum.at(latest, commits.log[own], commits.place[own])
                 np.maximum.at(latest, runs.log[group == number], runs.end[group == number])
                 is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
                 rows = is_loose & ~is_late
-            elif number in group:
+            elif number in group:  # the group has polls of its own, so only readers with a committer's name count
                 rows = np.isin(runs.client, [reader for each, reader in self._namesakes if each == number])
-            else:
+            else:  # the group has only commits, so its polls are those in other files
                 rows = is_loose & ~np.isin(runs.begin >> LINE_BITS, commits.place[own] >> LINE_BITS)
             found |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
         return found
 
-    def _passed_by_groups(self, moves: Moves, excuse: Ranges) -> Ranges:
+    def _passed_by_groups(self, moves: Moves, unrecorded: Ranges) -> Ranges:
+        """What no member received. `unrecorded` explains only the moves of readers that share their partitions."""
         alone, shared = moves.where(~moves.shares), moves.where(moves.shares)
-        passed = self.of_groups(shared.client, shared.low, shared.high) - excuse - self._of_possible_members
+        passed = self.of_groups(shared.client, shared.low, shared.high) - unrecorded - self._of_possible_members
         return (passed | self.of_groups(alone.client, alone.low, alone.high)) - self.given
 
     @cached_property
@@ -208,6 +219,7 @@ class Fates:
             client, first = np.append(client, commits.client), np.append(first, self.committed)
             place = np.append(place, commits.place)
         group, log = self.group_of[client], self.messages.log[first]
+        # The first event in each file, and then the lowest of these: files have no order among each other.
         order = np.lexsort((place, log, group))
         order = order[is_group_start(group[order], log[order], place[order] >> LINE_BITS)]
         order = order[np.argsort(group[order] * self.size + first[order])]
@@ -236,7 +248,7 @@ class Fates:
         rows = np.flatnonzero(self.run_of_commit[0] != NONE)
         run, runs, place = self.run_of_commit[0][rows], self.runs, self.commits.place[rows]
         after = np.minimum(runs.end[run], place)
-        return self._unexcused(
+        return self._unexplained(
             Moves(runs.client[run], runs.high[run], self.committed[rows], after, place, runs.shares[run])
         )
 
@@ -252,13 +264,14 @@ class Fates:
             np.searchsorted(self.starts, base + self.messages.begin[log])
         ]
         is_first = is_group_start(base, log)
+        # A move begins at the next lower commit, but not before the group began.
         low = np.maximum(np.minimum(start - base, high), np.where(is_first, 0, np.roll(high, 1)))
         after = np.where(is_first, NONE, np.roll(place, 1))
         moves = Moves(client, low, high, after, place, np.ones(len(low), bool))
         if self.settings.partial:
             members = np.bincount(self.group_of[np.unique(self.runs.client)], minlength=len(self.ledger.groups))
             moves = moves.where(members[self.group_of[client]] > 1)
-        return self._unexcused(moves)
+        return self._unexplained(moves)
 
     @cached_property
     def _before_files(self) -> Ranges:
@@ -271,6 +284,7 @@ class Fates:
         points = self.group_of[client] * self.size + np.append(runs.low[first], self.committed[early])
         message = points % self.size
         log_start = points - message + self.messages.begin[self.messages.log[message]]
+        # From a member's first position back to the last recorded delivery of its group, or to the start of the log.
         return union(
             np.maximum(np.append(0, self.given.high)[np.searchsorted(self.given.low, points)], log_start), points
         )
@@ -292,14 +306,15 @@ class Fates:
             found |= NO_RANGES if client.has_end else union(base + highest, base + begin[1:] - 1)
         return found
 
-    def _missed_unless(self, excuse: Ranges) -> Ranges:
+    def _missed_unless(self, unrecorded: Ranges) -> Ranges:
+        """What groups have committed beyond and never received, if members may have received `unrecorded`."""
         if len(self.commits) == 0:
             return NO_RANGES
-        passed = self._passed_by_groups(self.steps, excuse) & self.below_commits
+        passed = self._passed_by_groups(self.steps, unrecorded) & self.below_commits
         return (
             passed
-            | self._passed_by_groups(self.own_commits, excuse)
-            | self._passed_by_groups(self.group_commits, excuse)
+            | self._passed_by_groups(self.own_commits, unrecorded)
+            | self._passed_by_groups(self.group_commits, unrecorded)
         )
 
     @cached_property
@@ -406,6 +421,7 @@ class Fates:
         if self.is_contested.any():
             found = found | np.isin(self.first_at_offset, self.first_at_offset[self.is_contested & self.is_read_here])
         if not self.settings.partial:
+            # `end` is how far each log was read: beyond its last message that was read, or to a reader's position.
             end = np.searchsorted(self.first_at_offset, self.first_at_offset[self.last_read], "right")
             end[(self.last_read == NONE) | self.ledger.logs_with(Offsets.RESTARTED)] = 0
             stops = runs.goes_forward & (runs.low == runs.high) & self.ledger.logs_with(Offsets.EXACT)[runs.log]
@@ -428,6 +444,8 @@ class Fates:
         if first is None:
             return messages.is_acknowledged & self.is_lost
         file = np.append(self.ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
+        # The first message at an offset is the one seen last. A rival has given way to it if it was never seen, if one
+        # file shows both, or if the first was acknowledged, too.
         is_earlier = ~messages.is_seen | (file == file[first]) | messages.is_acknowledged[first]
         stays = ~(messages.is_rival & is_earlier)
         stays = stays if self.payloads is None else self.payloads.with_equals(stays)

@@ -173,7 +173,7 @@ class LedgerBuilder:
         sends, deliveries, values = self.sends.build(), self.deliveries.build(), self.values
         for client, has_columns in self.unlabelled.items():
             self._compare_columns(client, sends, deliveries, has_columns=has_columns)
-        self.unread += (self._tell_gap(log, removable) for log in self.gaps)
+        self.unread += (self._describe_gap(log, removable) for log in self.gaps)
         if self.summaries:
             deliveries = self._with_summaries(sends, deliveries, removable)
         sources = [
@@ -202,7 +202,7 @@ class LedgerBuilder:
             has_polls=self._has_polls or bool(len(deliveries) > len(failed)),
         )
 
-    def _tell_gap(self, log: int, removable: Callable[[Log], bool]) -> NotExamined:
+    def _describe_gap(self, log: int, removable: Callable[[Log], bool]) -> NotExamined:
         (place, first, last), name = self.gaps[log], self.logs[log].name
         is_compacted = log in self.rewritten or removable(self.logs[log]) or self.logs[log].topic.startswith("__")
         return NotExamined(
@@ -268,7 +268,7 @@ class LedgerBuilder:
                 f"{self.logs[first.log].name}, but more were acknowledged. To see which are missing, run the tool with "
                 "--verbose or --deep-iteration. If the topic is compacted, use --compacted."
             )
-            self.unread.append(NotExamined("which messages a reader was given", reason))
+            self.unread.append(NotExamined("which messages a reader received", reason))
         if unknown:
             self.notes.append(
                 f"Not counted: {quantity(unknown, 'delivered message')} of which only ranges were printed."

@@ -1,4 +1,4 @@
-"""What a ledger does not show: the doubts, which prevent "holds", and what the options of the check excuse."""
+"""What a ledger does not show: the doubts, which prevent "holds", and what the options of the check allow."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from logproof.checkers.history.grouping import count_in, first_in_groups, last_i
 from logproof.checkers.history.history import NONE
 from logproof.checkers.quantity import quantity
 
-WINDOW = "the recording is a window onto a running system (--partial)"
+WINDOW = "the recording covers only part of a running system (--partial)"
 GROUPS = "whether a group has missed messages"
 
 
@@ -34,22 +34,22 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
         if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given).any():
             yield NotExamined(
                 GROUPS,
-                "A consumer committed beyond messages that only the consumer of another file was given. That is a loss "
+                "A consumer committed beyond messages that only the consumer of another file received. That is a loss "
                 "if they are in different groups: name the group of each file with --group FILE=NAME.",
             )
-    yield from _tell_gap(
+    yield from _describe_gap(
         fates,
         fates.perhaps_missed,
         "But some files of its members lack their start or their end. If nothing is missing from them, use "
         "--no-partial --ends-early.",
     )
-    yield from _tell_gap(
+    yield from _describe_gap(
         fates,
         fates.missed_unless_continued,
-        "But a process with the name of a member was given them in another file: name the group in its polls.",
+        "But a process with the name of a member received them in another file: name the group in its polls.",
     )
     if settings.recreated:
-        yield from _tell_gap(
+        yield from _describe_gap(
             fates,
             fates.perhaps_passed,
             "But the topic may have been created again just then. Check the parts before and after that separately.",
@@ -71,7 +71,7 @@ def _unread_files(fates: Fates) -> Iterator[NotExamined]:
     for file in np.setdiff1d(file_of[has_sent], file_of[has_read]).tolist():
         yield NotExamined(
             f"the messages of {ledger.sources[file].name}",
-            "No reader has come to any acknowledged message, so the recording does not show what became of them.",
+            "No reader has reached any acknowledged message, so the recording does not show what became of them.",
         )
 
 
@@ -128,12 +128,12 @@ def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
         first = evidence.describe(fates, message)
         yield NotExamined(
             f"the order of {ledger.clients[client].name}",
-            f"It goes past offset {first['offset']} of {first['key']}, and has it at another place. That is a fault, "
+            f"It skips offset {first['offset']} of {first['key']}, and has it at another place. That is a violation, "
             "unless the file was sorted or has several runs of the tool: give each run as it was printed.",
         )
 
 
-def _tell_gap(fates: Fates, ranges: Ranges, excuse: str) -> Iterator[NotExamined]:
+def _describe_gap(fates: Fates, ranges: Ranges, reason: str) -> Iterator[NotExamined]:
     """Yield a doubt if groups went past acknowledged messages in some ranges."""
     counts = fates.messages.count(fates.is_due, ranges)
     if counts.any():
@@ -141,8 +141,8 @@ def _tell_gap(fates: Fates, ranges: Ranges, excuse: str) -> Iterator[NotExamined
         first = evidence.describe(fates, message + int(np.argmax(fates.is_due[message:])))
         yield NotExamined(
             GROUPS,
-            f"{fates.ledger.groups[group].label} went past {quantity(int(counts.sum()), 'acknowledged message')} "
-            f"without being given any, first at offset {first['offset']} of {first['key']}. {excuse}",
+            f"{fates.ledger.groups[group].label} skipped {quantity(int(counts.sum()), 'acknowledged message')} "
+            f"without receiving any, first at offset {first['offset']} of {first['key']}. {reason}",
         )
 
 
@@ -177,4 +177,4 @@ def excused(fates: Fates, jumps: int) -> Iterator[NotExamined]:
         rule = "offsets have gaps of their own, unless --fail-on names offset_jump"
         yield NotExamined(f"what is in {quantity(jumps, 'jump')} of a reader", "no file has these offsets", rule)
     if settings.partial:
-        yield NotExamined("what is before and behind the offsets of each file", "it was not recorded", WINDOW)
+        yield NotExamined("what is before and after the offsets of each file", "it was not recorded", WINDOW)

@@ -180,7 +180,7 @@ class Pipeline:
             return f"{self._option}: some inputs have no output, unless it is one whose payload or id is not recorded."
         if self._due == 0 and (counts.pending or not counts.inputs):
             return (
-                f"{self._option}: the recording shows of no input that it must have its output. If outputs have other "
+                f"{self._option}: the recording does not show that any input was processed. If outputs have other "
                 "payloads than their inputs, use --id."
                 + (
                     " If nothing is missing from the recording, use --no-partial."

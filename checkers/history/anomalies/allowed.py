@@ -52,7 +52,7 @@ ALLOWED: tuple[Allowance, ...] = (
     Allowance(
         ("circular_information_flow", "circular_information_flow_process", "circular_information_flow_realtime"),
         lambda settings: settings.ww_deps,
-        "with ww_deps",
+        "with --ww-deps",
         "the order of writes in a log is not an order of transactions, since writes aren't isolated",
     ),
     Allowance(

@@ -80,7 +80,7 @@ ANOMALIES: Mapping[str, Anomaly] = {
         "LOG-1",
     ),
     **accounted(
-        "unseen", "loss", "Nobody polled certain acknowledged messages before the history ended.", "REP-1", "REP-8"
+        "unseen", "loss", "Nobody polled some acknowledged messages before the history ended.", "REP-1", "REP-8"
     ),
     **accounted(
         "poll_skip", "order", "A consumer's poll skipped messages that follow its previous poll.", "OFF-4", "OFF-2"
@@ -215,13 +215,16 @@ ANOMALIES: Mapping[str, Anomaly] = {
 OF_ACCOUNTS: Mapping[str, tuple[Severity, str]] = {
     "missed_by_group": (
         "loss",
-        "A group committed beyond an acknowledged message that none of its members was given. (OFF-2)",
+        "A group committed beyond an acknowledged message that none of its members received. (OFF-2)",
     ),
     "passed_over": (
         "loss",
-        "A reader went past a message without being given it, although another reader has seen it. (LOG-1, OFF-4)",
+        "A consumer skipped a message that another consumer has received. (LOG-1, OFF-4)",
     ),
-    "missing_output": ("loss", "An input of a pipeline that must have its output has none. (TXN-4)"),
+    "missing_output": (
+        "loss",
+        "An input that a pipeline has committed, or a mirror should have copied, has no output. (TXN-4)",
+    ),
     "duplicate_output": ("loss", "An input of a pipeline that promises exactly-once has several outputs. (TXN-4)"),
 }
 """The findings that only `checkers.history.accounting` makes, with their severities and explanations."""

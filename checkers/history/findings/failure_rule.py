@@ -23,12 +23,12 @@ STALE_END_OFFSET, NOT_LINEARIZABLE, INCONSISTENT = "stale_end_offset", "not_line
 SHORTENED_LOG, OFFSET_JUMP = "shortened_log", "offset_jump"
 OFFSET_REWIND, REPEATED_PAYLOAD, WRONG_FINAL_READ = "offset_rewind", "repeated_payload", "wrong_final_read"
 OTHERS = {
-    SHORTENED_LOG: "A client was told that a log ends before messages that were there, and nobody saw them again.",
-    STALE_END_OFFSET: "A client was told an end offset that is lower than one that had been reached before it asked.",
+    SHORTENED_LOG: "A client got an end offset below messages that had been written, and nobody saw them again.",
+    STALE_END_OFFSET: "A client got an end offset that is lower than one that had been reached before it asked.",
     NOT_LINEARIZABLE: "No order of the operations explains what they returned.",
     INCONSISTENT: "The history does not have the consistency level that was asked for.",
     OFFSET_JUMP: "The offsets of a reader jump, and the recording does not show what was in between.",
-    OFFSET_REWIND: "A group went on below the offset that it had committed, so it was given messages again.",
+    OFFSET_REWIND: "A group resumed below its committed offset, so it received messages again.",
     REPEATED_PAYLOAD: "One payload is at several offsets of a topic.",
     WRONG_FINAL_READ: "A final read of a counter is not the sum of the acknowledged adds and some of the unknown ones.",
 }
@@ -89,11 +89,10 @@ class Judgement:
 
     @property
     def verdict(self) -> VerdictName:
-        """That of the conclusion."""
         return self.conclusion.verdict
 
     def scope(self, found: CheckResult) -> Scope:
-        """The whole account, with what the options excuse."""
+        """The whole account, with what the options allow."""
         return found.scope + Scope((), self.conclusion.scope.gaps)
 
 

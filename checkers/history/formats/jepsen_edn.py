@@ -55,7 +55,6 @@ class JepsenEvents:
         self._events.add(event)
 
     def build(self) -> History:
-        """The history."""
         self._keys.finish()
         return self._builder.build()
 

@@ -26,9 +26,9 @@ FAULT: Final = re.compile(
 )
 """What Java's consumer and librdkafka say when records are damaged, or when records that they have read are gone."""
 EXPLANATIONS: Final[dict[Kind, tuple[str, str]]] = {
-    "unknown": ("not understood; if that is no record, remove it", ""),
+    "unknown": ("not understood; if that is not a record, remove it", ""),
     "chatter": ("no record", "it is from a logger or a shell"),
-    "remark": ("no record", "it is a title, a remark or a total of a table"),
+    "remark": ("no record", "it is a title, a comment or a total of a table"),
     "cut": ("cut off", "the file of a running tool may begin and end anywhere"),
     "fault": ("the client reports damaged records or a truncated log; look at the brokers with logproof audit", ""),
 }

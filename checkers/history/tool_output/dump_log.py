@@ -140,7 +140,7 @@ class DumpReader:
         self._file.mark("assignments", self._client, NONE, 0, line)
         if self._partition is None:
             is_known = found.string.rstrip().endswith((b"index", b".snapshot"))
-            why = "it is the dump of no file *.log", "indexes and snapshots have no records" * is_known
+            why = "it is not the dump of a *.log file", "indexes and snapshots have no records" * is_known
             self._file.builder.unread.append(NotExamined(f"{self._file.name}, from line {line}", *why))
 
     def _place(self, line: int) -> tuple[str, int]:

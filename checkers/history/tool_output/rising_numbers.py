@@ -51,7 +51,7 @@ class RisingNumbers:
         """Tell the ledger whether the turns are the order of the sends."""
         builder, numbers = self._file.builder, np.sort(np.concatenate(self._numbers or [np.zeros(0, np.int32)]))
         if self._numbers is None or np.any(numbers[1:] == numbers[:-1]):
-            why = "its payloads are no rising numbers", "nothing says in which order they were sent"
+            why = "its payloads are not rising numbers", "nothing says in which order they were sent"
             builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", *why))
         else:
             for client in self._clients:

@@ -70,7 +70,6 @@ class Resets(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and any(it.auto_offset_reset == "latest" for it in run.system.consumers)
 
     def receive_request(self, _broker: int, _request_id: RequestId, request: Request, _now: int) -> None:
@@ -92,7 +91,6 @@ class Clients(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and bool(run.system.producers)
 
     @property
@@ -120,7 +118,6 @@ class Clients(Check):
         yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """See `Check`."""
         run, self.is_drained = self.run, is_drained
         is_exact = all(settings.enable_idempotence for settings in run.system.producers) and not self.is_unclean
         allowed = (
@@ -146,7 +143,6 @@ class Writes(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         if not run.has_cluster or run.system.producers or run.system.consumers:
             return False
         return [(topic.partitions, topic.removes_records) for topic in run.system.cluster.topics] == [(1, False)]
@@ -177,7 +173,6 @@ class Writes(Check):
             yield recorder
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """See `Check`."""
         for recorder in self.recorders() if is_drained else ():
             yield from find_anomalies(recorder.build(), HistorySettings(), gaps=self.run.gaps)
 

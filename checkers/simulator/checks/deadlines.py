@@ -91,7 +91,6 @@ class GroupDeadlines(GroupObserver):
             self.removals.append((member, heard[1], len(self.events), heard[2]))
 
     def expel(self, group: Generations, member: int) -> None:
-        """The same."""
         self.fence(group, member)
 
     def undo(self) -> None:
@@ -134,7 +133,6 @@ class Deadlines(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and bool(run.system.cluster.all_groups)
 
     def observe_group(self, group_id: str) -> GroupObserver:

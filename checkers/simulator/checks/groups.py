@@ -254,7 +254,6 @@ class Groups(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and bool(run.system.cluster.groups)
 
     def observe_group(self, group_id: str) -> GroupObserver:
@@ -274,7 +273,6 @@ class Groups(Check):
             yield rules.history.recorder
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """See `Check`."""
         for (name, rules), recorder in zip(self.groups.items(), self.recorders(), strict=True):
             history, is_whole = rules.history, is_drained and not self.run.ledger.deleted
             if rules.void:

@@ -36,7 +36,6 @@ class Services(Check):
         run.report(Property(guarantee, rule, rule.replace("_", " "), "service").violated(problem, place))
 
     def begin(self) -> None:
-        """See `Check`."""
         self.logs.cluster = self.run.cluster
         self.rules.topics.start()
         for partition in self.run.cluster.partitions.values():

@@ -39,7 +39,6 @@ class ShareGroups(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and bool(run.system.share_members)
 
     def pending(self, stalled: Collection[int]) -> Violation | None:
@@ -56,7 +55,6 @@ class ShareGroups(Check):
         return None
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """See `Check`."""
         return find_violations(self.run.deployment.shared, self.run.ledger, is_drained=is_drained)
 
 

@@ -43,7 +43,6 @@ class PartitionSpecs(Check):
     """`specs.kraft_replication` for each partition."""
 
     def begin(self) -> None:
-        """See `Check`."""
         for partition in self.run.cluster.partitions.values():
             self.create_partition(partition)
 
@@ -119,7 +118,6 @@ class QuorumSpec(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return quorum_of(run) is not None
 
     def observe_quorum(self) -> QuorumObserver:
@@ -127,7 +125,6 @@ class QuorumSpec(Check):
         return self.states
 
     def begin(self) -> None:
-        """See `Check`."""
         controllers = self.run.cluster.controllers if self.run.has_cluster else None
         self.states.begin(controllers.quorum if isinstance(controllers, ControllerQuorum) else self.run.quorum)
         self.judges.append(SpecJudge("quorum", self.states, place=Place("__cluster_metadata", 0)))
@@ -150,11 +147,9 @@ class GroupSpecs(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and bool(run.system.cluster.all_groups)
 
     def begin(self) -> None:
-        """See `Check`."""
         for name, group in self.groups.items():
             group.begin(self.run.deployment)
             self.judges.append(SpecJudge("group", group.journal, 1, Place(group=name)))
@@ -217,7 +212,6 @@ class ShareSpecs(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and run.system.cluster.share is not None
 
     def observe_share(self, group_id: str, partition: int) -> ShareObserver:
@@ -260,7 +254,6 @@ class ClientSpecs(Check):
     """
 
     def begin(self) -> None:
-        """See `Check`."""
         run = self.run
         for number, client in run.deployment.clients.items():
             place = Place(member=run.name_of(number))

@@ -235,7 +235,6 @@ class Transactions(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """See `Check`."""
         return run.has_cluster and bool(run.system.processors)
 
     def observe_transactions(self) -> TransactionObserver:
@@ -248,7 +247,6 @@ class Transactions(Check):
             self.rules.check_stable_offset(partition)
 
     def pending(self, stalled: Collection[int]) -> Violation | None:
-        """See `Check`."""
         return None if stalled else self.rules.pending()
 
     def recorders(self) -> Iterator[Recorder]:
@@ -261,7 +259,6 @@ class Transactions(Check):
             yield Recorder(transaction_entries(self.run.deployment, ledger, inputs))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """See `Check`."""
         for recorder in self.recorders():
             settings = HistorySettings(drained=is_drained, subscribed=True)
             yield from find_anomalies(recorder.build(), settings, gaps=self.run.gaps)

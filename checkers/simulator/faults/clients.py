@@ -37,7 +37,6 @@ class CloseConsumer(Action):
     downtime_ms: Amount = 100
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         downtime_ms = run.draw(self.downtime_ms, "downtime in ms")
         nodes = filter(run.scheduler.is_running, nodes_among(run, self.target, Role.MEMBERS))
         return any([run.scheduler.perform(events.Close(node, downtime_ms)) for node in nodes])  # noqa: C419 - all close
@@ -52,7 +51,6 @@ class Stall(Action):
     phase: Phase | None = None
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         nodes = nodes_among(run, self.target, Role.MEMBERS)
         if self.phase is not None:
             nodes = [it.number for it in processors_in(run, self.phase) if it.number in nodes][:1]
@@ -70,7 +68,6 @@ class AbortTransaction(Action):
     """Let some processor give its transaction up."""
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         busy = processors_in(run, Phase.WRITING, Phase.STAGING)
         return bool(busy) and run.scheduler.perform(events.AbortTransaction(run.choices.pick(busy, "processor").number))
 
@@ -80,7 +77,6 @@ class TakeOver(Action):
     """Start a processor in the place of another one with its transactional id, which goes on as a zombie."""
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         idle = [it.number for it in run.deployment.processors if not it.is_running]
         idle = list(filter(run.scheduler.is_running, idle))
         return bool(idle) and run.scheduler.perform(events.TakeOver(run.choices.pick(idle, "processor")))
@@ -93,7 +89,6 @@ class DeliverLate(Action):
     at_any_time: bool = False
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         late = list(self.late_requests(run))
         if not late:
             return False

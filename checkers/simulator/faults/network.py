@@ -37,7 +37,6 @@ class Network(Action):
             raise ValueError(f"{self}: times must be at least 1 ms, and the shares must add up to between 0 and 1")
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         slow, lost, repeated = (max(round(it * FATES), it > 0) for it in (self.slow, self.lost, self.repeated))
         odd = [*(LATENCY_MS_MAX * (n + 1) // slow for n in range(slow)), *[LOST] * lost, *[REPEATED] * repeated]
         usual = (1 + n * self.latency_ms // max(FATES - len(odd), 1) for n in range(FATES))
@@ -58,7 +57,6 @@ class Isolate(Action):
     only: Literal["sent", "received"] | None = None
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         nodes = nodes_of(run, self.target)
         pairs = [(one, other) for other in nodes_of(run, self.from_) if other not in nodes for one in nodes]
         sent, received = pairs * (self.only != "received"), [(b, a) for a, b in pairs] * (self.only != "sent")
@@ -94,7 +92,6 @@ class SplitNetwork(Action):
             raise ValueError(f"shapes={self.shapes!r}: must be some of {', '.join(SHAPES)}")
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         if run.scheduler.cut:
             return False
         shape = run.choices.pick(self.shapes, "shape of the partition")
@@ -122,7 +119,6 @@ class LoseRequest(Action):
     """Lose the request that triggers this. It needs `when=OnRequest(...)`. `DeliverLate` may still deliver it."""
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         event, run.arriving = run.arriving, None
         return event is not None
 
@@ -134,7 +130,6 @@ class DelayRequest(Action):
     delay_ms: Amount
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         event, run.arriving = run.arriving, None
         if event is not None:
             run.begin_fault("delayed a request", self.delay_ms, partial(run.scheduler.perform, event))
@@ -148,7 +143,6 @@ class DelayResponse(Action):
     delay_ms: Amount
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         request, scheduler, held = run.arriving, run.scheduler, list[Event]()
         if request is None:
             return False

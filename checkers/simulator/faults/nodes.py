@@ -37,7 +37,6 @@ class Kill(Action):
     loses: Loss = "nothing"
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         return take_down(run, self.target, self.duration_ms, "killed", partial(restart_after, run, self.loses))
 
 
@@ -49,7 +48,6 @@ class Stop(Action):
     duration_ms: Amount | None = None
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         return take_down(run, self.target, self.duration_ms, "stopped", partial(restart_after, run, None))
 
 
@@ -90,7 +88,6 @@ class Pause(Action):
     duration_ms: Amount | None = None
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         nodes = list(dict.fromkeys(filter(run.scheduler.is_running, nodes_of(run, self.target))))
         for node in nodes:
             run.scheduler.pause(node)
@@ -107,7 +104,6 @@ class JumpClock(Action):
     ahead_ms: Amount = range(-500, 501)
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         nodes = nodes_of(run, self.target)
         for node in nodes:
             run.scheduler.jump_clock(node, run.draw(self.ahead_ms, "jump in ms"))
@@ -121,7 +117,6 @@ class FailDisk(Action):
     target: Target
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         brokers = nodes_among(run, self.target, Role.BROKERS)
         failures = [events.FailDisk(broker, run.choices.choose(DISK_FAULTS, "fault")) for broker in brokers]
         return any(list(map(run.scheduler.perform, failures)))

@@ -36,7 +36,6 @@ class ElectLeader(Action):
     unheard: tuple[Role | int, ...] = ()
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         partition = self.target.partition(run)
         if partition is None or (former := partition.state.leader) is None:
             return False
@@ -59,7 +58,6 @@ class Reassign(Action):
     target: Leader = ANY_LEADER
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         partition = self.target.partition(run)
         return partition is not None and run.scheduler.perform(
             events.Readd(partition.id, run.choices.pick(partition.state.replicas, "broker"))
@@ -73,7 +71,6 @@ class ShutDown(Action):
     target: Target
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         brokers = nodes_among(run, self.target, Role.BROKERS)
         return any(list(map(run.scheduler.perform, map(events.ShutDown, brokers))))
 
@@ -85,7 +82,6 @@ class RestartInTurn(Action):
     brokers: Target = Role.BROKERS
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         if any(len(state.isr) < len(state.replicas) for state in run.cluster.metadata.partitions.values()):
             return False
         if not (brokers := nodes_among(run, self.brokers, Role.BROKERS)):
@@ -101,7 +97,6 @@ class CleanLog(Action):
     while_loading: bool = False
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         cluster = run.cluster
         logs = cluster.metadata.topics.get(self.topic, ())
         replicas = [(broker, log) for log in logs for broker in cluster.partitions[log].replicas]
@@ -121,7 +116,6 @@ class Resign(Action):
     target: Target
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         nodes = nodes_among(run, self.target, Role.CONTROLLERS)
         return any(list(map(run.scheduler.perform, map(quorum_events.Resign, nodes))))
 
@@ -133,7 +127,6 @@ class TakeSnapshot(Action):
     target: Target
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         nodes = nodes_among(run, self.target, Role.CONTROLLERS)
         return any(list(map(run.scheduler.perform, map(quorum_events.TakeSnapshot, nodes))))
 
@@ -146,7 +139,6 @@ class ChangeVoters(Action):
     adds: bool = True
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         leaders = believed_leaders(run)
         change = quorum_events.AddVoter if self.adds else quorum_events.RemoveVoter
         voters = nodes_among(run, self.target, Role.CONTROLLERS)

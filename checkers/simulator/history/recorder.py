@@ -49,7 +49,6 @@ class Recorder:
             yield found
 
     def build(self) -> History:
-        """The history."""
         return build_history(self.objects(), "the simulated clients")
 
     def as_lines(self) -> bytes:

@@ -44,7 +44,7 @@ def read_step(node: Node) -> Step:
     if "event" not in found or "at" not in found:
         node.refuse('must have "event" and "at"')
     if found["event"].text() not in kinds():
-        found["event"].refuse("is no event of the cluster")
+        found["event"].refuse("is not an event of the cluster")
     if "settles" in found and found["settles"].text() not in SETTLES:
         found["settles"].refuse(f"must be one of {', '.join(SETTLES)}")
     settles = SETTLES[found["settles"].text()] if "settles" in found else Settles.NOTHING

@@ -232,7 +232,7 @@ def last_replica(run: FailureRun) -> None:
 
 def lost_answer(run: FailureRun) -> None:
     """Requests still arrive."""
-    run.tell("the answers of the leader are lost, until a request of the producer has timed out")
+    run.tell("the responses of the leader are lost, until a request of the producer has timed out")
     run.simulation.apply(Isolate(LEADER, from_=Role.CLIENTS, only="sent"))
     run.wait(REQUEST_TIMEOUT_MS + SEND_INTERVAL_MS)
 

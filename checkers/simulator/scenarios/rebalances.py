@@ -67,7 +67,6 @@ class WatchedReaders(Check):
         self.readers = Readers(run.system.cluster.topics[0].partitions, RECORD_INTERVAL_MS, lambda: run.now)
 
     def observe_group(self, _group_id: str) -> GroupObserver:
-        """See `Observer`."""
         return self.readers
 
 

@@ -51,7 +51,6 @@ class PauseLastReplica(Action):
     duration_ms: int
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         partition, nodes = self.target.partition(run), nodes_of(run, self.target)
         if partition is None or not nodes:
             return False
@@ -80,7 +79,6 @@ class OutliveTransaction(Action):
     """The record of a processor that triggers this arrives only after its transaction is aborted and it has ended."""
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         late, victim = run.arriving, run.deployment.processors[0]
         if late is None or late.client != victim.number:
             return False
@@ -132,7 +130,6 @@ class RecordedGroup(Check):
         self.history = GroupHistory(run.ledger, run.system.cluster.groups[0], lambda: run.now)
 
     def observe_group(self, _group_id: str) -> GroupObserver:
-        """See `Observer`."""
         return combine(GroupObserver, (Members(self.run, self.history), self.history))
 
 

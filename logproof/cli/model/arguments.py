@@ -16,7 +16,7 @@ RATES = (
 )
 DELAYS = (
     ("rtt", "1ms", "round trip between any two nodes"),
-    ("jitter", "100us", "mean of what a message needs on top at random"),
+    ("jitter", "100us", "mean random delay that is added to each message"),
 )
 
 
@@ -37,7 +37,9 @@ def add_queue(parser: ArgumentParser) -> None:
         "--service", type=positive_seconds, required=True, metavar="TIME", help="mean service time, such as 5ms"
     )
     parser.add_argument("--servers", type=count, default=1, metavar="N", help="threads, disks or connections (1)")
-    parser.add_argument("--room", type=count, metavar="N", help="refuse requests while there are so many (no limit)")
+    parser.add_argument(
+        "--room", type=count, metavar="N", help="refuse requests while this many wait or are served (no limit)"
+    )
 
 
 def add_durability(parser: ArgumentParser) -> None:
@@ -84,7 +86,9 @@ def add_failure(parser: ArgumentParser) -> None:
     parser.add_argument("name", choices=FAILURES, metavar="FAILURE", help=", ".join(FAILURES))
     parser.add_argument("--replicas", type=count, default=3, metavar="N", help="replication factor (3)")
     parser.add_argument("--min-isr", type=count, default=2, metavar="N", help="min.insync.replicas (2)")
-    parser.add_argument("--acks", choices=("0", "1", "all"), default="all", help="idempotence needs all (all)")
+    parser.add_argument(
+        "--acks", choices=("0", "1", "all"), default="all", help="the producer's acks; idempotence needs all (all)"
+    )
     for name, text in (
         ("--unclean", "unclean.leader.election.enable=true"),
         ("--no-elr", "a cluster without eligible leader replicas (KIP-966), such as Kafka 3"),
@@ -98,8 +102,10 @@ def add_failure(parser: ArgumentParser) -> None:
 
 def add_partitions(parser: ArgumentParser) -> None:
     parser.add_argument("--partitions", type=count, default=6, metavar="N", help="partitions, or nodes (6)")
-    parser.add_argument("--add", type=count, default=1, metavar="N", help="how many of them are added (1)")
-    parser.add_argument("--key", action="append", default=[], metavar="KEY", help="show where it goes; repeatable")
+    parser.add_argument("--add", type=count, default=1, metavar="N", help="how many partitions are added (1)")
+    parser.add_argument(
+        "--key", action="append", default=[], metavar="KEY", help="show the partition of this key; repeatable"
+    )
     parser.add_argument(
         "--keys", type=Path, metavar="FILE", help="the key of each record: lines, CSV or JSON lines (key-0 to key-9999)"
     )

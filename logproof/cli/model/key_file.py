@@ -40,7 +40,7 @@ def serialize(key: str, serializer: str) -> bytes:
             return int(key.strip().removesuffix(".0")).to_bytes(WIDTHS[serializer], signed=True)
         return bytes.fromhex(key.removeprefix("0x")) if serializer == "hex" else key.encode()
     except (ValueError, OverflowError):
-        raise ValueError(f"the key {shorten_value(key)} is nothing for --serializer {serializer}") from None
+        raise ValueError(f"the key {shorten_value(key)} is not valid for --serializer {serializer}") from None
 
 
 def read_keys(path: Path, column: str | None, serializer: str) -> Keys:

@@ -18,7 +18,7 @@ def as_text(result: Recording) -> Iterator[str]:
     for client, keys in sorted(result.behind.items()):
         yield f"incomplete: {client} has not reached the end of {', '.join(f'{k} (at {at})' for k, at in keys.items())}"
     for client in result.gave_up:
-        yield f"incomplete: {client} ended early, the system was out of its reach"
+        yield f"incomplete: {client} ended early, because it could not reach the system"
     if result.missing_faults:
         yield f"fewer faults than planned, because the clients had finished: {result.missing_faults}"
 

@@ -52,14 +52,14 @@ def _compare(recipe: Recipe, history: History, judgement: Judgement) -> tuple[in
     if judgement.failures and not recipe.shows:
         return 1, f"NOT as expected: {', '.join(finding.name for finding in judgement.failures)}"
     if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in judgement.failures):
-        return 2, f"nothing is shown, because this run has none of {', '.join(sorted(recipe.shows))}"
+        return 2, f"inconclusive, because this run has none of {', '.join(sorted(recipe.shows))}"
     missing = [name for name in recipe.needs if NONE == history.functions.find(name) == history.errors.find(name)]
     if missing:
-        return 2, f"nothing is shown, because this never happened: {', '.join(missing)}"
+        return 2, f"inconclusive, because this never happened: {', '.join(missing)}"
     if missing_faults(history) and not recipe.shows:
-        return 2, f"nothing is shown, because the run was too short: {missing_faults(history)}"
+        return 2, f"inconclusive, because the run was too short: {missing_faults(history)}"
     if judgement.verdict == "unknown":
-        return 2, "nothing is shown, because the verdict on the history is unknown"
+        return 2, "inconclusive, because the verdict on the history is unknown"
     return 0, f"as expected, {recipe.outcome}"
 
 

@@ -82,7 +82,7 @@ def prepare(name: str, request: Request) -> tuple[str, Iterator[Round]]:
         return story.installed() + cluster, reproduce_story(story, request, tell)
     reproduction = REPRODUCTIONS[name]
     if request.case == "remedy" and reproduction.remedy_leaves is None:
-        raise UserError(f"the remedy of {name} can't be played; those of all findings that lose records can")
+        raise UserError(f"the remedy of {name} can't be run; those of all findings that lose records can")
     return describe_cluster(request, reproduction.settings), reproduce(reproduction, request, tell)
 
 
@@ -102,7 +102,7 @@ def describe_round(played: Round) -> Iterator[str]:
         return
     yield f"{'SEEN' if played.was_seen else 'not seen'}; verdict of the history: {played.result.verdict}"
     if played.is_clean and played.result.forbidden:
-        yield "the remedy has averted the harm, and leaves only this:"
+        yield "the remedy has prevented the bug; only this remains:"
     yield from (f"{name}: {EXPLANATIONS[name]}" for name in played.result.forbidden)
     for model in played.result.linearizabilities:
         if model.verdict == "violated" and not played.result.forbidden:

@@ -52,7 +52,7 @@ def add_failing_run(parser: ArgumentParser) -> None:
     add_bug(parser)
     add_shrinking(parser)
     add_output(parser, "--save", "save the failing run, for `logproof replay`")
-    add_output(parser, "--html", "also show the failing run as a page")
+    add_output(parser, "--html", "also write the failing run as an HTML page")
     add_verbose(parser, "show all its events, and the states of the spec")
 
 
@@ -70,7 +70,7 @@ def add_runs(system: str, parser: ArgumentParser) -> None:
 def add_rebalance(parser: ArgumentParser) -> None:
     parser.add_argument("--recipe", default="rebalance", metavar="NAME", help="what happens to the group (rebalance)")
     add_list(parser, "--set", "NAME=VALUE", "a setting of the group")
-    add_output(parser, "--html", "also show it as a page")
+    add_output(parser, "--html", "also write it as an HTML page")
 
 
 def add_walks(parser: ArgumentParser) -> None:
@@ -81,7 +81,7 @@ def add_walks(parser: ArgumentParser) -> None:
 
 
 def add_bug_search(parser: ArgumentParser) -> None:
-    text = "whose bugs are injected; the runs of `cluster` have a fixed length, and are not shrunk"
+    text = "the system to inject bugs into; the runs of `cluster` have a fixed length, and are not shrunk"
     parser.add_argument("subject", choices=SYSTEMS, help=text)
     add_seeds(parser)
     add_shrinking(parser)

@@ -70,7 +70,7 @@ def lines(scenario: GroupRecipe, courses: Sequence[RebalanceResult], rows: Seque
             yield from (f"{course.protocol} ({course.assignor})", *draw(course, window, look), "")
         yield from legend()
     else:
-        yield "There are too many consumers for a drawing with letters. --html FILE draws them all."
+        yield "There are too many consumers for a chart in text. --html FILE shows them all."
     yield ""
     yield from table(rows, look.width)
     yield from wrap(TIMES, look.width)

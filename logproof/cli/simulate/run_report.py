@@ -34,7 +34,7 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
             lambda steps, used: tell(f"shrinking: {quantity(steps, 'event')} left, at {used:.0%} of the limit"),
         )  # fmt: skip
     if small is None:
-        print("its events alone do not show it, so there is no story and nothing is saved", file=sys.stderr)
+        print("replaying its events does not reproduce it, so it is neither shrunk nor saved", file=sys.stderr)
         return plan
     story = tell_story(small)
     if not arguments.json:

@@ -98,7 +98,7 @@ def table(rows: list[Judged]) -> Iterator[str]:
     wrong = [row for row in rows if not is_as_expected(row)]
     yield from (f"not as expected: {row.mutant}, {row.breaks}" for row in wrong)
     if not wrong:
-        yield "A cluster without the bug leaves each counterexample at the first wrong step. Both judges find nothing."
+        yield "A cluster without the bug leaves each counterexample at the first wrong step. No check fails."
 
 
 def cells_of(row: Judged) -> tuple[str, ...]:

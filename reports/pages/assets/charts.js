@@ -12,9 +12,9 @@ for (const figure of document.querySelectorAll("figure.run")) {
   const duration = (ms) => (ms >= 1000 ? `${+(ms / 1000).toPrecision(3)} s` : `${+ms.toPrecision(3)} ms`);
   const describe = (series, part) => {
     const latency = series.median[part] === null
-      ? "none answered"
+      ? "none completed"
       : `median ${duration(series.median[part])}, 99% within ${duration(series.slowest[part])}`;
-    const errors = series.errors[part] ? `, ${series.errors[part]} failed or without an answer` : "";
+    const errors = series.errors[part] ? `, ${series.errors[part]} failed or without a response` : "";
     return `${series.name}: ${series.rate[part]} per second, ${latency}${errors}`;
   };
   const show = (part) => {

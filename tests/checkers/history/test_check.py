@@ -90,7 +90,7 @@ def test_ends_that_open_transactions_hold_back_do_not_count(tmp_path: Path) -> N
     assert check(write_events(tmp_path / "plain.jsonl", *behind, *seen), *strict)[0] == 1
     code, lines = check(tmp_path / "plain.jsonl")
     assert (code, lines[0]) == (0, "holds, tolerating stale end offset")
-    assert any(line.startswith("  stale end offset (1), tolerated: A client was told") for line in lines)
+    assert any(line.startswith("  stale end offset (1), tolerated: A client got") for line in lines)
     opened = [(3, "invoke", "txn", [["send", "x", "b"]])]
     path = write_events(tmp_path / "open.jsonl", *opened, *behind, *seen)
     assert check(path, *strict)[0] == 0

@@ -22,14 +22,14 @@ VERDICTS = {
     "jepsen_0.3.11.log": "holds",
     "jepsen_0.3.12.log": "holds",
     "jepsen_error_text.log": "holds",
-    "array.json": "unknown: no operation succeeded that could show a fault",
+    "array.json": "unknown: no operation succeeded that could show a violation",
     "elle_list_append.edn": "unknown: operations that no model covers",
     "elle_reads_in_f_read.edn": "unknown: operations that no model covers",
     "elle_without_f.edn": "unknown: operations that no model covers",
     "cas_flat_with_key.edn": "holds",
     "porcupine_operations.jsonl": "holds",
-    "nothing_succeeded.edn": "unknown: no operation succeeded that could show a fault",
-    "log_only_assigned.edn": "unknown: no operation succeeded that could show a fault",
+    "nothing_succeeded.edn": "unknown: no operation succeeded that could show a violation",
+    "log_only_assigned.edn": "unknown: no operation succeeded that could show a violation",
     "reads_from_the_start_again.jsonl": "holds",
 }
 CODES = {"holds": 0, "violated": 1, "unknown": 2}

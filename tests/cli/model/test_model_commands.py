@@ -21,7 +21,7 @@ from tests.command_line import logproof, logproof_json
         ("latency --refused 5", "a share of 5 of the requests is refused; it must be 0 to 0.2"),
         ("latency --batch 1GiB", "records fit into a batch; the limit is 100,000"),
         ("partitions --partitions 10000", "both must be 1 or more, and 10,000 in all at most"),
-        ("partitions --key x --serializer int", "is nothing for --serializer int"),
+        ("partitions --key x --serializer int", "is not valid for --serializer int"),
         ("throughput --in-flight 6", "6 requests are in flight; there must be 1 to 5"),
         (
             "queue --rate 1e11 --service 1s --servers 1000000000000",

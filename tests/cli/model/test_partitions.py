@@ -66,7 +66,7 @@ def test_forms_of_files(tmp_path, name, data, column):
         ("key,Key\n1,a\n", "string", "two columns are called"),
         ('key,value\n1,a\n"2,b\n', "string", "line 3: is not CSV"),
         ('{"key":1}\n{"value":1}\n', "string", "line 2: must be a JSON object with the field key"),
-        ("key\n1\n2147483648\n", "int", "line 3: the key .2147483648. is nothing for --serializer int"),
+        ("key\n1\n2147483648\n", "int", "line 3: the key .2147483648. is not valid for --serializer int"),
         ('[\n {"key": 1}\n]', "string", "is an array of JSON"),
         ("\n", "string", "has no key"),
     ],

@@ -42,9 +42,9 @@ def test_the_page_begins_with_what_is_gone_and_tells_the_story_of_one(tmp_path: 
     assert page.texts_in("h1") == ["2 of 6 acknowledged messages are gone, and 1 more was never polled."]
     assert list(zip(page.texts_in("dt"), page.texts_in("dd"), strict=True)) == [
         ("0.200 s", "fault: cut node 1 off"),
-        ("0.400 s", 'process 0 is told that message "b" is in x at offset 1'),
+        ("0.400 s", 'process 0 gets an ack for message "b": offset 1 of x'),
         ("0.700 s", "the fault has ended"),
-        ("0.900 s", 'process 1 is told that message "e" is there'),
+        ("0.900 s", 'process 1 gets an ack for message "e" at the same offset'),
         ("1.300 s", 'process 2 polls offset 1 of x, and finds "e"'),
         ("1.500 s", 'the history ends, and nobody has ever polled "b"'),
     ]

@@ -68,5 +68,5 @@ def test_rare_functions_and_missing_latencies_draw_nothing() -> None:
     events += [{"process": "x", "type": kind, "f": "assign", "value": [], "time": 10**10} for kind in ("invoke", "ok")]
     assert [chart.title for chart in charts(events).charts] == [
         "operations per second",
-        "failed or without an answer, per second",
+        "failed or without a response, per second",
     ]

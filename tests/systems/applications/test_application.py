@@ -196,7 +196,7 @@ def test_transactions_of_version_2_are_also_tried_with_version_1():
     ("arguments", "content", "message"),
     [
         ("--input in --output out", "", "name the command"),
-        ("--input in --output out -- no-such-program", "", "is no program"),
+        ("--input in --output out -- no-such-program", "", "is not a program"),
         ("--input in -- true", "", "--output out"),
         ("--input in --output in -- true", "", "both the input and an output"),
         ("--input in --output out --jobs 0 -- true", "", "must be 1 to 64"),

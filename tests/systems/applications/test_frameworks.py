@@ -14,7 +14,7 @@ pytestmark = pytest.mark.real
 FRAMEWORKS = Path(__file__).with_name("frameworks")
 TOOLS = {"pom.xml": "mvn", "go.mod": "go", "package.json": "npm", "requirements.txt": "python3"}
 EXACTLY_ONCE = "--output out --promise exactly-once"
-AHEAD, REFUSED = "its commit is ahead of the write", "it goes past a write that the brokers have refused"
+AHEAD, REFUSED = "it commits before the write is acknowledged", "it ignores that the brokers have refused a write"
 PROGRAMS = {
     "kafka-streams copy": ("--output out", "holds", None),
     "kafka-streams filter": ("--output out --expect baseline", "holds", None),
@@ -35,7 +35,11 @@ PROGRAMS = {
     "franz-go transactions": (EXACTLY_ONCE, "holds", None),
     "franz-go async 10s": ("--output out", "lost", [AHEAD]),
     "sarama": ("--output out", "holds", None),
-    "sarama leader": ("--output out", "lost", ["it writes with acks=1, so a write counts that only the leader has"]),
+    "sarama leader": (
+        "--output out",
+        "lost",
+        ["it writes with acks=1, so a write is acknowledged when only the leader has it"],
+    ),
     "kafkajs": ("--output out", "holds", None),
     "kafkajs unawaited": ("--output out", "lost", [AHEAD, REFUSED]),
     "bytewax": ("--output out", "lost", None),

@@ -154,7 +154,7 @@ def test_an_application_that_never_connects_gets_no_verdict_but_its_output():
 
 @pytest.mark.deep
 def test_outputs_that_are_like_no_input_get_no_verdict():
-    with pytest.raises(AssertionError, match="unknown: no output is like an input: the first is other"):
+    with pytest.raises(AssertionError, match="unknown: no output matches an input: the first is other"):
         assert_app_holds(command_of("confluent inserts_again"), input="in", effects=lambda _: ["other"], patience=3)
 
 

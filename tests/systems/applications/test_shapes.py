@@ -144,7 +144,7 @@ def test_a_fixed_port_is_served(app):
         ("transacts_only_offsets", [Fault("kill before", END)], "exactly-once", "it writes outside the transaction"),
         (command_of("confluent commits_outside_the_transaction"), [KILL], "exactly-once", "it commits offsets outside"),
         (f"transacts_twice {SLOW_RETRIES}", [Fault("lose answer", WRITE)], "at-least-once", "the sequence numbers"),
-        ("transacts_and_goes_on", [REFUSAL], "exactly-once", "it goes past a write"),
+        ("transacts_and_goes_on", [REFUSAL], "exactly-once", "it ignores that the brokers have refused a write"),
         ("transacts_and_goes_on", [Fault("refuse", OFFSETS, "ILLEGAL_GENERATION")], "exactly-once", None),
         (
             "copies consumer.isolation.level=read_uncommitted",
@@ -202,7 +202,7 @@ def test_an_application_that_never_commits_gets_no_verdict(app):
 def test_the_search_can_go_past_a_violation(app):
     result = app(command_of("confluent commits_before_flush"), options=["--keep-going"])
     assert result["scenarios"]["left"] == 0
-    assert "its commit is ahead of the write" in [
+    assert "it commits before the write is acknowledged" in [
         it["cause"] for it in (result["violation"], *result["other_violations"])
     ]
     assert result["other_violations"]

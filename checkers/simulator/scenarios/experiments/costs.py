@@ -35,7 +35,6 @@ class UseHardware(Action):
     hardware: Hardware
 
     def apply(self, run: Run) -> bool:
-        """See `Action`."""
         run.scheduler.transit = Transit(run, self.hardware).arrival_of
         return True
 

@@ -171,7 +171,7 @@ def test_nothing_beside_a_partition_hides_its_damage(brokers, tmp_path, capsys):
     assert main(["audit", str(tmp_path), "--json", "--html", str(tmp_path / "page.html")]) == 1
     told = json.loads(capsys.readouterr().out)
     assert told["partitions"][-1]["copies"][1]["counts"]["records are missing"] == 1
-    assert {"what": str(brokers.file("index")), "reason": "it is no regular file", "cannot_matter": None} in told[
+    assert {"what": str(brokers.file("index")), "reason": "it is not a regular file", "cannot_matter": None} in told[
         "not_examined"
     ]
-    assert "it is no regular file" in (tmp_path / "page.html").read_text().partition("What was examined")[2]
+    assert "it is not a regular file" in (tmp_path / "page.html").read_text().partition("What was examined")[2]

@@ -95,7 +95,7 @@ def test_a_setting_that_may_count_in_an_unknown_way_is_a_gap(tmp_path, line):
         ("a.yml", "kafka:\n  producers:\n    default:\n      acks: 1", "has no setting of a Kafka client"),
         ("a", "debug=true\na=1\nb=2\nc=3", "only 1 of its 4 settings"),
         ("a.properties", "spring:\n  kafka:\n    acks: all", "has the layout of YAML"),
-        ("a.yml", "spring:\n  kafka: [hunter2", "is no valid YAML$"),
+        ("a.yml", "spring:\n  kafka: [hunter2", "is not valid YAML$"),
         ("a.yml", "a: &a [*a]", "nested too deeply"),
         (
             "a.yml",

@@ -48,9 +48,9 @@ def test_a_lost_message_is_followed_to_the_one_that_stands_at_its_offset() -> No
     assert found.example is not None
     assert [(step.event, step.sentence) for step in follow(history, found.example)] == [
         (2, "fault: cut node 1 off"),
-        (4, 'process 0 is told that message "b" is in x at offset 1'),
+        (4, 'process 0 gets an ack for message "b": offset 1 of x'),
         (7, "the fault has ended"),
-        (9, 'process 1 is told that message "e" is there'),
+        (9, 'process 1 gets an ack for message "e" at the same offset'),
         (13, 'process 2 polls offset 1 of x, and finds "e"'),
         (15, 'the history ends, and nobody has ever polled "b"'),
     ]
@@ -69,9 +69,9 @@ def test_a_message_that_was_polled_and_then_replaced_is_gone() -> None:
     assert found.example is not None
     assert (found.acknowledged, found.gone, found.never_polled) == (2, 1, 0)
     assert [(step.event, step.sentence) for step in follow(history, found.example)] == [
-        (1, 'process 0 is told that message "a" is in x at offset 0'),
+        (1, 'process 0 gets an ack for message "a": offset 0 of x'),
         (3, "process 1 polls it"),
-        (5, 'process 0 is told that message "b" is there'),
+        (5, 'process 0 gets an ack for message "b" at the same offset'),
         (7, 'process 2 polls offset 0 of x, and finds "b"'),
         (7, 'the history ends, and consumers don\'t find "a" any more'),
     ]
