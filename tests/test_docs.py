@@ -103,3 +103,39 @@ def test_the_manual_of_the_simulator_names_every_action():
     kinds = [it for it in vars(simulator).values() if isinstance(it, type) and simulator.Action in it.__bases__]
     assert len(kinds) > 20
     assert [kind.__name__ for kind in kinds if not re.search(rf"`{kind.__name__}[`(]", text)] == []
+
+
+def test_links_to_sections_lead_to_headings():
+    wrong = []
+    for page in (DOCS.parent / "README.md", DOCS.parent / "CHANGELOG.md", *DOCS.rglob("*.md")):
+        for name, anchor in re.findall(r"\]\(([\w./-]*)#([^)]+)\)", page.read_text(encoding="utf-8")):
+            text = (page.parent / name if name else page).read_text(encoding="utf-8")
+            headings = re.findall(r"^#+ (.*)", text, re.MULTILINE)
+            if anchor not in {re.sub(r"[^\w -]", "", it).lower().replace(" ", "-") for it in headings}:
+                wrong.append(f"{page.name}: {name}#{anchor}")
+    assert wrong == []
+
+
+def test_the_example_of_the_history_format_holds(tmp_path):
+    (example,) = re.findall(r"(?s)```json\n(.*?)```", (DOCS / "history-format.md").read_text(encoding="utf-8"))
+    (tmp_path / "history.jsonl").write_text(example, encoding="utf-8")
+    code, lines = logproof("check", tmp_path / "history.jsonl")
+    assert (code, any("billing" in line for line in lines)) == (0, True)
+
+
+def test_the_manual_uses_the_usual_words():
+    """docs/commands.md has all help texts. The names in code spans and code blocks are released, and stay."""
+    replaced = (
+        r"\b(?:excus\w+|cures?|plant(?:s|ed)?|doors?|twins?|switch(?:es)?(?! \w+ off| the heartbeats)|draw\w*|drew"
+        r"|(?:went|gone|goes) past|(?:an|the|its|no) answers?|(?:a|no|other) judges?|mutants?|ablations?|variants?)\b"
+    )
+    of_the_language = {"ablation", "ablations", "variant", "variants"}
+    allowed = dict.fromkeys(("api.md", "glossary.md", "limits.md"), of_the_language) | {
+        "testing.md": {"mutant", "mutants"}
+    }
+    found = []
+    for page in (DOCS.parent / "README.md", *DOCS.rglob("*.md")):
+        prose = re.sub(r"(?ms)```.*?```|`[^`]*`|^ {4}[^\n]*", "", page.read_text(encoding="utf-8"))
+        words = set(re.findall(replaced, " ".join(prose.lower().split()))) - allowed.get(page.name, set())
+        found += [f"{page.name}: {word}" for word in sorted(words)]
+    assert found == [], "docs/glossary.md has the usual words"

@@ -1,4 +1,4 @@
-"""docs/commands.md and docs/api.md are made from the code. `pytest -m "" --rewrite-scenarios` writes them."""
+"""The references in docs/ are made from the code. `pytest -m "" --rewrite-scenarios` writes them."""
 
 import ast
 import re
@@ -12,6 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from logproof.checkers.history.anomalies.allowed import ALLOWED
+from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
+from logproof.checkers.history.findings.failure_rule import ON_REQUEST, OTHERS, RANKS
 from logproof.cli.catalogue import COMMANDS, EXAMPLES, ROLES
 from logproof.cli.help_text import roles_of, values_of
 from logproof.cli.main import make_parser, parsers_below
@@ -127,8 +130,26 @@ def describe_api():
         yield from describe_name(module, name)
 
 
+def describe_anomalies():
+    def allowed(name):
+        return "; ".join(f"{it.condition}: {it.reason}" for it in ALLOWED if name in it.names)
+
+    names = sorted(SEVERITY_OF, key=lambda name: RANKS.index(SEVERITY_OF[name]))
+    rows = [(f"`{name}`", SEVERITY_OF[name], EXPLANATIONS[name], allowed(name)) for name in names]
+    yield table(("name", "severity", "meaning, and the guarantees that it breaks", "allowed"), rows)
+    yield (
+        "`logproof check` also reports these. The severity of `stale_end_offset` is `staleness`. That of\n"
+        "`inconsistent` is `order`, as is that of `not_linearizable` for a log. Otherwise it is `loss`."
+    )
+    on_request = " It fails the check only if `--fail-on` names it."
+    yield table(("name", "meaning"), [(f"`{it}`", OTHERS[it] + on_request * (it in ON_REQUEST)) for it in OTHERS])
+
+
+PAGES = {"commands": describe_commands, "api": describe_api, "anomalies": describe_anomalies}
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "describe"), [("commands", describe_commands), ("api", describe_api)])
+@pytest.mark.parametrize(("name", "describe"), PAGES.items())
 def test_the_reference_is_up_to_date(name, describe, request):
     page = ROOT / "docs" / f"{name}.md"
     text = page.read_text(encoding="utf-8")

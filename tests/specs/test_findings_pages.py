@@ -54,3 +54,12 @@ def test_the_index_is_made_from_the_headers(request):
     if request.config.getoption("--rewrite-scenarios"):
         (PAGES / "README.md").write_text(current, encoding="utf-8")
     assert "".join(rows) in text, "run this test with --rewrite-scenarios"
+
+
+def test_the_headline_of_the_readme_counts_the_pages():
+    text = " ".join((PAGES.parents[1] / "README.md").read_text(encoding="utf-8").split())
+    new = [one for one in FINDINGS if one.novelty == "no public report found"]
+    in_kafka = [sum(one.system == "Apache Kafka" for one in some) for some in (new, FINDINGS)]
+    assert f"found {len(FINDINGS)} bugs, and for {len(new)} of them no public report was found" in text
+    assert "Of the {1} in Apache Kafka, {0} have none".format(*in_kafka) in text
+    assert f"The other {len(FINDINGS) - in_kafka[1]} are in" in text
