@@ -4,9 +4,9 @@ This module has what a program needs to write a spec and to have it checked:
 
 - The language of specs: `Spec`, `Record`, `action`, `bound` and the others (`logproof.specs.language` explains them).
 - `explore(spec)` searches every reachable state of a spec.
-- `assert_holds(spec)` does the same for a test, whose message then draws the counterexample.
+- `assert_holds(spec)` does the same for a test, whose message then shows the counterexample.
 - `assert_in_step(spec, class)` tries all short programs of a spec on a class of your own, and
-  `state_machine(spec, class)` tries long ones that Hypothesis draws.
+  `state_machine(spec, class)` tries long ones that Hypothesis generates.
 - `assert_app_holds(command, input=..., output=...)` searches for a fault that makes an application lose messages.
 - `check_history(history)` judges a recorded history.
 - `replay(path)` takes the steps of a saved counterexample again.

@@ -1,12 +1,33 @@
 """What one partition does, as a journal of steps and writes in the state of `specs.kraft_replication`.
 
-The spec counts batches where the cluster counts records, and numbers the replicas from 0. Its logs keep what retention
-and compaction remove. A fetch that touches such a gap has steps of its own (see `whole_protocol`).
+This is the refinement mapping from the reference cluster to the spec, made incremental. The spec's state is one flat
+row of integers, whose cells are called columns. For each change, the partition calls a method of `PartitionObserver`.
+That method appends the spec's action and the columns that the change has touched, and `oracle` later checks that the
+action leads to exactly these values. `read_anew` maps the whole state, which finds changes that nobody has reported.
 
-A journal may also begin later in the life of a partition. Then all that is committed is one batch, in a gap, and the
-epochs that are still in use are numbered anew.
+An append by the leader with index 0, whose log has two batches, gives this entry:
 
-This holds names and slices, no decisions: whatever would need one belongs into the spec.
+    leader_append, 0,  3,  (entries[2], 2, id, epoch),  (log_end_offset, 1, 3),  (next_record_id, 1, id + 1)
+    action, argument,  number of writes, and each write as (first column, number of values, values)
+
+The numbers that are added to a column follow the order of the fields in `specs.kraft_replication.state`:
+
+    heads[b]    0 log_end_offset, 1 high_watermark, 2 broker_epoch, 3 partition_epoch, 4 epoch_start_offset,
+                and from 5 on, two for each follower
+    fetches[b]  0 stage, 1 leader_epoch, 2 broker_epoch, 3 offset, 4 epoch, 5 end_offset, 6 entry_count,
+                and from 7 on, two for each entry
+    logs[b]     two for each batch: its id and its leader epoch
+
+The two sides differ in three ways:
+
+1. The spec counts batches where the cluster counts records, so an offset maps to the number of batches that end at or
+   before it: `bisect_right(ends, offset)`. The spec also numbers the replicas from 0 (`index`).
+2. The spec's logs keep what retention and compaction remove. The part of a log that the replica no longer holds
+   exactly is its gap (`WholeLog`). A fetch that touches a gap has actions of its own (see `whole_protocol`).
+3. The spec is bounded by `room`. A journal that outgrows it moves to a larger instance. A long-lived partition gets a
+   new journal (`resume`), in which all that is committed is one batch, in a gap, and epochs are renumbered (`Ranks`).
+
+This module only translates. Whatever needs a decision belongs in the spec.
 """
 
 from __future__ import annotations
@@ -34,9 +55,9 @@ from logproof.specs.language import NONE
 from logproof.specs.language.schema import MAX_VALUES
 
 Part = tuple[int, ...]
-"""A column, the number of values, and the values from there on."""
+"""A write: a column, the number of values, and the values from there on. A negative number clears so many columns."""
 STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.INELIGIBLE_REPLICA: state.REFUSED}
-"""The stages of a request for another ISR by the controller's answer. With any other, it is still a request."""
+"""The stages of a request for another ISR by the controller's response. With any other, it is still a request."""
 NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
 FULL: Final = "a partition has more batches or epochs than the spec"
 OTHER_MIN_ISR: Final = "the min.insync.replicas of a partition has changed"
@@ -61,7 +82,7 @@ def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room:
 
 
 def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room: int = RECORDS) -> Oracle:
-    """The judge of a partition. It is shared by all partitions with the same bounds, whatever bugs they have."""
+    """The oracle of a partition. It is shared by all partitions with the same bounds, whatever bugs they have."""
     return oracle_with(**bounds_of(settings, replicas, min_insync_replicas, room))
 
 
@@ -93,7 +114,10 @@ def settled_offset(partition: Partition) -> int | None:
 
 
 class Ranks(dict[int, int]):
-    """Numbers epochs in their order, without those that are no longer in use. Later ones count on from the last."""
+    """Numbers epochs in their order, without those that are no longer in use. Later ones count on from the last.
+
+    With 0, 7 and 9 in use, these get the ranks 0, 1 and 2, epoch 10 gets 3, and NONE stays NONE.
+    """
 
     def __init__(self, used: Iterable[int] = ()) -> None:
         self.used = sorted({NONE, 0, *used})
@@ -220,7 +244,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.leader_epochs = Ranks((*(epoch for _, epoch in known), *(it.leader_epoch for it in fetches), *written))
 
     def create(self) -> None:
-        """Tell how the first state differs from that of a new cluster. The spec says whether it may."""
+        """Write how the first state differs from that of a new cluster. The spec says whether it may."""
         first = self.read_anew(self.initial)
         changed = np.flatnonzero(first != self.initial).tolist()
         for broker, index in self.index.items() if changed else ():
@@ -354,7 +378,6 @@ class PartitionStates(PartitionObserver, Journal):
     # -- the changes; see PartitionObserver
 
     def append(self, leader: int, action: str = "leader_append") -> None:
-        """The batch, and the new end of the log."""
         log, ends = self.replicas[leader].log, self.batch_ends[leader]
         if self.min_isr_changes:
             self.use_min_isr(self.replicas[leader].state.min_isr)
@@ -371,12 +394,12 @@ class PartitionStates(PartitionObserver, Journal):
             self.make_room()
 
     def append_with_acks_1(self, leader: int) -> None:
-        """The same."""
         self.append(leader, "leader_append_with_acks_1")
 
     def advance_high_watermark(self, leader: int) -> None:
-        """The high watermark. It passes the batches of a gap one by one."""
         count = self.whole[leader].passed(self.replicas[leader].high_watermark)
+        # The spec advances by one batch in a step. Only a log with a gap may skip some, so only there are they
+        # filled in. Elsewhere a jump is written as it is, and the spec refuses it.
         following = self.high_watermarks[leader] + 1
         first = max(min(following, count), 1) if following != count and self.whole[leader].gap_end else count
         self.high_watermarks[leader], action = count, self.numbers["leader_advance_high_watermark"]
@@ -398,20 +421,18 @@ class PartitionStates(PartitionObserver, Journal):
         return state.REQUEST, self.leader_epochs[request.leader_epoch], session, count, epoch, 0, 0
 
     def fetch(self, follower: int) -> None:
-        """The request."""
         request = self.partition.fetches[follower]
         assert isinstance(request, FetchRequest)
         fields = self.flights[follower] = self.note_request(request)
         self.add((self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], 7, *fields))
 
     def answer_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
-        """The response, and what the leader has learnt of the follower."""
         answer, ends = self.partition.fetches[follower], self.batch_ends[leader]
         assert isinstance(answer, ParkedFetch | FetchAnswer)
         asked, gap_end, entries = self.flights[follower][1:4], self.whole[leader].gap_end, list[int]()
         reached = answer.end_offset if isinstance(answer, DivergingResponse) else answer.request.offset
         arguments: tuple[int, ...] = ()
-        if follower in self.crossings or (gap_end and reached <= gap_end):
+        if follower in self.crossings or (gap_end and reached <= gap_end):  # in the follower's gap or the leader's
             action, arguments, news = self.answer_across_gap(leader, follower, answer)
             fields = news[0], *asked, *news[1:], 0
         elif isinstance(answer, FetchResponse):
@@ -457,25 +478,23 @@ class PartitionStates(PartitionObserver, Journal):
         return "leader_answer_across_gap", (count, len(prefix.ends), 0), (state.RESPONSE, NONE, high_watermark)
 
     def answer_parked_fetch(self, leader: int, follower: int) -> None:
-        """The response."""
         self.answer_fetch(leader, follower, "leader_answer_parked_fetch")
 
     def take_response(self, follower: int, response: FetchAnswer) -> None:
-        """The end of the log, and the high watermark."""
         whole, at, action = self.whole[follower], self.fetches[follower], "follower_take_response"
         log, ends, told, self.flights[follower] = whole.log, whole.ends, self.flights[follower][5], NO_FETCH
         arguments: tuple[int, ...] = ()
         parts: tuple[Part, ...]
-        if (crossing := self.crossings.get(follower)) is not None:
+        if (crossing := self.crossings.get(follower)) is not None:  # its log becomes a prefix of the leader's
             action, parts = "follower_cross_gap", self.crossed_parts(follower, crossing)
-        elif isinstance(response, FetchResponse):
+        elif isinstance(response, FetchResponse):  # it appends; what it holds counts, unless that is removed already
             batches = log.read(ends[-1] if ends else 0, self.room) if response.batches else ()
             batches = response.batches if log.start_offset > response.request.offset else batches
             entries = self.entries(batches)
             parts = ((self.logs[follower] + 2 * len(ends), len(entries), *entries),)
             ends += [batch.header.next_offset for batch in batches]
             whole.entries += entries
-        else:
+        else:  # the logs diverge, so it truncates
             is_in_gap = follower in self.crossings or whole.is_in_former_gap(log.end_offset)
             parts = (self.cut_part(follower),)
             if is_in_gap:
@@ -515,55 +534,43 @@ class PartitionStates(PartitionObserver, Journal):
         return entries
 
     def lose_fetch(self, follower: int) -> None:
-        """No fetch."""
         self.write("fetch_is_lost", follower, (), *self.fetch_parts(follower))
 
     def read_metadata(self, number: int) -> None:
-        """What the broker knows now, and its request, which may be settled."""
         parts = self.broker_part(number), self.request_part(number), self.blank_metadata_part()
         self.high_watermarks[number] = parts[0][3]
         epoch = self.partition_epochs[self.replicas[number].state.partition_epoch]
         self.write("broker_read_metadata", number, (epoch,), *parts)
 
     def shrink_isr(self, leader: int, follower: int) -> None:
-        """The request."""
         self.write("leader_request_isr_shrink", leader, (self.index[follower],), self.request_part(leader))
 
     def expand_isr(self, leader: int, follower: int) -> None:
-        """The request."""
         self.write("leader_request_isr_expand", leader, (self.index[follower],), self.request_part(leader))
 
     def alter_partition(self, leader: int) -> None:
-        """The answer, and what the controller has changed."""
         self.write("controller_alter_partition", leader, (), self.request_part(leader), *self.controller_parts())
 
     def take_refusal(self, leader: int) -> None:
-        """No request."""
         self.write("leader_give_up_isr_change", leader, (), self.request_part(leader))
 
     def elect(self, leader: int) -> None:
-        """What the controller has changed."""
         self.write("controller_elect_leader", leader, (), *self.controller_parts())
 
     def elect_uncleanly(self, leader: int) -> None:
-        """What the controller has changed."""
         self.write("controller_elect_uncleanly", leader, (), *self.controller_parts())
 
     def fence(self, number: int, successor: int | None) -> None:
-        """What the controller has changed."""
         arguments = (NONE if successor is None else self.index[successor],)
         self.write("controller_fence", number, arguments, *self.controller_parts())
 
     def unfence(self, number: int) -> None:
-        """What the controller has changed."""
         self.write("controller_unfence", number, (), *self.controller_parts())
 
     def restart(self, number: int) -> None:
-        """The replica in its new session."""
         self.write("broker_restart", number, (), *self.started_parts(number))
 
     def restart_uncleanly(self, number: int) -> None:
-        """The replica in its new session."""
         parts = self.started_parts(number)
         self.write("broker_restart_uncleanly", number, (len(self.batch_ends[number]),), *parts)
 
@@ -589,7 +596,6 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("controller_add_replica", number, arguments, self.broker_part(number), *self.controller_parts())
 
     def reassign(self) -> None:
-        """What the controller has changed."""
         old, new = self.partition.states[-2:]
         if self.is_of_a_run and new.min_isr != self.min_isr:
             self.stop(OTHER_MIN_ISR)
@@ -599,11 +605,9 @@ class PartitionStates(PartitionObserver, Journal):
         self.write_step([self.numbers["controller_reassign"], removed, leader], *self.controller_parts())
 
     def delete_replica(self, number: int) -> None:
-        """The empty log."""
         self.write("broker_delete_replica", number, (), self.cut_part(number), self.broker_part(number))
 
     def readd(self, number: int) -> None:
-        """The follower without data."""
         self.write("controller_readd_replica", number, (), *self.started_parts(number))
 
     def started_parts(self, number: int) -> tuple[Part, ...]:

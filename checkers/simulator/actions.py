@@ -181,7 +181,7 @@ class OnState:
 
 @dataclass(frozen=True, slots=True)
 class Leader:
-    """The broker that leads a partition at the moment. Without an index, one is drawn; without a topic, that too."""
+    """The broker that leads a partition at the moment. Without an index or a topic, these are chosen at random."""
 
     topic: str | None = None
     index: int | None = 0
@@ -245,7 +245,7 @@ class ActiveController:
 
 @dataclass(frozen=True, slots=True, init=False)
 class AnyOf:
-    """One of some nodes, drawn each time."""
+    """One of some nodes, chosen at random each time."""
 
     nodes: tuple[Role | int, ...]
 

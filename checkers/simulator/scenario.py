@@ -43,7 +43,7 @@ class Scenario:
     events: int = EVENTS
     """`Simulation.run` heals after so many events, or when all actions are done."""
     heals_without: tuple[int, ...] | None = None
-    """Unless this is None, a majority must converge first. The minority is drawn from all nodes but these."""
+    """Unless this is None, a majority must converge first. The minority is chosen from all nodes but these."""
 
     is_drawn: bool = False
     """Then its actions are only chances, which need not come. And in the end, a member of each larger group is lost."""

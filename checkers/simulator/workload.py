@@ -22,7 +22,7 @@ KEYS: Final = range(6)
 class Send(Action):
     """An application sends records with one key, if it knows the outcome of all that it has sent before.
 
-    Records of a compacted topic always have a key. Without `producer`, an idle one is drawn.
+    Records of a compacted topic always have a key. Without `producer`, an idle one is chosen.
     """
 
     topic: str | None = None

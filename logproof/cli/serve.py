@@ -89,7 +89,7 @@ async def serve(arguments: Namespace, topics: list[tuple[str, int]]) -> int:
 
     control = Control(arguments.transaction_version, parse_settings("--set", arguments.set))
     tell = partial(print, file=sys.stderr)
-    cluster, listeners = control.cluster, Listeners(control.new_site(), complain=tell)
+    cluster, listeners = control.cluster, Listeners(control.new_endpoints(), complain=tell)
     cluster.warn = lambda text: tell(f"warning: {text}")
     listeners.require_login(parse_settings("--user", arguments.user))
     authority = arguments.tls and listeners.require_tls(arguments.advertise or arguments.host)

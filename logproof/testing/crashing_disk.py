@@ -59,7 +59,7 @@ class CrashingDisk:
             shutil.rmtree(kept)  # an earlier run left it
 
     def acknowledge(self, value: object) -> None:
-        """Note that the program has promised something, such as that a record is stored. The judge is told."""
+        """Note that the program has promised something, such as that a record is stored. `judge` gets these values."""
         if self._acknowledge is None:
             raise UserError("crashing_disk.acknowledge(...) is called by the program, while assert_survives runs it")
         self._acknowledge(value)

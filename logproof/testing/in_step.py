@@ -1,4 +1,4 @@
-"""A class of the user's own in step with a spec: all short programs, and long ones that Hypothesis draws.
+"""A class of the user's own in step with a spec: all short programs, and long ones that Hypothesis generates.
 
 `checkers.refinement.adapter` says what such a class must have.
 """

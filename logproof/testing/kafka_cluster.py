@@ -65,7 +65,7 @@ class KafkaCluster:
         try:
             self._control: Control = self._run(Control, 1, settings)
             self._control.cluster.warn = self._complaints.append
-            self._listeners = Listeners(self._control.new_site(), self._intercept, self._complaints.append)
+            self._listeners = Listeners(self._control.new_endpoints(), self._intercept, self._complaints.append)
             self._listeners.require_login(users or {})
             if self.ca_file:
                 Path(self.ca_file).write_bytes(self._listeners.require_tls())

@@ -42,7 +42,7 @@ def assert_holds(
         The exploration, with exact counts.
 
     Raises:
-        AssertionError: A property fails, and the message draws a shortest counterexample. Or there is no verdict,
+        AssertionError: A property fails, and the message shows a shortest counterexample. Or there is no verdict,
             because a limit was reached, or because some action or `reachable` predicate was never possible, or because
             there is neither a property nor an `assert`.
         UserError: As for `explore`.

@@ -61,7 +61,7 @@ def state_machine(
 
         TestLog = logproof.state_machine(SPEC, Log, log_size=5).TestCase
 
-    Hypothesis draws programs, shrinks one that fails, and tries it again next time. Its settings are in
+    Hypothesis generates programs, shrinks one that fails, and retries it next time. Its settings are in
     `TestLog.settings`.
     """
     schedule = Schedule(instance_of(spec, FIXED, ablations, bounds))

@@ -30,8 +30,8 @@ class Instance:
     ) -> None:
         self.number, self.application, self.control, self.directory = number, application, control, directory
         self.name, self.note = "the second instance" if number else "the application", note
-        self.listeners = Listeners(control.new_site())
-        self.listeners.site.fetch_bytes_max = 1
+        self.listeners = Listeners(control.new_endpoints())
+        self.listeners.endpoints.fetch_bytes_max = 1
         self.process: Process | None = None
         self.is_wanted = number == 0
         self.starts = self.exits = 0
@@ -106,26 +106,26 @@ class Instance:
         self.process, self.is_ready, self.must_rejoin = None, False, False
         self.connected_at = self._kill_at = inf
         self.listeners.drop_connections()
-        site = self.listeners.site
-        self._dead_members |= site.members
-        self._dead_producers |= site.transactional_ids
-        for gone in (site.members, site.transactional_ids, self.positions, self.resumed):
+        endpoints = self.listeners.endpoints
+        self._dead_members |= endpoints.members
+        self._dead_producers |= endpoints.transactional_ids
+        for gone in (endpoints.members, endpoints.transactional_ids, self.positions, self.resumed):
             gone.clear()
         if is_noticed:
             self._notice_deaths()
 
     def _notice_deaths(self) -> None:
-        site = self.listeners.site
-        for group_id, member in sorted(self._dead_members - site.members):
+        endpoints = self.listeners.endpoints
+        for group_id, member in sorted(self._dead_members - endpoints.members):
             self.control.expel(group_id, member)
-        for transactional_id in sorted(self._dead_producers - site.transactional_ids):
+        for transactional_id in sorted(self._dead_producers - endpoints.transactional_ids):
             self.control.cluster.abort(transactional_id)
         self._dead_members.clear()
         self._dead_producers.clear()
 
     def expel(self) -> None:
         """Remove its consumers from their groups."""
-        for group_id, member in sorted(self.listeners.site.members):
+        for group_id, member in sorted(self.listeners.endpoints.members):
             self.control.expel(group_id, member)
             self.must_rejoin = True
         self.positions.clear()

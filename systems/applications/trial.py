@@ -238,7 +238,7 @@ class Trial:
         if (fault := next((it for it in scenario if it.action == "aborted input"), None)) is None:
             return ()
         self.injector.happen(fault, self.instances[0])
-        self.instances[0].listeners.site.fetch_bytes_max = 1 << 20
+        self.instances[0].listeners.endpoints.fetch_bytes_max = 1 << 20
         has_aborts = "read_uncommitted" not in self.traffic.traits or "exactly-once" in self.task.promises
         return (False, True) if has_aborts else (True,)
 

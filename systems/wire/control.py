@@ -37,7 +37,7 @@ from logproof.model.protocol import (
     Request,
     TransactionalProduceRequest,
 )
-from logproof.systems.wire.apis.call import Call, Refusal, Registry, Site
+from logproof.systems.wire.apis.call import Call, Endpoints, Refusal, Registry
 from logproof.systems.wire.apis.topics import create
 from logproof.systems.wire.live_cluster import LiveCluster
 from logproof.systems.wire.settings import BrokerSettings
@@ -71,9 +71,9 @@ class Control:
         self.cluster, self.registry = LiveCluster(transaction_version, own, is_judged=is_judged), Registry()
         self._transactions = count()
 
-    def new_site(self) -> Site:
+    def new_endpoints(self) -> Endpoints:
         """For clients that get ports of their own."""
-        return Site(self.cluster, self.registry)
+        return Endpoints(self.cluster, self.registry)
 
     async def start(self) -> None:
         """Create the topics of the coordinators, so that no client has to wait for them."""
@@ -84,7 +84,7 @@ class Control:
         await until(lambda: all(it.coordinator.is_active for it in contexts), "the coordinators to load")
 
     def _call(self) -> Call:
-        return Call(self.new_site(), self.cluster.running, "", 0, "", {})
+        return Call(self.new_endpoints(), self.cluster.running, "", 0, "", {})
 
     # -- topics
 

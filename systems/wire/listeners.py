@@ -20,7 +20,7 @@ from typing import Final
 from logproof.checkers.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.faults.proxy import let_others_run
-from logproof.systems.wire.apis.call import Call, Disconnect, Site
+from logproof.systems.wire.apis.call import Call, Disconnect, Endpoints
 from logproof.systems.wire.apis.records import is_plain_write, produce_together
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
 from logproof.systems.wire.codec import (
@@ -59,26 +59,31 @@ class Listeners:
     """A port for each broker. `complain` is told why a connection was closed."""
 
     def __init__(
-        self, site: Site, intercept: Interceptor = pass_through, complain: Callable[[str], None] = lambda _: None
+        self,
+        endpoints: Endpoints,
+        intercept: Interceptor = pass_through,
+        complain: Callable[[str], None] = lambda _: None,
     ) -> None:
-        self.site, self.intercept, self.complain = site, intercept, complain
+        self.endpoints, self.intercept, self.complain = endpoints, intercept, complain
         self._servers: list[asyncio.Server] = []
         self._connections: dict[asyncio.Task[None], tuple[int, asyncio.StreamWriter]] = {}
         self._users: Mapping[str, str] = {}
         self._tls: ssl.SSLContext | None = None
         self._unfinished_bytes = 0
         """What has arrived of the large frames that are not complete."""
-        self._frame_bytes_max = site.cluster.settings.number("socket.request.max.bytes")
-        site.cluster.on_kill.append(self.drop_connections)
+        self._frame_bytes_max = endpoints.cluster.settings.number("socket.request.max.bytes")
+        endpoints.cluster.on_kill.append(self.drop_connections)
 
     @property
     def bootstrap_servers(self) -> str:
         """The addresses as clients are configured with them."""
-        return ",".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in self.site.addresses)
+        return ",".join(
+            f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in self.endpoints.addresses
+        )
 
     def require_login(self, users: Mapping[str, str]) -> None:
         """Let clients log in by SASL as one of these users, each with its password. Raises UserError."""
-        self.site.registry.credentials |= credentials_of(users)
+        self.endpoints.registry.credentials |= credentials_of(users)
         self._users = dict(users)
 
     def require_tls(self, *hosts: str) -> bytes:
@@ -90,8 +95,8 @@ class Listeners:
         """Listen on a port and the next ones, or on any that are free. Raises UserError."""
         if not 0 <= port <= PORT_MAX:
             raise UserError(f"port {port}: must be 1 to {PORT_MAX}, or 0 for any that are free")
-        self.site.security_protocol = "SASL_" * bool(self._users) + ("SSL" if self._tls else "PLAINTEXT")
-        for broker in self.site.cluster.brokers:
+        self.endpoints.security_protocol = "SASL_" * bool(self._users) + ("SSL" if self._tls else "PLAINTEXT")
+        for broker in self.endpoints.cluster.brokers:
             address, family = (host, port and port + broker), socket.AF_INET6 if ":" in host else socket.AF_INET
             try:
                 listener = socket.create_server(address, family=family)
@@ -104,7 +109,7 @@ class Listeners:
                 await asyncio.start_server(connect, sock=listener, limit=CHUNK_BYTES, start_serving=False)
             )
             await self._servers[-1].start_serving()
-            self.site.addresses.append((advertised or host, listener.getsockname()[1]))
+            self.endpoints.addresses.append((advertised or host, listener.getsockname()[1]))
 
     def drop_connections(self, broker: int | None = None) -> None:
         """Close the connections to one broker, or to all. Requests that have not reached a broker never will."""
@@ -117,7 +122,7 @@ class Listeners:
         """Stop listening, and close all connections."""
         for server in self._servers:
             for listener in server.sockets:
-                self.site.cluster.loop.remove_reader(listener.fileno())
+                self.endpoints.cluster.loop.remove_reader(listener.fileno())
         await let_others_run()  # asyncio leaks a connection whose server is closed while it is being accepted
         for server in self._servers:
             server.close()
@@ -125,7 +130,7 @@ class Listeners:
         await asyncio.gather(*self._connections, return_exceptions=True)
 
     def _connect(self, broker: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if broker in self.site.cluster.down or not self._servers[broker].is_serving():
+        if broker in self.endpoints.cluster.down or not self._servers[broker].is_serving():
             writer.transport.abort()
             return
         writer.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -137,7 +142,11 @@ class Listeners:
         try:
             with suppress(OSError, Disconnect):
                 await self._secure(writer)
-                login, frames, rest = Login(self._users, self.site.registry.credentials), deque[bytes](), bytearray()
+                login, frames, rest = (
+                    Login(self._users, self.endpoints.registry.credentials),
+                    deque[bytes](),
+                    bytearray(),
+                )
                 while not login.failure:
                     frames += () if frames else await self._read_frames(reader, rest)
                     writer.write(await self._answer(broker, login, frames))
@@ -146,7 +155,7 @@ class Listeners:
         except Malformed as error:
             self.complain(f"broker {broker} has closed a connection: {error}")
         except Exception as error:  # noqa: BLE001 - it is raised when the cluster is closed
-            self.site.cluster.failure = self.site.cluster.failure or error
+            self.endpoints.cluster.failure = self.endpoints.cluster.failure or error
             self.complain(f"broker {broker} has closed a connection: internal error: {error!r}")
         finally:
             writer.close()
@@ -166,7 +175,7 @@ class Listeners:
                 if (more := len(rest) - SMALL_BYTES - counted) > 0:
                     counted, self._unfinished_bytes = counted + more, self._unfinished_bytes + more
                     if self._unfinished_bytes > (
-                        limit := self.site.cluster.settings.number("queued.max.request.bytes")
+                        limit := self.endpoints.cluster.settings.number("queued.max.request.bytes")
                     ):
                         raise Malformed(
                             f"the unfinished frames of all clients exceed queued.max.request.bytes, {limit:,}"
@@ -210,8 +219,8 @@ class Listeners:
             return encode_response(header._replace(version=0), refusal)
         if not login.is_done and api.name not in BEFORE_LOGIN:
             raise Malformed(f"the client sends {api.name} without a login; set security.protocol and sasl.mechanism")
-        call = Call(self.site, broker, api.name, header.version, *decode_request(header, frame), login=login)
-        cluster = self.site.cluster
+        call = Call(self.endpoints, broker, api.name, header.version, *decode_request(header, frame), login=login)
+        cluster = self.endpoints.cluster
         if frames and self.intercept is pass_through and not (cluster.down or cluster.cut) and is_plain_write(call):
             calls = [(header, call), *self._take_writes(call, frames)]
             responses = await produce_together([it for _, it in calls])
@@ -225,7 +234,7 @@ class Listeners:
             for _ in range(min(len(frames), TOGETHER_MAX - 1)):
                 if (header := read_header(frames[0]))[:2] != (API_KEYS[first.api], first.version):
                     return
-                call = Call(self.site, first.broker, first.api, first.version, *decode_request(header, frames[0]))
+                call = Call(self.endpoints, first.broker, first.api, first.version, *decode_request(header, frames[0]))
                 body, like = call.body, first.body
                 if not is_plain_write(call) or body["acks"] != like["acks"] or body["timeout"] != like["timeout"]:
                     return

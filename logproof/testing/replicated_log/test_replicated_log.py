@@ -58,7 +58,7 @@ def test_short_programs():
     logproof.assert_in_step(SPEC, LogAdapter, length=3)
 
 
-TestLongPrograms = logproof.state_machine(SPEC, LogAdapter).TestCase  # Hypothesis draws and shrinks them
+TestLongPrograms = logproof.state_machine(SPEC, LogAdapter).TestCase  # Hypothesis generates and shrinks them
 TestLongPrograms.settings = settings(TestLongPrograms.settings, max_examples=200)
 
 

@@ -151,7 +151,7 @@ class Registry:
 
 
 @dataclass(slots=True)
-class Site:
+class Endpoints:
     """A cluster as some clients reach it."""
 
     cluster: LiveCluster
@@ -188,7 +188,7 @@ class RequestedPartition(NamedTuple):
 class Call:
     """A request, and where it has arrived."""
 
-    site: Site
+    endpoints: Endpoints
     broker: int
     api: str
     version: int
@@ -206,17 +206,17 @@ class Call:
     @property
     def settings(self) -> BrokerSettings:
         """Those of the brokers."""
-        return self.site.cluster.settings
+        return self.endpoints.cluster.settings
 
     @property
     def registry(self) -> Registry:
         """That of the cluster."""
-        return self.site.registry
+        return self.endpoints.registry
 
     @property
     def metadata(self) -> Metadata:
         """What the broker has read of the metadata log."""
-        return self.site.cluster.model.brokers[self.broker].metadata
+        return self.endpoints.cluster.model.brokers[self.broker].metadata
 
     @property
     def transaction_version(self) -> int:
@@ -226,8 +226,8 @@ class Call:
     async def ask(self, request: Request) -> Any:
         """The response of the broker. A producer that is told that it is fenced is so, and its transaction aborts."""
         if self.refusal in FENCED and (transactional_id := getattr(request, "transactional_id", None)):
-            self.site.cluster.abort(transactional_id)
-        response = await self.site.cluster.ask(self.broker, request) if self.is_carried_out else None
+            self.endpoints.cluster.abort(transactional_id)
+        response = await self.endpoints.cluster.ask(self.broker, request) if self.is_carried_out else None
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
 
     async def ask_controller(self, request: TopicsRequest) -> None:
@@ -246,11 +246,11 @@ class Call:
 
     def replica(self, partition: PartitionId | None) -> Replica | None:
         """The broker's replica of a partition, if it has one."""
-        return None if partition is None else self.site.cluster.model.brokers[self.broker].replicas.get(partition)
+        return None if partition is None else self.endpoints.cluster.model.brokers[self.broker].replicas.get(partition)
 
     def address(self, broker: int) -> Fields:
         """Where the client finds a broker."""
-        host, port = self.site.addresses[broker]
+        host, port = self.endpoints.addresses[broker]
         return {"node_id": broker, "broker_id": broker, "host": host, "port": port, "rack": None}
 
     def topic_name(self, topic: Fields) -> str:

@@ -36,7 +36,7 @@ async def describe_cluster(call: Call) -> Fields:
     if (kind := body.get("endpoint_type", BROKERS)) != BROKERS:
         error = ErrorCode.mismatched_endpoint_type if kind == CONTROLLERS else ErrorCode.unsupported_endpoint_type
         return {"error_code": error, "error_message": "This is the address of a broker."}
-    numbers = (it for it in call.site.cluster.brokers if it not in fenced or body.get("include_fenced_brokers"))
+    numbers = (it for it in call.endpoints.cluster.brokers if it not in fenced or body.get("include_fenced_brokers"))
     brokers = [call.address(it) | {"is_fenced": it in fenced} for it in numbers]
     response = {"cluster_id": CLUSTER_ID, "controller_id": call.broker, "brokers": brokers}
     if body["include_cluster_authorized_operations"]:
@@ -46,7 +46,7 @@ async def describe_cluster(call: Call) -> Fields:
 
 async def describe_quorum(call: Call) -> Fields:
     """Tell of the only controller, and how far the brokers have read its log. Offsets count batches."""
-    model, now = call.site.cluster.model, call.site.cluster.now
+    model, now = call.endpoints.cluster.model, call.endpoints.cluster.now
     end = len(model.log)
 
     def replica(number: int, offset: int) -> Fields:
@@ -89,7 +89,7 @@ async def alter_replica_log_dirs(call: Call) -> Fields:
 
 async def elect_leaders(call: Call) -> Fields:
     """Let the preferred replicas lead, or any replica where none does."""
-    cluster, kind = call.site.cluster, call.body.get("election_type", PREFERRED)
+    cluster, kind = call.endpoints.cluster, call.body.get("election_type", PREFERRED)
 
     async def elect(partition: int | None) -> None:
         require(kind in (PREFERRED, UNCLEAN), ErrorCode.invalid_request, f"Unknown election type {kind}.")

@@ -61,7 +61,7 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
     layers = [(name, OF_THE_GROUP if kind == GROUP else OF_ALL_BROKERS)]
     if kind == BROKER and name:
         require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
-        listener = "{}://{host}:{port}".format(call.site.security_protocol, **call.address(call.broker))
+        listener = "{}://{host}:{port}".format(call.endpoints.security_protocol, **call.address(call.broker))
         own = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
         fixed = (
             *(entry_of(call, key, it, None, key) for key, it in OF_BROKERS.items()),
@@ -100,7 +100,7 @@ async def list_config_resources(call: Call) -> Fields:
     kinds = call.body.get("resource_types", (CLIENT_METRICS,)) or RESOURCES
     if not set(kinds) <= set(RESOURCES):
         return {"error_code": ErrorCode.unsupported_version}
-    brokers = call.site.cluster.brokers
+    brokers = call.endpoints.cluster.brokers
     names = {TOPIC: call.metadata.topics, BROKER: brokers, BROKER_LOGGER: brokers}
     found = ({"resource_type": kind, "resource_name": str(it)} for kind in set(kinds) for it in names.get(kind, ()))
     return {"config_resources": list(found)}
@@ -125,7 +125,7 @@ async def alter_configs(call: Call) -> Fields:
         call.require_topic(name)
         if not call.body["validate_only"]:
             await call.ask_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
-            call.site.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, old))
+            call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, old))
 
     asked = ((it, alter(it["resource_type"], it["resource_name"], it["configs"])) for it in resources)
     return {"responses": [it | await outcome_of(work) for it, work in asked]}
@@ -133,7 +133,7 @@ async def alter_configs(call: Call) -> Fields:
 
 def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]) -> None:
     """Store settings of a group, a broker, or ("") all brokers. Raises Refusal for one that would have an effect."""
-    is_known = name in ("", *map(str, call.site.cluster.brokers)) if kind == BROKER else kind == GROUP and name
+    is_known = name in ("", *map(str, call.endpoints.cluster.brokers)) if kind == BROKER else kind == GROUP and name
     require(
         is_known, ErrorCode.invalid_request, "Here, only the settings of topics, brokers and groups can be changed."
     )
@@ -147,7 +147,7 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
     if not call.body["validate_only"]:
         call.registry.configs[kind, name] = new
         who = f"group {name}" if kind == GROUP else f"broker {name}" if name else "all brokers"
-        call.site.cluster.warn_of(
+        call.endpoints.cluster.warn_of(
             f"{who}: {key}={it} has no effect here" for key, it in new.items() if old.get(key) != it
         )
 

@@ -22,7 +22,7 @@ GROUP_OPERATIONS = 3400
 
 def find(call: Call, group_id: str) -> Group | ErrorCode:
     """A group, or why the broker has none."""
-    coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
+    coordinator = call.endpoints.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
     if coordinator is None or not coordinator.is_active:
         return ErrorCode.not_coordinator if coordinator is None else ErrorCode.coordinator_load_in_progress
     hosted = coordinator.groups.get(group_id)
@@ -49,7 +49,7 @@ def summary_of(call: Call, group_id: str, group: Group) -> Fields:
 
 async def list_groups(call: Call) -> Fields:
     """The groups that this broker coordinates."""
-    contexts = call.site.cluster.model.brokers[call.broker].groups.contexts.values()
+    contexts = call.endpoints.cluster.model.brokers[call.broker].groups.contexts.values()
     found = ((name, find(call, name)) for context in contexts for name in context.coordinator.groups)
     groups = [summary_of(call, name, group) for name, group in found if not isinstance(group, ErrorCode)]
     for key, field in (("states_filter", "group_state"), ("types_filter", "group_type")):

@@ -63,7 +63,7 @@ async def find_coordinator(call: Call) -> Fields:
 
 def hosted_group(call: Call, group_id: str) -> HostedGroup | None:
     """A group as the broker has it, if it is its coordinator and has heard of it."""
-    coordinator = call.site.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
+    coordinator = call.endpoints.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
     return None if coordinator is None else coordinator.groups.get(group_id)
 
 
@@ -118,7 +118,7 @@ async def join_group(call: Call) -> Fields:
     if not is_stranger and elected([offer, *offers_in(call, group_id).values()]) is None:
         return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
-    call.site.members.add((group_id, spare))
+    call.endpoints.members.add((group_id, spare))
     registry.heard.setdefault((group_id, spare), LastHeartbeat(call.client_id))
     if (group := classic_group(call, group_id)) and not group.generation:  # an earlier group may have had this id
         registry.protocols.pop(group_id, None)
@@ -238,7 +238,7 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
         return failure(ErrorCode.invalid_regular_expression, str(error))
     matches = (name for name in call.metadata.topics if said.pattern and re.fullmatch(said.pattern, name))
     topics, timeout_ms = tuple(sorted({*said.topics, *matches})), max(body["rebalance_timeout"], 0) or None
-    call.site.members.add((group_id, member))
+    call.endpoints.members.add((group_id, member))
     request = ConsumerGroupHeartbeatRequest(
         member, instance, body["member_epoch"], said.owned, topics, timeout_ms, group_id=group_id
     )

@@ -195,7 +195,7 @@ def time_limits_of(configs: tuple[tuple[str, str], ...]) -> tuple[int, int]:
 
 def has_timely_records(call: Call, one: RequestedPartition, data: bytes) -> bool:
     """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
-    (first, last), now = time_limits_of(call.metadata.topic(one.topic["name"]).configs), call.site.cluster.now
+    (first, last), now = time_limits_of(call.metadata.topic(one.topic["name"]).configs), call.endpoints.cluster.now
     if (first < now or timestamps_of(data)[1] > now + last) and leads(call, one):
         return all(text is NO_KEY for _, text in wrong_records(call, one))
     return True
@@ -205,7 +205,7 @@ def wrong_records(call: Call, one: RequestedPartition) -> Iterator[tuple[int, st
     """The places of the records that a topic does not take, with the reasons (KIP-467)."""
     if one.partition not in call.metadata.partitions:
         return
-    topic, now, data = call.metadata.topic(one.topic["name"]), call.site.cluster.now, one.fields["records"] or b""
+    topic, now, data = call.metadata.topic(one.topic["name"]), call.endpoints.cluster.now, one.fields["records"] or b""
     first, last = time_limits_of(topic.configs)
     with suppress(CorruptBatch):
         for place, record in enumerate(records(data) if read_header(data).size_bytes == len(data) else ()):
@@ -259,7 +259,7 @@ async def fetch(call: Call) -> Fields:
             one.partition,
             one.fields["fetch_offset"],
             one.fields.get("current_leader_epoch", NO_EPOCH),
-            min(one.fields["partition_max_bytes"], call.body["max_bytes"], call.site.fetch_bytes_max),
+            min(one.fields["partition_max_bytes"], call.body["max_bytes"], call.endpoints.fetch_bytes_max),
         )
         for one in named
         if one.partition is not None
@@ -268,14 +268,14 @@ async def fetch(call: Call) -> Fields:
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
     request = FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED)
     bytes_max = min(call.body["max_bytes"], call.settings.number("fetch.max.bytes"))
-    found = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.site.fetch_bytes_max))
+    found = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.endpoints.fetch_bytes_max))
     results = ((one, it or Fetched(one.unknown)) for one, it in paired(named, found))
     return {"responses": by_topic((one, fetched(call, one, it)) for one, it in within(bytes_max, results))}
 
 
 async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetched]:
     """Fetch on from where the batches end, until there are so many bytes or an error, or the time is up."""
-    cluster = call.site.cluster
+    cluster = call.endpoints.cluster
     end_ms, parts = cluster.now + request.max_wait_ms, request.partitions
     found = news = list((await call.ask(request)).partitions)
     while sum(len(it.records) for it in found) < bytes_min and cluster.now < end_ms:

@@ -54,7 +54,7 @@ async def api_versions(call: Call) -> Fields:
         for key, api in APIS.items()
     ]
     levels = (
-        ("transaction.version", 2, call.site.cluster.transaction_version),
+        ("transaction.version", 2, call.endpoints.cluster.transaction_version),
         ("eligible.leader.replicas.version", 1, 1),
     )
     listed = [

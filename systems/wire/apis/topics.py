@@ -134,7 +134,7 @@ async def create(
     is_dry = call.body.get("validate_only")
     dry_run = Controller(call.metadata).create_topic(topic, brokers) if is_dry else None
     await carry_out(call, CreateTopicsRequest((topic,), (brokers,)), dry_run)
-    call.site.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(whole) if not is_dry)
+    call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(whole) if not is_dry)
     topic_id = topic_id_of(ids) if (ids := call.metadata.topics.get(name)) else None
     configs = entries_of_topic(call, whole)
     return {"topic_id": topic_id, "num_partitions": partitions, "replication_factor": replicas, "configs": configs}

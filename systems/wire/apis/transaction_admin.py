@@ -39,7 +39,7 @@ async def describe_producers(call: Call) -> Fields:
 
 def service_of(call: Call) -> TransactionService:
     """That of the broker."""
-    service = call.site.cluster.model.brokers[call.broker].transactions
+    service = call.endpoints.cluster.model.brokers[call.broker].transactions
     assert service is not None
     return service
 
@@ -50,7 +50,7 @@ def described(call: Call, name: str, entry: Entry) -> Fields:
     return {
         "transactional_id": name,
         "transaction_state": STATES[current.state],
-        "transaction_timeout": current.timeout_ms or call.site.cluster.transactions.transaction_timeout_ms,
+        "transaction_timeout": current.timeout_ms or call.endpoints.cluster.transactions.transaction_timeout_ms,
         "transaction_start_time": -1 if current.state is State.EMPTY else entry.since_ms,
         "producer_id": current.producer_id,
         "producer_epoch": current.epoch,
@@ -95,7 +95,7 @@ async def list_transactions(call: Call) -> Fields:
         it
         for it in (described(call, name, it) for name, it in entries if it.current.state is not State.DEAD)
         if (not states or it["transaction_state"] in states) and (not ids or it["producer_id"] in ids)
-        if age_ms < 0 or call.site.cluster.now - it["transaction_start_time"] > age_ms
+        if age_ms < 0 or call.endpoints.cluster.now - it["transaction_start_time"] > age_ms
         if pattern.fullmatch(it["transactional_id"])
     ]
     unknown = [it for it in states if it not in (*STATES.values(), "PrepareEpochFence")]

@@ -53,7 +53,7 @@ async def init_producer_id(call: Call) -> Fields:
             return refused | {
                 "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
             }
-        call.site.transactional_ids.add(name)
+        call.endpoints.transactional_ids.add(name)
     response = await call.ask(
         InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
     )

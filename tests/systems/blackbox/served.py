@@ -74,7 +74,7 @@ class ServedNodes:
 async def serve(port):
     control = Control(is_judged=False)
     await control.start()
-    await Listeners(control.new_site()).open(port=port)
+    await Listeners(control.new_endpoints()).open(port=port)
     await asyncio.Future()
 
 

@@ -27,7 +27,7 @@ def with_coordinator(script, settings=None):
             header = read_header(frame := frame_of(name, version or api.highest, fields)[4:])
             broker = control.leader(OFFSETS_TOPIC, 0)
             return await api.handle(
-                Call(control.new_site(), broker, name, header.version, *decode_request(header, frame))
+                Call(control.new_endpoints(), broker, name, header.version, *decode_request(header, frame))
             )
 
         result = await script(ask)

@@ -47,13 +47,13 @@ OF_INDEXES = {"topics": [{"topic": "t", "partitions": [0]}]}
 async def answers_to(frames):
     """The beginning of the answer to each frame, each on a connection of its own, and the complaints."""
     control, complaints, answers = Control(), [], []
-    listeners = Listeners(control.new_site(), Recording(lambda _: None).intercept, complaints.append)
+    listeners = Listeners(control.new_endpoints(), Recording(lambda _: None).intercept, complaints.append)
     await control.start()
     await control.create_topic("t")
     await control.create_topic("calm")
     await listeners.open()
     for frame in frames:
-        reader, writer = await asyncio.open_connection(*listeners.site.addresses[control.leader("calm", 0)])
+        reader, writer = await asyncio.open_connection(*listeners.endpoints.addresses[control.leader("calm", 0)])
         writer.write(frame)
         writer.write_eof()
         with suppress(OSError, TimeoutError):
@@ -163,10 +163,10 @@ def test_a_history_that_is_not_whole_does_not_get_its_name(tmp_path):
 def test_unfinished_frames_share_one_limit():
     async def run():
         control, complaints = Control(1, {"queued.max.request.bytes": 300_000}, is_judged=False), []
-        listeners = Listeners(control.new_site(), complain=complaints.append)
+        listeners = Listeners(control.new_endpoints(), complain=complaints.append)
         await listeners.open()
         frame = frame_of("Produce", 8, {"acks": 1, "topic_data": [{"partition_data": [{"records": bytes(250_000)}]}]})
-        streams = [await asyncio.open_connection(*listeners.site.addresses[0]) for _ in range(2)]
+        streams = [await asyncio.open_connection(*listeners.endpoints.addresses[0]) for _ in range(2)]
         for _, writer in streams:
             writer.write(frame[:-1])
         await until(lambda: complaints, "a complaint")
@@ -216,9 +216,9 @@ def test_an_array_that_is_null_against_the_protocol_is_malformed():
 def test_no_connection_leaks_that_comes_while_the_listeners_close():
     async def close_after(turns):
         control = Control()
-        listeners = Listeners(control.new_site())
+        listeners = Listeners(control.new_endpoints())
         await listeners.open()
-        with socket.create_connection(listeners.site.addresses[0], timeout=5) as client:
+        with socket.create_connection(listeners.endpoints.addresses[0], timeout=5) as client:
             for _ in range(turns):
                 await asyncio.sleep(0)
             await listeners.close()
@@ -234,11 +234,11 @@ def test_no_connection_leaks_that_comes_while_the_listeners_close():
 def test_writes_that_arrive_together_are_answered_in_order_up_to_a_bad_one():
     async def run():
         control, complaints = Control(), []
-        listeners = Listeners(control.new_site(), complain=complaints.append)
+        listeners = Listeners(control.new_endpoints(), complain=complaints.append)
         await control.start()
         await control.create_topic("t")
         await listeners.open()
-        reader, writer = await asyncio.open_connection(*listeners.site.addresses[control.leader("t", 0)])
+        reader, writer = await asyncio.open_connection(*listeners.endpoints.addresses[control.leader("t", 0)])
         frames = [
             encode_request(
                 Header(0, 9, n),

@@ -55,7 +55,9 @@ def test_a_partition_rests_when_all_replicas_know_all(fault, broker):
 def test_operators_elect_leaders():
     async def elect(control, kind):
         body = {"election_type": kind, "topic_partitions": [{"topic": "t", "partitions": [0]}]}
-        response = await elect_leaders(Call(control.new_site(), control.cluster.running, "ElectLeaders", 2, "", body))
+        response = await elect_leaders(
+            Call(control.new_endpoints(), control.cluster.running, "ElectLeaders", 2, "", body)
+        )
         return response["replica_election_results"][0]["partition_result"][0].get("error_code", 0)
 
     async def run():

@@ -32,7 +32,7 @@ def with_topic(script, partitions=1, **config):
 def write(control, size, acks=-1, broker=0):
     data = [{"name": "t", "partition_data": [{"index": 0, "records": control.batch_of([(b"k", b"x" * size)])}]}]
     body = {"acks": acks, "timeout": 1000, "transactional_id": None, "topic_data": data}
-    return produce(Call(control.new_site(), broker, "Produce", 9, "", body))
+    return produce(Call(control.new_endpoints(), broker, "Produce", 9, "", body))
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_a_response_keeps_both_limits_after_its_first_batch(in_all, of_each, bat
         parts = [{"partition": n, "fetch_offset": 0, "partition_max_bytes": int(of_each * size)} for n in range(3)]
         body = {"topics": [{"topic": "t", "partitions": parts}], "max_bytes": int(in_all * size)}
         body |= {"min_bytes": 1, "max_wait": 0, "isolation_level": 0}
-        response = await fetch(Call(control.new_site(), 0, "Fetch", 11, "", body))
+        response = await fetch(Call(control.new_endpoints(), 0, "Fetch", 11, "", body))
         return [len(it["records"]) / size for it in response["responses"][0]["partitions"]]
 
     assert with_topic(script, 3) == batches
@@ -72,7 +72,7 @@ def test_a_fetch_waits_for_its_min_bytes_or_until_its_time_is_up(there, later, w
         parts = [{"partition": 0, "fetch_offset": 0, "partition_max_bytes": 9999}]
         body = {"topics": [{"topic": "t", "partitions": parts}], "max_bytes": 9999, "isolation_level": 0}
         body |= {"min_bytes": wanted * len(batch), "max_wait": wait_ms}
-        waiting = asyncio.ensure_future(fetch(Call(control.new_site(), 0, "Fetch", 11, "", body)))
+        waiting = asyncio.ensure_future(fetch(Call(control.new_endpoints(), 0, "Fetch", 11, "", body)))
         for _ in range(later):
             await asyncio.sleep(0)
             await control.write("t", 0, batch)

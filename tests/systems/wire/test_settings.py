@@ -30,9 +30,9 @@ def responses(given, *requests, config=None):
         topic = (
             "__transaction_state" if api == "InitProducerId" else "__consumer_offsets" if "group_id" in body else "t"
         )
-        site = control.new_site()
-        site.addresses += [("", 0)] * 3
-        return await APIS[header.api_key].handle(Call(site, control.leader(topic, 0), api, version, "", body))
+        endpoints = control.new_endpoints()
+        endpoints.addresses += [("", 0)] * 3
+        return await APIS[header.api_key].handle(Call(endpoints, control.leader(topic, 0), api, version, "", body))
 
     async def run():
         control, warnings = Control(1, given, is_judged=False), []

@@ -67,7 +67,7 @@ def test_the_version_of_a_transaction_is_that_of_its_requests(cluster, is_new, e
         control, body = await started(cluster), {"transactional_id": "x"}
 
         def call(topic, api, version, **fields):
-            return Call(control.new_site(), control.leader(topic, 0), api, version, "", body | fields)
+            return Call(control.new_endpoints(), control.leader(topic, 0), api, version, "", body | fields)
 
         state = "__transaction_state"
         body |= await init_producer_id(call(state, "InitProducerId", 4, transaction_timeout=60_000))
