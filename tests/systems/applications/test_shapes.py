@@ -178,7 +178,7 @@ def test_an_application_that_cannot_start_twice_is_not_accused(app):
 @deep
 def test_a_dead_letter_keeps_the_promise(app):
     result = app(command_of("confluent skips_after_ten_tries", "fixed"), POISON)
-    assert (result["verdict"], "dead letters" in result["notes"][0]) == ("holds", True)
+    assert (result["verdict"], "dead-letter topic" in result["notes"][0]) == ("holds", True)
 
 
 @deep
