@@ -50,6 +50,10 @@ def run(arguments: Namespace) -> int:
     """Serve. Only an error or a signal ends it."""
     if arguments.host in ("0.0.0.0", "::", "") and arguments.advertise is None:  # noqa: S104 - it is refused
         raise UserError(f"--host {arguments.host}: clients can't connect to that; name this machine with --advertise")
+    if re.fullmatch(r"[^:]*:[^:]*|\s*|.*[\s/].*", arguments.advertise or "-"):
+        raise UserError(f"--advertise {arguments.advertise}: must be a name or an address, without a port")
+    if arguments.tls and arguments.out and arguments.tls.resolve() == arguments.out.resolve():
+        raise UserError(f"--tls and --out both name {arguments.out}: each needs a file of its own")
     return 128 + asyncio.run(serve(arguments, [topic_in(text) for text in arguments.topic]))
 
 

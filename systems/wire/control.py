@@ -40,7 +40,7 @@ from logproof.model.protocol import (
 from logproof.systems.wire.apis.call import Call, Endpoints, Refusal, Registry
 from logproof.systems.wire.apis.topics import create
 from logproof.systems.wire.live_cluster import LiveCluster
-from logproof.systems.wire.settings import BrokerSettings
+from logproof.systems.wire.settings import BrokerSettings, warnings_about
 
 WAIT_SECONDS: Final = 10.0
 VISIT_HEARTBEATS: Final = 3.5
@@ -77,7 +77,8 @@ class Control:
 
     async def start(self) -> None:
         """Create the topics of the coordinators, so that no client has to wait for them."""
-        model = self.cluster.model
+        model, defaults = self.cluster.model, self.cluster.settings.of_topics
+        self.cluster.warn_of(f"all topics: {text}" for text in warnings_about(defaults))
         for topic in model.settings.internal_topics:
             await self._call().ask(CreateTopicsRequest((topic,)))
         contexts = [it for broker in model.brokers for it in broker.groups.contexts.values()]

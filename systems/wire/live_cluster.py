@@ -47,6 +47,8 @@ from logproof.systems.wire.settings import BrokerSettings
 GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=())
 """To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
 COMPACTED: Final = (("cleanup.policy", "compact"),)
+OF_TRANSACTIONS: Final = *COMPACTED, ("min.insync.replicas", "2"), ("unclean.leader.election.enable", "false")
+"""The log of transactions has these settings of its own. That of groups takes those of the brokers."""
 SETTINGS: Final = replace(
     KAFKA,
     topics=(),
@@ -70,7 +72,13 @@ MAY_SLEEP: Final = events.CheckParked, events.CheckIsr
 
 def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settings:
     """Those that the brokers of the model read themselves."""
-    number, log = given.number, Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=COMPACTED)
+    number, log = given.number, Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=OF_TRANSACTIONS)
+    offsets = replace(
+        SETTINGS.offsets_topic,
+        partitions=number("offsets.topic.num.partitions"),
+        min_insync_replicas=number("min.insync.replicas"),
+        unclean_leader_election_enable=given.is_on("unclean.leader.election.enable"),
+    )
     groups = replace(
         SETTINGS.group_defaults,
         session_timeout_ms=number("group.consumer.session.timeout.ms"),
@@ -82,7 +90,7 @@ def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settin
     return replace(
         SETTINGS,
         group_defaults=groups,
-        offsets_topic=replace(SETTINGS.offsets_topic, partitions=number("offsets.topic.num.partitions")),
+        offsets_topic=offsets,
         log_cleanup_interval_ms=number("log.retention.check.interval.ms"),
         transactions=TransactionSettings(
             transaction_version, log, group=groups, transactional_id_expiration_ms=expiration_ms

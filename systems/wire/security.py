@@ -10,7 +10,6 @@ import hashlib
 import hmac
 import ssl
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from importlib import import_module
 from typing import Any, Final, NamedTuple
 
@@ -19,6 +18,7 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 
 MECHANISMS: Final = "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"
 """The requests about credentials name those of SCRAM by their places here."""
+ITERATIONS: Final = 4096
 
 
 class Credential(NamedTuple):
@@ -35,6 +35,13 @@ class Credential(NamedTuple):
         digest = f"sha{mechanism[-3:]}"
         client_key, server_key = (hmac.digest(salted_password, it, digest) for it in (b"Client Key", b"Server Key"))
         return Credential(salt, hashlib.new(digest, client_key).digest(), server_key, iterations)
+
+    @staticmethod
+    def of_password(mechanism: str, user: str, password: str) -> Credential:
+        """Apache Kafka takes the bytes of a password as they are, without SASLprep."""
+        salt = hashlib.sha256(user.encode()).digest()
+        salted = hashlib.pbkdf2_hmac(f"sha{mechanism[-3:]}", password.encode(), salt, ITERATIONS)
+        return Credential.of(mechanism, salt, salted, ITERATIONS)
 
 
 Credentials = dict[str, dict[str, Credential]]
@@ -62,12 +69,12 @@ def new_certificate(hosts: Iterable[str]) -> tuple[ssl.SSLContext, bytes]:
 def credentials_of(users: Mapping[str, str]) -> Credentials:
     """Those of users with passwords, for both kinds of SCRAM. Raises UserError if a login can't work."""
     found = Credentials()
+    if users:
+        library("scramp")
     for name, password in users.items():
         if not (isinstance(name, str) and isinstance(password, str) and name and password):  # type: ignore[redundant-expr]
             raise UserError(f"user {name!r} needs a name and a password, both as text")
-        scramp, own = library("scramp"), found.setdefault(name, {})
-        with suppress(scramp.ScramException):  # SCRAM does not allow some characters that PLAIN does
-            own.update((it, Credential(*scramp.ScramMechanism(it).make_auth_info(password))) for it in MECHANISMS[1:])
+        found[name] = {it: Credential.of_password(it, name, password) for it in MECHANISMS[1:]}
     return found
 
 

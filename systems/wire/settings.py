@@ -125,6 +125,12 @@ OF_BROKERS: Final[Mapping[str, Setting]] = {
     **{it.of_broker: it for it in OF_TOPICS.values() if it.of_broker},
 }
 
+ORDERED: Final = (
+    ("group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms", 1),
+    ("group.min.session.timeout.ms", "group.max.session.timeout.ms", 0),
+)
+"""Settings of which the second must exceed the first, by at least so much."""
+
 
 class BrokerSettings:
     """Those of all brokers. Raises UserError for a wrong one."""
@@ -141,6 +147,12 @@ class BrokerSettings:
             name: self.given[it.of_broker] for name, it in OF_TOPICS.items() if it.of_broker in self.given
         }
         """What a topic has unless it says otherwise."""
+        if complaint := complaint_about(self.of_topics):
+            raise UserError(f"with these settings of the brokers, no topic can be created: {complaint}")
+        for lower, higher, gap in ORDERED:
+            if self.number(lower) + gap > self.number(higher):
+                right = f"be {'below' if gap else 'at most'} {higher}, which is {self.number(higher)}"
+                raise UserError(f"{lower} is {self.number(lower)}: it must {right}")
 
     def number(self, name: str) -> int:
         """The value of a number."""
@@ -173,11 +185,13 @@ def complaint_about(config: Mapping[str, str | None]) -> str | None:
 
 
 def warnings_about(config: Mapping[str, str], before: Mapping[str, str] = {}) -> list[str]:
-    """The settings that have no effect, of a new topic or of one that has had others."""
+    """The settings that have no effect, among those that differ from what a topic has had or would have by default."""
+    is_compacted = "compact" in value_in(config, "cleanup.policy")
     return [
         f"{name}={value_in(config, name)} has no effect here"
         for name in config
-        if name not in EFFECTIVE and value_in(config, name).lower() != value_in(before, name).lower()
+        if name not in EFFECTIVE or (name == "segment.ms" and not is_compacted)
+        if value_in(config, name).lower() != value_in(before, name).lower()
     ]
 
 

@@ -35,6 +35,8 @@ from logproof.systems.wire.settings import BrokerSettings
 
 T = TypeVar("T", bound=Hashable)
 CLUSTER_ID: Final = "bG9ncHJvb2YtY2x1c3RlcQ"
+TOPIC: Final = 2
+"""The type of resource that a topic is."""
 LOG_DIR: Final = "/memory"
 FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
 """The id of a topic is this, plus the number of its first partition."""
@@ -111,6 +113,7 @@ class LastHeartbeat(NamedTuple):
     topics: Sequence[str] = ()
     pattern: str = ""
     owned: int = 0
+    rack_id: str | None = None
 
 
 @dataclass(slots=True)
@@ -127,7 +130,7 @@ class Registry:
     """The last generation of each classic group, with the type and the name of its protocol."""
     credentials: Credentials = field(default_factory=dict)
     configs: dict[tuple[int, str], dict[str, str]] = field(default_factory=dict)
-    """What clients have set for brokers and groups, by the type and the name of the resource."""
+    """What clients have set for topics, brokers and groups, by the type and the name of the resource."""
 
     def member(self, member_id: str | None) -> int:
         """The number of a member id."""
@@ -241,8 +244,10 @@ class Call:
         require(name in self.metadata.topics, Error.UNKNOWN_TOPIC_OR_PARTITION)
 
     def config_of(self, name: str) -> dict[str, str]:
-        """What is set for a topic. Nothing if the broker does not know it."""
-        return dict(self.metadata.topic(name).configs) if name in self.metadata.topics else {}
+        """What is set for a topic itself. Nothing if the broker does not know it."""
+        if name not in self.metadata.topics:
+            return {}
+        return self.registry.configs.get((TOPIC, name), dict(self.metadata.topic(name).configs))
 
     def replica(self, partition: PartitionId | None) -> Replica | None:
         """The broker's replica of a partition, if it has one."""

@@ -13,7 +13,7 @@ from typing import Final
 
 from logproof.model.cluster.controller import TOPIC_NAME
 from logproof.model.protocol import AlterConfigsRequest
-from logproof.systems.wire.apis.call import LOG_DIR, Call, Refusal, outcome_of, require
+from logproof.systems.wire.apis.call import LOG_DIR, TOPIC, Call, Refusal, outcome_of, require
 from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import (
     LIST,
@@ -27,18 +27,22 @@ from logproof.systems.wire.settings import (
     warnings_about,
 )
 
-TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP = RESOURCES = 2, 4, 8, 16, 32
+BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP = 4, 8, 16, 32
+RESOURCES: Final = TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP
 SET, DELETE, APPEND, SUBTRACT = OPERATIONS = range(4)
 OF_THE_TOPIC, OF_THE_BROKER, DEFAULT = 1, 4, 5
 OF_ONE_BROKER, OF_ALL_BROKERS, OF_THE_GROUP = 2, 3, 8
 """The sources of what was set while the brokers run."""
 OF_GROUPS: Final = {name.removeprefix("group."): it for name, it in OF_BROKERS.items() if "group.consumer." in name}
+GROUP_SETTING: Final = re.compile(r"(consumer|share|streams|errors)\..+")
+SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates|certificate\.chain|secret\.key)")
+"""The names of the settings that have the type PASSWORD."""
 
 
 def entry_of(call: Call, name: str, setting: Setting, own: str | None, of_broker: str) -> Fields:
-    """A setting, with all that it falls to. The brokers have copied their own values into each topic."""
+    """A setting, with all that it falls to."""
     given = call.settings.given.get(of_broker)
-    sources = (name, None if own == given else own, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
+    sources = (name, own, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
     found = [it for it in (*sources, (of_broker, setting.default, DEFAULT)) if it[1] is not None]
     synonyms = [{"name": key, "value": value, "source": source} for key, value, source in found if key]
     _, value, source = found[0]
@@ -77,9 +81,12 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
 
 
 def plain_entries(config: Mapping[str, str], source: int) -> list[Fields]:
-    """Settings of which only the values are known."""
+    """Settings of which only the values are known. Those of passwords are not told."""
+    entry = {"config_source": source, "config_type": STRING, "documentation": None}
     return [
-        {"name": name, "value": value, "config_source": source, "config_type": STRING, "documentation": None}
+        entry
+        | {"name": name, "value": value}
+        | ({"value": None, "is_sensitive": True} if SECRET.fullmatch(name) else {})
         for name, value in config.items()
     ]
 
@@ -101,7 +108,8 @@ async def list_config_resources(call: Call) -> Fields:
     if not set(kinds) <= set(RESOURCES):
         return {"error_code": ErrorCode.unsupported_version}
     brokers = call.endpoints.cluster.brokers
-    names = {TOPIC: call.metadata.topics, BROKER: brokers, BROKER_LOGGER: brokers}
+    groups = [name for (kind, name), config in call.registry.configs.items() if kind == GROUP and config]
+    names = {TOPIC: call.metadata.topics, BROKER: brokers, BROKER_LOGGER: brokers, GROUP: groups}
     found = ({"resource_type": kind, "resource_name": str(it)} for kind in set(kinds) for it in names.get(kind, ()))
     return {"config_resources": list(found)}
 
@@ -116,16 +124,17 @@ async def alter_configs(call: Call) -> Fields:
         if kind != TOPIC:
             alter_without_effect(call, kind, name, changes)
             return
-        old = call.config_of(name)
-        own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes)
-        new = call.settings.of_topics | own
+        old, defaults = call.config_of(name), call.settings.of_topics
+        own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
+        new = defaults | own
         require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
         if complaint := complaint_about(new):
             raise Refusal(ErrorCode.invalid_config, complaint)
         call.require_topic(name)
         if not call.body["validate_only"]:
             await call.ask_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
-            call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, old))
+            call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in own.items()}
+            call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, defaults | old))
 
     asked = ((it, alter(it["resource_type"], it["resource_name"], it["configs"])) for it in resources)
     return {"responses": [it | await outcome_of(work) for it, work in asked]}
@@ -142,17 +151,17 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
     fixed = ", ".join(it for it in new if kind == BROKER and it in OF_BROKERS)
     require(not fixed, ErrorCode.invalid_request, f"Here, {fixed} can only be set when the brokers start.")
     for key, value in new.items() if kind == GROUP else ():
+        require(GROUP_SETTING.fullmatch(key), ErrorCode.invalid_config, f"Unknown group config name: {key}")
         if complaint := key in OF_GROUPS and OF_GROUPS[key].complaint(key, value):
             raise Refusal(ErrorCode.invalid_config, complaint)
     if not call.body["validate_only"]:
         call.registry.configs[kind, name] = new
         who = f"group {name}" if kind == GROUP else f"broker {name}" if name else "all brokers"
-        call.endpoints.cluster.warn_of(
-            f"{who}: {key}={it} has no effect here" for key, it in new.items() if old.get(key) != it
-        )
+        changed = (key if SECRET.fullmatch(key) else f"{key}={it}" for key, it in new.items() if old.get(key) != it)
+        call.endpoints.cluster.warn_of(f"{who}: {text} has no effect here" for text in changed)
 
 
-def applied(old: Mapping[str, str], changes: list[Fields]) -> dict[str, str]:
+def applied(old: Mapping[str, str], changes: list[Fields], defaults: Mapping[str, str] = {}) -> dict[str, str]:
     """A configuration after some changes. Raises Refusal."""
     config = dict(old)
     require(len({it["name"] for it in changes}) == len(changes), ErrorCode.invalid_request, "A setting is named twice.")
@@ -162,7 +171,8 @@ def applied(old: Mapping[str, str], changes: list[Fields]) -> dict[str, str]:
         require(value is not None or operation == DELETE, ErrorCode.invalid_request, f"{name} needs a value.")
         if operation in (APPEND, SUBTRACT):
             require(name in OF_TOPICS and OF_TOPICS[name].kind == LIST, ErrorCode.invalid_config, f"{name} is no list.")
-            there, named = re.findall(r"[^,\s]+", value_in(config, name)), [it.strip() for it in value.split(",")]
+            there = re.findall(r"[^,\s]+", value_in({**defaults, **config}, name))
+            named = [it.strip() for it in value.split(",")]
             value = ",".join(it for it in dict.fromkeys(there + named) if operation == APPEND or it not in named)
         config[name] = value
         if operation == DELETE:

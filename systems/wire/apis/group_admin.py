@@ -66,6 +66,7 @@ def member_of(call: Call, group_id: str, number: int, instance: int | None) -> F
         "member_id": registry.member_id(number),
         **dict.fromkeys(("group_instance_id", "instance_id"), registry.instance_id(instance)),
         "client_id": heard.client_id,
+        "rack_id": heard.rack_id,
         "client_host": CLIENT_HOST,
         "subscribed_topic_names": heard.topics,
         "subscribed_topic_regex": heard.pattern,

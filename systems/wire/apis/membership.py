@@ -8,7 +8,6 @@ Source: GroupMetadataManager and ClassicGroup (selectProtocol, supportsProtocols
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Sequence
 from typing import Final
@@ -38,6 +37,7 @@ from logproof.model.protocol import (
     SyncGroupRequest,
 )
 from logproof.systems.wire.apis.call import Call, LastHeartbeat, Offer, failure
+from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.codec import SUBSCRIPTION, ErrorCode, Fields, decode_for_consumers
 
 ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
@@ -234,9 +234,9 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     is_new = had is None and body["member_epoch"] == JOINS
     try:
         said = heard_in(call, None if is_new else registry.heard.get((group_id, member)))
-    except re.error as error:
+    except ValueError as error:
         return failure(ErrorCode.invalid_regular_expression, str(error))
-    matches = (name for name in call.metadata.topics if said.pattern and re.fullmatch(said.pattern, name))
+    matches = (name for name in call.metadata.topics if said.pattern and matcher(said.pattern)(name))
     topics, timeout_ms = tuple(sorted({*said.topics, *matches})), max(body["rebalance_timeout"], 0) or None
     call.endpoints.members.add((group_id, member))
     request = ConsumerGroupHeartbeatRequest(
@@ -293,13 +293,13 @@ def complaint_about_heartbeat(call: Call) -> str | None:
 
 
 def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
-    """What a heartbeat says, with what it leaves out. Raises re.error."""
-    body, (_, topics, pattern, owned) = call.body, before or LastHeartbeat()
+    """What a heartbeat says, with what it leaves out. Raises ValueError for a wrong pattern."""
+    body, (_, topics, pattern, owned, rack_id) = call.body, before or LastHeartbeat()
     if body["subscribed_topic_names"] is not None:
         topics = body["subscribed_topic_names"]
     if body.get("subscribed_topic_regex") is not None:
-        pattern = re.compile(body["subscribed_topic_regex"]).pattern
+        matcher(pattern := body["subscribed_topic_regex"])
     if body["topic_partitions"] is not None:
         named = call.partitions(body["topic_partitions"])
         owned = set_of(one.partition for one in named if one.partition is not None)
-    return LastHeartbeat(call.client_id, topics, pattern, owned)
+    return LastHeartbeat(call.client_id, topics, pattern, owned, body["rack_id"] or rack_id)

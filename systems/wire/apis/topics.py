@@ -23,7 +23,7 @@ from logproof.model.protocol import (
     Replicas,
     TopicsRequest,
 )
-from logproof.systems.wire.apis.call import CLUSTER_ID, Call, Refusal, outcome_of, require, topic_id_of
+from logproof.systems.wire.apis.call import CLUSTER_ID, TOPIC, Call, Refusal, outcome_of, require, topic_id_of
 from logproof.systems.wire.apis.configs import entries_of_topic
 from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import complaint_about, topic_of, warnings_about
@@ -134,9 +134,13 @@ async def create(
     is_dry = call.body.get("validate_only")
     dry_run = Controller(call.metadata).create_topic(topic, brokers) if is_dry else None
     await carry_out(call, CreateTopicsRequest((topic,), (brokers,)), dry_run)
-    call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(whole) if not is_dry)
+    if not is_dry:
+        call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in config.items()}
+        call.endpoints.cluster.warn_of(
+            f"topic {name}: {text}" for text in warnings_about(whole, call.settings.of_topics)
+        )
     topic_id = topic_id_of(ids) if (ids := call.metadata.topics.get(name)) else None
-    configs = entries_of_topic(call, whole)
+    configs = entries_of_topic(call, config)
     return {"topic_id": topic_id, "num_partitions": partitions, "replication_factor": replicas, "configs": configs}
 
 

@@ -5,7 +5,6 @@ Source: TransactionStateManager and UnifiedLog of Apache Kafka; KIP-664, KIP-994
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from logproof.model.cluster.transaction_service import TransactionService
@@ -14,6 +13,7 @@ from logproof.model.protocol import Error
 from logproof.model.transactions.coordinator import Entry
 from logproof.model.transactions.metadata import State
 from logproof.systems.wire.apis.call import Call, RequestedPartition, by_topic, failure
+from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 STATES: Final = {state: state.name.title().replace("_", "") for state in State}
@@ -86,8 +86,8 @@ async def list_transactions(call: Call) -> Fields:
     if not all(it.is_active for it in coordinators):
         return failure(Error.COORDINATOR_LOAD_IN_PROGRESS)
     try:
-        pattern = re.compile(body.get("transactional_id_pattern") or "(?s).*")
-    except re.error:
+        matches = matcher(body.get("transactional_id_pattern") or "(?s).*")
+    except ValueError:
         return failure(ErrorCode.invalid_regular_expression)
     states, ids, age_ms = body["state_filters"], body["producer_id_filters"], body.get("duration_filter", -1)
     entries = ((name, it) for coordinator in coordinators for name, it in coordinator.entries.items())
@@ -96,7 +96,7 @@ async def list_transactions(call: Call) -> Fields:
         for it in (described(call, name, it) for name, it in entries if it.current.state is not State.DEAD)
         if (not states or it["transaction_state"] in states) and (not ids or it["producer_id"] in ids)
         if age_ms < 0 or call.endpoints.cluster.now - it["transaction_start_time"] > age_ms
-        if pattern.fullmatch(it["transactional_id"])
+        if matches(it["transactional_id"])
     ]
     unknown = [it for it in states if it not in (*STATES.values(), "PrepareEpochFence")]
     return {"unknown_state_filters": unknown, "transaction_states": found}

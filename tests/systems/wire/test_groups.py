@@ -1,9 +1,11 @@
 """What the brokers remember of a member or a group belongs to it alone, and only comes from requests that count."""
 
 import asyncio
+import sys
 
 from logproof.model.protocol import OFFSETS_TOPIC, Error
 from logproof.systems.wire.apis.call import Call
+from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.apis.table import APIS
 from logproof.systems.wire.codec import API_KEYS, decode_request, read_header
 from logproof.systems.wire.control import Control
@@ -71,6 +73,22 @@ def test_a_member_that_has_left_comes_back_without_its_pattern():
         return await topics_after_a_heartbeat(ask, "g", await beat(ask, "g", **JOINS, subscribed_topic_names=["a"]))
 
     assert with_coordinator(script) == (["a"], ["a"])
+
+
+def test_a_pattern_is_one_of_re2_and_a_member_keeps_its_rack():
+    async def script(ask):
+        refused = await beat(ask, "g", **JOINS, subscribed_topic_regex="(?=a)a")
+        joined = await beat(ask, "g", **JOINS, subscribed_topic_regex="[[:alpha:]]", rack_id="r1")
+        _, topics = await topics_after_a_heartbeat(ask, "g", joined)
+        (member,) = (await ask("ConsumerGroupDescribe", group_ids=["g"]))["groups"][0]["members"]
+        return refused["error_code"].name, topics, member["rack_id"]
+
+    assert with_coordinator(script) == ("invalid_regular_expression", ["a", "b"], "r1")
+
+
+def test_without_re2_python_reads_a_pattern(monkeypatch):
+    monkeypatch.setitem(sys.modules, "re2", None)
+    assert matcher.__wrapped__("a|b+")("bb")
 
 
 def test_a_group_does_not_inherit_the_protocol_of_a_deleted_one():

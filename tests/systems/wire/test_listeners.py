@@ -198,6 +198,8 @@ def test_one_consumer_is_one_group_in_the_history_that_is_kept():
         (["--topic", "a b"], "letters, digits"),
         (["--port", "70000"], "port 70000: must be 1 to 65533"),
         (["--host", "::"], "--advertise"),
+        (["--advertise", "127.0.0.1:1234"], "without a port"),
+        (["--tls", "same", "--out", "./same"], "each needs a file of its own"),
         (["--set", "num.partitions"], "must be NAME=VALUE"),
         (["--user", "alice="], "needs a name and a password"),
     ],

@@ -11,7 +11,7 @@ from logproof.systems.kafka_client.requests import exchange
 from logproof.testing.kafka_cluster import KafkaCluster
 from tests.systems.wire.scripts import SECONDS, eventually
 
-USERS = {"alice": "sec=ret"}
+USERS = {"alice": "sec=ret²"}
 
 
 def login(mechanism, name="alice", password=USERS["alice"]):
@@ -87,7 +87,7 @@ def test_a_plain_client_is_not_served(tmp_path, options, text):
 def test_after_a_handshake_of_version_0_the_token_has_no_header(kafka_cluster):
     with socket.create_connection(address_of(kafka_cluster), SECONDS) as connection:
         assert not exchange(connection, "SaslHandshake", 0, {"mechanism": "PLAIN"})["error_code"]
-        connection.sendall(b"\0\0\0\x0e\0alice\0sec=ret")
+        connection.sendall("\0\0\0\x10\0alice\0sec=ret²".encode())
         assert connection.recv(4) == bytes(4)
         assert len(exchange(connection, "Metadata", 1, {})["brokers"]) == 3
 
@@ -98,7 +98,7 @@ def test_a_new_user_logs_in_by_scram(kafka_cluster):
     salted = {"salt": salt, "salted_password": hashlib.pbkdf2_hmac("sha256", b"new", salt, 4096), "iterations": 4096}
     with socket.create_connection(address_of(kafka_cluster), SECONDS) as connection:
         exchange(connection, "SaslHandshake", 1, {"mechanism": "PLAIN"})
-        exchange(connection, "SaslAuthenticate", 1, {"auth_bytes": b"\0alice\0sec=ret"})
+        exchange(connection, "SaslAuthenticate", 1, {"auth_bytes": "\0alice\0sec=ret²".encode()})
         change = {"upsertions": [{"name": "bob", "mechanism": 1} | salted]}
         assert not exchange(connection, "AlterUserScramCredentials", 0, change)["results"][0]["error_code"]
     own = {"bootstrap.servers": kafka_cluster.bootstrap_servers, "security.protocol": "SASL_PLAINTEXT"}

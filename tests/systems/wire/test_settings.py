@@ -122,6 +122,7 @@ def test_a_topic_gets_the_default_number_of_replicas():
         (4, "", "num.io.threads", 0, ["all brokers: num.io.threads=9 has no effect here"]),
         (32, "g", "consumer.session.timeout.ms", 0, ["group g: consumer.session.timeout.ms=9 has no effect here"]),
         (4, "", "message.max.bytes", 42, []),
+        (32, "g", "no.such.name", 40, []),
         (4, "7", "num.io.threads", 42, []),
     ],
 )
@@ -131,6 +132,41 @@ def test_a_later_setting_of_a_broker_or_a_group_is_refused_or_warned_of(kind, re
     (changed, described), told = responses({}, change, ("DescribeConfigs", 4, {"resources": [named]}))
     values = [it["value"] for it in described["results"][0].get("configs", ())]
     assert (next(errors_in(changed), 0), told, values) == (error, warnings, [] if error else ["9"])
+
+
+def test_a_password_is_never_told_and_a_group_with_settings_is_listed():
+    def change(kind, resource, name):
+        named = {"resource_type": kind, "resource_name": resource}
+        return "IncrementalAlterConfigs", 1, {"resources": [named | {"configs": [{"name": name, "value": "9"}]}]}
+
+    describe = "DescribeConfigs", 4, {"resources": [{"resource_type": 4, "configuration_keys": None}]}
+    changes = change(4, "", "ssl.key.password"), change(32, "g", "consumer.session.timeout.ms")
+    (*_, described, listed), told = responses(
+        {}, *changes, describe, ("ListConfigResources", 1, {"resource_types": [32]})
+    )
+    assert [(it["value"], it["is_sensitive"]) for it in described["results"][0]["configs"]] == [(None, True)]
+    assert told[0] == "all brokers: ssl.key.password has no effect here"
+    assert [it["resource_name"] for it in listed["config_resources"]] == ["g"]
+
+
+def test_a_default_without_effect_is_warned_of_once_at_the_start():
+    assert responses({"log.retention.bytes": 1})[1] == ["all topics: retention.bytes=1 has no effect here"]
+
+
+def test_the_log_of_groups_takes_the_minimum_of_the_brokers():
+    async def run():
+        control = Control(1, {"min.insync.replicas": 1}, is_judged=False)
+        await control.start()
+        control.cluster.close()
+        return {it.topic.name: it.min_isr for it in control.cluster.model.metadata.partitions.values()}
+
+    assert asyncio.run(run()) == {"__consumer_offsets": 1, "__transaction_state": 2}
+
+
+def test_a_topic_s_own_value_is_its_own_also_if_the_brokers_have_the_same():
+    describe = "DescribeConfigs", 4, {"resources": [TOPIC | {"configuration_keys": ["max.message.bytes"]}]}
+    found, _ = responses({"message.max.bytes": 61}, describe, alter("max.message.bytes", "61"), describe)
+    assert [found[n]["results"][0]["configs"][0]["config_source"] for n in (0, 2)] == [4, 1]
 
 
 def test_a_refusal_names_the_records_without_a_key():
@@ -154,6 +190,8 @@ def test_a_topic_falls_back_to_the_setting_of_the_brokers():
         ({"retention.ms": "1", "flush.ms": str(2**63 - 1)}, ("max.message.bytes", "9"), 0, []),
         ({"retention.bytes": "9"}, ("retention.bytes", "9"), 0, ["topic t: retention.bytes=9 has no effect here"]),
         ({}, ("flush.ms", "9"), 0, ["topic t: flush.ms=9 has no effect here"]),
+        ({}, ("segment.ms", "9"), 0, ["topic t: segment.ms=9 has no effect here"]),
+        ({"cleanup.policy": "compact"}, ("segment.ms", "9"), 0, []),
         ({}, ("remote.storage.enable", "true"), 40, []),
     ],
 )
@@ -164,7 +202,16 @@ def test_what_has_no_effect_is_refused_or_warned_of(config, change, error, warni
 
 @pytest.mark.parametrize(
     ("given", "message"),
-    [({"num.partition": 4}, "but they have num.partitions"), ({"num.partitions": "x"}, "a whole number from 1 to")],
+    [
+        ({"num.partition": 4}, "but they have num.partitions"),
+        ({"num.partitions": "x"}, "a whole number from 1 to"),
+        (
+            {"group.consumer.session.timeout.ms": 500},
+            "it must be below group.consumer.session.timeout.ms, which is 500",
+        ),
+        ({"group.max.session.timeout.ms": 500}, "it must be at most group.max.session.timeout.ms"),
+        ({"log.cleaner.min.compaction.lag.ms": 9, "log.cleaner.max.compaction.lag.ms": 5}, "no topic can be created"),
+    ],
 )
 def test_the_fixture_refuses_a_wrong_setting(tmp_path, given, message):
     with pytest.raises(UserError, match=message):
