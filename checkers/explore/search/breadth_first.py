@@ -115,7 +115,7 @@ class Search:
         words, hash_words = compiled.program.words, options.hash_bits // 64
         new_buffers = partial(Buffers, compiled.program, CHUNKS_PER_ROUND, is_collapsed=collapses(words, hash_words))
         self.buffers = new_buffers()
-        limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
+        self.limit_bytes = limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
         self.works_ahead = options.workers > 1 and not options.coverage and self.buffers.bytes * SPARE_SHARE <= limit
         limit -= self.buffers.bytes * (1 + self.works_ahead)
         self.store = Store(words, max(limit, 0), hash_words, self.buffers.states_max)
@@ -352,9 +352,10 @@ class Search:
             hints[:0] = ["--spill DIRECTORY"] * (self.options.spill is None) + ["--compact 64 (hashes only)"]
         if self.options.symmetric is False and symmetry_of(self.instance.struct).kinds:
             hints.insert(0, "--symmetry")
+        waiting = f" ({self.queue_length()} of them not expanded)" if self.queue_length() else ""
         return (
-            f"out of memory at {quantity(self.store.count, 'state')} ({self.queue_length()} of them not expanded): "
-            f"more than {self.store.limit_bytes >> 20} MiB would be needed; try {', '.join(hints)}"
+            f"out of memory at {quantity(self.store.count, 'state')}{waiting}: "
+            f"more than {self.limit_bytes >> 20} MiB would be needed; try {', '.join(hints)}"
         )
 
 

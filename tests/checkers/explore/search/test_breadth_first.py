@@ -304,13 +304,13 @@ def test_a_search_that_runs_out_of_memory_says_how_far_it_came_and_what_to_do(ha
     result = search(replication(), memory_bytes=buffers + tables + spare, hash_bits=hash_bits)[1]
     assert isinstance(result.verdict, Unknown)
     assert 0 < result.distinct_states < 957
-    assert result.verdict.reason.startswith(f"out of memory at {result.distinct_states} states (")
+    assert result.verdict.reason.startswith(f"out of memory at {result.distinct_states} states")
     hint = f"try --symmetry, {'' if hash_bits else '--spill DIRECTORY, --compact 64 (hashes only), '}smaller bounds"
     assert result.verdict.reason.endswith(hint)
 
 
 def test_no_memory_at_all_is_no_verdict_either() -> None:
-    assert unknown(replication(), memory_bytes=MIB).startswith("out of memory at 0 states")
+    assert unknown(replication(), memory_bytes=MIB).startswith("out of memory at 0 states: more than 1 MiB would")
 
 
 def test_progress_tells_states_depth_and_queue() -> None:
