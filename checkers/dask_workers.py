@@ -19,7 +19,7 @@ from threading import Event, Thread
 from typing import Any, Final, ParamSpec, TypeVar
 
 from logproof.checkers.clock import now
-from logproof.checkers.question import Question
+from logproof.checkers.question import CacheKey
 from logproof.checkers.question.code import Code, imported_modules
 from logproof.checkers.verdict import UserError
 
@@ -100,7 +100,7 @@ class DaskWorkers(Executor):
 
     # -- the same question, and somebody to answer it
 
-    def _finish(self, future: Future[T], task: Future[tuple[T, Question]]) -> None:
+    def _finish(self, future: Future[T], task: Future[tuple[T, CacheKey]]) -> None:
         with suppress(InvalidStateError):  # it was cancelled, or no worker was left
             try:
                 result, answered = task.result()
@@ -110,7 +110,7 @@ class DaskWorkers(Executor):
             else:
                 future.set_result(result)
 
-    def _refuse_other_code(self, answered: Question) -> None:
+    def _refuse_other_code(self, answered: CacheKey) -> None:
         other = self._code.question(answered.parts).differences(answered)
         if other:
             more = f" and {len(other) - 1} more" if other[1:] else ""
@@ -167,7 +167,7 @@ def import_by_name(module: str) -> None:
     import_module(module)
 
 
-def run_task(task: Callable[[], T]) -> tuple[T, Question]:
+def run_task(task: Callable[[], T]) -> tuple[T, CacheKey]:
     """On a worker: do a task, and say with which code. The version of a module whose file has changed is not known."""
     result = task()
     modules = imported_modules()

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.quantity import quantity
@@ -107,7 +107,7 @@ def outdated(verdict: Verdict, expected: Expected) -> list[str]:
     ]
 
 
-def outcome_of(verdict: Verdict, expected: Expected) -> Outcome:
+def outcome_of(verdict: Verdict, expected: Expected) -> CheckOutcome:
     """It has no complaint if the verdict is as expected, or is excused."""
     missing, stale, is_listed = unexpected(verdict, expected), outdated(verdict, expected), bool(entries_of(verdict))
     summary = f"{verdict.status}{' (expected)' * (is_listed and not missing)}: {verdict.reason}"
@@ -118,7 +118,7 @@ def outcome_of(verdict: Verdict, expected: Expected) -> Outcome:
     ]
     figures = {"violations": violations, "is_skipped": complaint is None and verdict.status != "holds"}
     name: VerdictName = "violated" if stale else VERDICTS.get(verdict.status, "unknown")
-    return Outcome(name, summary, complaint, figures=figures, breaks=verdict.guarantee if violations else None)
+    return CheckOutcome(name, summary, complaint, figures=figures, breaks=verdict.guarantee if violations else None)
 
 
 def result_of(verdict: Verdict, expected: Expected, command: str) -> Result:

@@ -1,6 +1,6 @@
 """Bugs that logproof has found in current software, read from their pages in `docs/findings`.
 
-A page is the only source of its finding: a title, a header of TOML with the fields of `Finding`, and sections of
+A page is the only source of its finding: a title, a header of TOML with the fields of `BugReport`, and sections of
 Markdown. The wheel has the pages in `logproof/docs/findings`, which is the same place relative to this module.
 
 Source: what a committer asks for in a bug report.
@@ -23,7 +23,7 @@ SECTIONS = ("Steps", "Cause", "Proposed change", "How likely it is")
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class BugReport:
     """A bug: whom it concerns, what they can do, and the text of its page."""
 
     name: str
@@ -65,7 +65,7 @@ class Finding:
         return f"{self.remedy} ({'not tried' if self.with_remedy is None else 'tried'})"
 
 
-def read_page(path: Path) -> Finding:
+def read_page(path: Path) -> BugReport:
     """Read a page. Raises ValueError, with its name, if it lacks a part or has an unknown field."""
     page = PAGE.fullmatch(path.read_text(encoding="utf-8"))
     if page is None:
@@ -75,7 +75,7 @@ def read_page(path: Path) -> Finding:
     try:
         header = tomllib.loads(page["header"])
         header |= {key: tuple(value) for key, value in header.items() if isinstance(value, list)}
-        finding = Finding(path.stem, page["title"].replace("`", ""), sections, **header)
+        finding = BugReport(path.stem, page["title"].replace("`", ""), sections, **header)
     except (TypeError, tomllib.TOMLDecodeError) as error:
         raise ValueError(f"{path.name}: {error}") from error
     if missing := [heading for heading in SECTIONS if heading not in sections]:

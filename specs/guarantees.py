@@ -17,7 +17,7 @@ KINDS: Mapping[Kind, str] = {
     "E": "explored exhaustively within bounds",
     "P": "proved by Z3",
     "S": "simulated: the reference implementation under faults, the spec as oracle",
-    "H": "judged on histories of any system",
+    "H": "checked on histories of any system",
     "M": "a mathematical model held against simulation or measurement",
 }
 AREAS: Mapping[str, str] = {

@@ -25,7 +25,7 @@ KNOWN_BUGS = (
     KnownBug(
         "R02",
         "Logs stay different after two quick elections",
-        "A follower asks the leader where an epoch ends that the leader never had. The answer is the start of "
+        "A follower asks the leader where an epoch ends that the leader never had. The response is the start of "
         "a later epoch, so the follower keeps a record that the leader does not have. The two logs differ at "
         "that offset from then on.",
         ("KIP-279", "KAFKA-6361"),
@@ -117,7 +117,7 @@ KNOWN_BUGS = (
     KnownBug(
         "R12",
         "The high watermark ignores an ISR change that is under way",
-        "The leader has asked the controller to add a replica to the ISR and has no answer yet. The "
+        "The leader has asked the controller to add a replica to the ISR and has no response yet. The "
         "controller may have accepted already and may elect that replica. If the leader commits without it, a "
         "committed record can be lost.",
         ("KAFKA-8836",),
@@ -213,7 +213,7 @@ KNOWN_BUGS = (
         "choice expires.",
         ("KAFKA-14379",),
         reason_not_shown="It only delays a consumer, and no spec has the choice of a replica. The reference consumer "
-        "has it as the switch preferred_replica_kept, which random runs hardly ever show.",
+        "has it as the bug preferred_replica_kept, which random runs hardly ever show.",
     ),
     KnownBug(
         "F04",

@@ -129,7 +129,7 @@ def test_the_manual_uses_the_usual_words():
         r"\b(?:excus\w+|cures?|plant(?:s|ed)?|doors?|twins?|switch(?:es)?(?! \w+ off| the heartbeats)|draw\w*|drew"
         r"|(?:went|gone|goes) past|(?:an|the|its|no) answers?|(?:a|no|other) judges?|mutants?|ablations?|variants?)\b"
     )
-    of_the_language = {"ablation", "ablations", "variant", "variants", "drawing"}
+    of_the_language = {"ablation", "ablations", "variant", "variants"}
     allowed = {"api.md": of_the_language, "testing.md": {"mutant", "mutants"}, "brokers.md": {"excused"}}
     found = []
     for page in (DOCS.parent / "README.md", *DOCS.rglob("*.md")):

@@ -15,7 +15,7 @@ from functools import partial
 
 from logproof.checkers.assignors.exhaustive import PROMISES, try_all
 from logproof.checkers.assignors.groups import Sizes, every_group, groups_with_claims
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
 
@@ -40,7 +40,7 @@ def checks() -> Iterator[Check]:
         )
 
 
-def try_assignor(name: str) -> Outcome:
+def try_assignor(name: str) -> CheckOutcome:
     """Give an assignor every group of SIZES and below: all subscriptions, all former owners; and claims."""
     entry, promises = CATALOGUE[name], PROMISES[name]
     assignor = entry.assign
@@ -55,7 +55,7 @@ def try_assignor(name: str) -> Outcome:
         groups, broken = groups + claimed.groups, claimed.broken
         of_owners = {name: it for name, it in promises.items() if name.startswith(("ASSIGN-1", "ASSIGN-5"))}
         broken = broken or try_all(assignor, of_owners, groups_with_claims(SIZES_OF_DISPUTED, equal=True)).broken
-    return Outcome(
+    return CheckOutcome(
         verdict="holds" if broken is None else "violated",
         summary=f"{summary}; without racks and static members",
         complaint=None if broken is None else str(broken),

@@ -40,7 +40,7 @@ QUICK: Final = (
 )  # fmt: skip
 """How the names of a quick run's checks begin. They are the cheapest that give every guarantee some evidence.
 
-Their planted bugs are checked too, unless an engine asks for more effort. `logproof verify --fresh --junit FILE`
+Their injected bugs are checked too, unless an engine asks for more effort. `logproof verify --fresh --junit FILE`
 measures each check.
 """
 

@@ -26,7 +26,7 @@ class Evidence:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class CheckOutcome:
     """The result of a check; it passed if there is no complaint."""
 
     verdict: VerdictName
@@ -49,7 +49,7 @@ class Outcome:
         return 2 if self.verdict == "unknown" else 1
 
     def exit_code_for(self, guarantee: str) -> int:
-        """The same for one guarantee. It is unknown if another one is broken first, or a planted bug is not found."""
+        """The same for one guarantee. It is unknown if another one is broken first, or an injected bug is not found."""
         is_refuted = self.caught is None and self.breaks in (None, guarantee)
         return self.exit_code if is_refuted or self.complaint is None else 2
 
@@ -66,7 +66,7 @@ class Check:
     """The command that does the same."""
     evidence: tuple[Evidence, ...]
     """What it supports, alone or with other checks."""
-    run: Callable[[], Outcome]
+    run: Callable[[], CheckOutcome]
     """Another process calls it, so it must be a function of a module, or a `partial` of one."""
     effort: Effort = "quick"
     """The least effort that includes it."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.trial import bug_checks, run_all_steps
 from logproof.checkers.simulator.bugs import bug_names
 from logproof.checkers.simulator.options import RunOptions
@@ -24,7 +24,7 @@ QUORUM_MUTANT = "fetch_before_flush"
 SEEDS = range(40)
 
 
-def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
+def run_without_bugs(seeds: Sequence[int] = SEEDS) -> CheckOutcome:
     """Run the cluster as it should be; its clients' histories are checked, too."""
     return run_all_steps(RunOptions("replication"), seeds)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.trial import bug_checks, run_all_steps
 from logproof.checkers.simulator.options import RunOptions
 
@@ -33,7 +33,7 @@ CATCHES: Final[Mapping[str, tuple[str, ...]]] = {
 """The bugs that break each guarantee. QUO-6 holds because a connected majority commits new entries in every run."""
 
 
-def run_without_bugs(seeds: Sequence[int] = SEEDS) -> Outcome:
+def run_without_bugs(seeds: Sequence[int] = SEEDS) -> CheckOutcome:
     """Run the quorum as it should be."""
     return run_all_steps(RunOptions("controllers"), seeds)
 

@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
 from logproof.checkers.history.detect import read_history
@@ -92,7 +92,7 @@ def model_in(settings: Sequence[str]) -> str | None:
     return next((option.partition("=")[2] for option in settings if option.startswith("--model=")), None)
 
 
-def check_recording(recording: Recording) -> Outcome:
+def check_recording(recording: Recording) -> CheckOutcome:
     """Check the history, and compare the result with what is known."""
     history = read_history(FOLDER / recording.file)
     settings = replace(
@@ -101,7 +101,7 @@ def check_recording(recording: Recording) -> Outcome:
         drained="--ends-early" not in recording.settings,
     )
     found = check_history(history, CheckOptions(model_in(recording.settings), settings))
-    return Outcome(
+    return CheckOutcome(
         verdict=found.verdict,
         summary=f"{found.verdict} in {quantity(found.operations, 'operation')}",
         complaint=difference(recording, found),

@@ -203,7 +203,7 @@ def unclean_elections_lose_only_what_was_missed(history: History) -> Judgement:
             for send, row in sends[event.key]:
                 is_excused = any(since < send.end and send.begin < until for since, until in excused[event.key])
                 if send.end < event.end and send.fields.get("acks") == "all" and not is_excused:
-                    problem = f"{row.value!r} is gone from offset {row.offset}, and no election excuses that"
+                    problem = f"{row.value!r} is gone from offset {row.offset}, and no election explains that"
                     found.require(event, problem, holds=records.get(row.offset) == row.value)
     return found
 

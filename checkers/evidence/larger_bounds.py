@@ -12,7 +12,7 @@ from typing import Final
 
 from logproof.checkers.crash_consistency.crash_points import LARGE_SECTORS, SMALL_SECTORS, CrashBounds
 from logproof.checkers.evidence import cluster, controllers, proofs, storage
-from logproof.checkers.evidence.check import Check, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome
 from logproof.checkers.evidence.model_checking import evidence_of, explore_fixed, fixed_check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks
 from logproof.specs.catalogue import find_spec
@@ -68,7 +68,7 @@ def larger_check(name: str, bounds: Mapping[str, int]) -> Check:
     )
 
 
-def more_runs(check: Check, run: Callable[..., Outcome]) -> Check:
+def more_runs(check: Check, run: Callable[..., CheckOutcome]) -> Check:
     """That nothing goes wrong in more random runs."""
     seeds = f"--seeds {len(MORE_SEEDS)}"
     return replace(

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from shlex import quote
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
@@ -151,7 +151,7 @@ def compiled_group(instance: Instance) -> str:
     return repr((instance.spec.name, instance.bounds, [action.__module__ for action in instance.declared_actions]))
 
 
-def explore_fixed(spec: str, **bounds: int) -> Outcome:
+def explore_fixed(spec: str, **bounds: int) -> CheckOutcome:
     """Explore the fixed version of a spec, at its default bounds but for those that are given."""
     instance = at(find_spec(spec), **bounds)
     result = explore(instance, SearchOptions(properties=safety_properties(instance.spec), workers=1))
@@ -167,7 +167,7 @@ def search_violation(expected: ExpectedViolation) -> Exploration:
     return replace(found.exploration, verdict=found.verdicts[breaks])
 
 
-def explore_variant(expected: ExpectedViolation) -> Outcome:
+def explore_variant(expected: ExpectedViolation) -> CheckOutcome:
     """What a search for the violation by a variant has found."""
     instance, result = expected.instance, search_violation(expected)
     _verdicts[repr(expected)] = result.verdict
@@ -179,7 +179,9 @@ def verdict_on(expected: ExpectedViolation) -> Verdict:
     return _verdicts.pop(repr(expected), None) or search_violation(expected).verdict
 
 
-def outcome_of(instance: Instance, result: Exploration, complaint: str | None, caught: str | None = None) -> Outcome:
+def outcome_of(
+    instance: Instance, result: Exploration, complaint: str | None, caught: str | None = None
+) -> CheckOutcome:
     """The outcome of a search, with its counts."""
     bounds = " ".join(f"{name}={value}" for name, value in instance.bounds.items())
     if isinstance(result.verdict, Violated):
@@ -190,7 +192,7 @@ def outcome_of(instance: Instance, result: Exploration, complaint: str | None, c
         states = f"{quantity(result.distinct_states, 'state')}{' up to symmetry' if result.symmetric else ''}"
         summary = f"holds at {bounds}: {states}, depth {depth}"
     figures = {"distinct_states": result.distinct_states, "depth": depth, "bounds": instance.bounds}
-    return Outcome(result.verdict.verdict, summary, complaint, caught, figures)
+    return CheckOutcome(result.verdict.verdict, summary, complaint, caught, figures)
 
 
 def problem_of(verdict: Verdict) -> str | None:
@@ -212,10 +214,10 @@ def difference(expected: ExpectedViolation, verdict: Verdict) -> str | None:
     return f"{wanted}, but breaks {verdict.broken} after {verdict.trace.depth}"
 
 
-def explore_liveness(spec: str) -> Outcome:
+def explore_liveness(spec: str) -> CheckOutcome:
     """Search, and check every liveness property on the graph."""
     found = check_liveness(at(find_spec(spec)), None, SearchOptions(workers=1))
     verdict = worst_verdict((found.exploration.verdict, *found.verdicts.values()))
     states = found.exploration.distinct_states
     summary = f"holds in a graph of {quantity(states, 'state')}"
-    return Outcome(verdict.verdict, summary, problem_of(verdict), figures={"distinct_states": states})
+    return CheckOutcome(verdict.verdict, summary, problem_of(verdict), figures={"distinct_states": states})

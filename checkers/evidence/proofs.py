@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import nullcontext
 from functools import partial
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.induction.parallel import in_this_process
 from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
@@ -30,13 +30,13 @@ def checks(*, is_deep: bool = False) -> Iterator[Check]:
             )
 
 
-def run_proof(proof: Proof, *, is_deep: bool = False) -> Outcome:
+def run_proof(proof: Proof, *, is_deep: bool = False) -> CheckOutcome:
     """Prove, with the negative controls. Only a deep proof is long enough to be worth further processes."""
     with nullcontext() if is_deep else in_this_process():
         proved = carry_out(proof, deep=is_deep)
     bounds = ", ".join(f"{name}={value}" for name, value in proof.bounds_of(deep=is_deep).items())
     controls = ", ".join(control.broken for control in proved.controls)
-    return Outcome(
+    return CheckOutcome(
         verdict=proved.verdict,
         summary=f"proved for {bounds}: {quantity(proved.obligations, 'obligation')}; fails without: {controls}",
         complaint=problem_of(proved),

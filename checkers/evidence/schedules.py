@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from functools import partial
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.cluster import GUARANTEES, MUTANTS, SUBJECT
 from logproof.checkers.evidence.model_checking import ExpectedViolation, compiled_group, expected_violations, verdict_on
 from logproof.checkers.simulator.scenarios.schedules.counterexamples import follow
@@ -27,29 +27,31 @@ BOUNDS: Mapping[str, int] = {
 """A part of the graph that `logproof simulate cover` takes."""
 
 
-def take_every_step() -> Outcome:
+def take_every_step() -> CheckOutcome:
     """Lead the cluster through every step of a state graph."""
     cover = explore_and_cover(at(protocol.SPEC, **BOUNDS))
     result = cover.run()
     if (wrong := result.violation) is not None:
-        return Outcome("violated", "", f"{wrong.step} {wrong}", breaks=wrong.guarantee)
-    return Outcome("holds", f"holds for {cover.graph.edges:,} steps of a state graph, and {result.refused:,} refusals")
+        return CheckOutcome("violated", "", f"{wrong.step} {wrong}", breaks=wrong.guarantee)
+    return CheckOutcome(
+        "holds", f"holds for {cover.graph.edges:,} steps of a state graph, and {result.refused:,} refusals"
+    )
 
 
-def follow_counterexample(expected: ExpectedViolation) -> Outcome:
+def follow_counterexample(expected: ExpectedViolation) -> CheckOutcome:
     """Lead two clusters through a counterexample: one that has the bug, and one that does not."""
     mutant, breaks = expected.variant, expected.expect.breaks
     verdict = verdict_on(expected)
     if not isinstance(verdict, Violated):
-        return Outcome("holds", "", f"{mutant} must break {breaks}", caught=mutant)
+        return CheckOutcome("holds", "", f"{mutant} must break {breaks}", caught=mutant)
     with_bug, without_bug = (
         follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{mutant: True}), NO_BUGS)
     )
     if (wrong := without_bug.violation) is not None:
-        return Outcome("violated", "", f"without {mutant}: {wrong}", breaks=wrong.guarantee)
+        return CheckOutcome("violated", "", f"without {mutant}: {wrong}", breaks=wrong.guarantee)
     if with_bug.violation is None or with_bug.violation.event != with_bug.refused_step:
-        return Outcome("holds", "", f"{mutant} must be caught at step {with_bug.refused_step}", caught=mutant)
-    return Outcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=mutant)
+        return CheckOutcome("holds", "", f"{mutant} must be caught at step {with_bug.refused_step}", caught=mutant)
+    return CheckOutcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=mutant)
 
 
 def checks() -> Iterator[Check]:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.evidence import history_rules as rules
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.history import History
@@ -44,13 +44,15 @@ def checks() -> Iterator[Check]:
             )
 
 
-def judge(rule: Rule, name: str, *, is_control: bool) -> Outcome:
+def judge(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
     """Apply a rule to a history."""
     found = rule(read_history(FOLDER / "rules" / f"{name}.jsonl.zst"))
     caught = name if is_control else None
     if found.cases == 0:
-        return Outcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught)
+        return CheckOutcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught)
     if found.problems:
-        return Outcome("violated", f"caught: {found.problems[0]}", None if is_control else found.problems[0], caught)
+        return CheckOutcome(
+            "violated", f"caught: {found.problems[0]}", None if is_control else found.problems[0], caught
+        )
     complaint = f"{name} must break {rule.__name__}, but it holds" if is_control else None
-    return Outcome("holds", f"holds in {quantity(found.cases, 'case')}", complaint, caught, {"cases": found.cases})
+    return CheckOutcome("holds", f"holds in {quantity(found.cases, 'case')}", complaint, caught, {"cases": found.cases})

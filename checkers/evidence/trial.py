@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.result import Result
@@ -33,13 +33,13 @@ class TrialResult:
 Trial = Callable[[], TrialResult]
 
 
-def trial_checks(guarantee: str, kind: Kind, subject: str, trial: Trial, *planted_bugs: Trial) -> Iterator[Check]:
-    """The check that a trial finds no problem, and for each planted bug the check that the trial finds it.
+def trial_checks(guarantee: str, kind: Kind, subject: str, trial: Trial, *injected_bugs: Trial) -> Iterator[Check]:
+    """The check that a trial finds no problem, and for each injected bug the check that it finds that.
 
-    A trial has the name of the property that it tries; a trial with a planted bug has the name of the bug.
+    A trial has the name of the property that it tries; a trial with an injected bug has the name of the bug.
     """
     name = f"{subject}-{trial.__name__}"
-    bugs = tuple(bug.__name__ for bug in planted_bugs)
+    bugs = tuple(bug.__name__ for bug in injected_bugs)
     check = Check(
         name=name,
         group=subject,
@@ -48,23 +48,23 @@ def trial_checks(guarantee: str, kind: Kind, subject: str, trial: Trial, *plante
         run=partial(run_trial, trial),
     )
     yield check
-    for bug in planted_bugs:
-        yield replace(check, name=f"{name}-{bug.__name__}", run=partial(run_planted_bug, bug))
+    for bug in injected_bugs:
+        yield replace(check, name=f"{name}-{bug.__name__}", run=partial(run_injected_bug, bug))
 
 
-def run_trial(trial: Trial) -> Outcome:
+def run_trial(trial: Trial) -> CheckOutcome:
     """The outcome of a trial; one with a problem does not hold."""
     result = trial()
     verdict = "violated" if result.problem and result.verdict == "holds" else result.verdict
-    return Outcome(verdict, f"holds for {result.inputs}", result.problem or None)
+    return CheckOutcome(verdict, f"holds for {result.inputs}", result.problem or None)
 
 
-def run_planted_bug(trial: Trial) -> Outcome:
-    """The outcome of a trial with a planted bug; it passes only if the trial finds a violation."""
+def run_injected_bug(trial: Trial) -> CheckOutcome:
+    """The outcome of a trial with an injected bug; it passes only if the trial finds a violation."""
     found, bug = run_trial(trial), trial.__name__
     if found.verdict == "violated":
-        return Outcome("violated", f"caught: {found.complaint}", caught=bug)
-    return Outcome(found.verdict, "", f"{bug} must be found, but the verdict is {found.verdict}", caught=bug)
+        return CheckOutcome("violated", f"caught: {found.complaint}", caught=bug)
+    return CheckOutcome(found.verdict, "", f"{bug} must be found, but the verdict is {found.verdict}", caught=bug)
 
 
 # ------------------------------------------------------------------------------------------- runs of simulated systems
@@ -80,37 +80,39 @@ def add_runs(options: RunOptions, seeds: Sequence[int]) -> tuple[Result, int]:
     return total, seed
 
 
-def outcome_of(total: Result, seed: int) -> Outcome:
+def outcome_of(total: Result, seed: int) -> CheckOutcome:
     """The outcome of runs of a system as it should be. It says how much of them was checked."""
     if total.violation is not None:
-        return Outcome("violated", "", f"seed {seed}: {total.violation}", breaks=total.violation.guarantee)
+        return CheckOutcome("violated", "", f"seed {seed}: {total.violation}", breaks=total.violation.guarantee)
     if total.verdict == "unknown":
-        return Outcome("unknown", "", " ".join(total.scope.sentences()))
+        return CheckOutcome("unknown", "", " ".join(total.scope.sentences()))
     converged = total.runs - total.stalled_runs
-    return Outcome("holds", f"holds for {total.steps:,} steps of {total.runs:,} runs, of which {converged} converged")
+    return CheckOutcome(
+        "holds", f"holds for {total.steps:,} steps of {total.runs:,} runs, of which {converged} converged"
+    )
 
 
-def run_seeds(options: RunOptions, seeds: Sequence[int]) -> Outcome:
+def run_seeds(options: RunOptions, seeds: Sequence[int]) -> CheckOutcome:
     """Run a system as it should be."""
     return outcome_of(*add_runs(options, seeds))
 
 
-def run_all_steps(options: RunOptions, seeds: Sequence[int]) -> Outcome:
+def run_all_steps(options: RunOptions, seeds: Sequence[int]) -> CheckOutcome:
     """The same, for runs that must take every step of their spec."""
     total, seed = add_runs(options, seeds)
     outcome, never_taken = outcome_of(total, seed), total.coverage.steps_never_taken
     if outcome.verdict == "holds" and never_taken:
-        return Outcome("unknown", "", f"the runs never took these steps of the spec: {', '.join(never_taken)}")
+        return CheckOutcome("unknown", "", f"the runs never took these steps of the spec: {', '.join(never_taken)}")
     return outcome
 
 
-def find_bug(mutant: str) -> Outcome:
+def find_bug(mutant: str) -> CheckOutcome:
     """Repeat the run that is kept of a known bug, in which a check must find it."""
     saved = known_run(mutant)
     failure = saved and saved.replay()
     if not failure:
-        return Outcome("holds", "", f"{mutant} must be found in its saved run", caught=mutant)
-    return Outcome("violated", f"caught: {failure.violation}", caught=mutant)
+        return CheckOutcome("holds", "", f"{mutant} must be found in its saved run", caught=mutant)
+    return CheckOutcome("violated", f"caught: {failure.violation}", caught=mutant)
 
 
 def bug_checks(subject: str, evidence: Iterable[Evidence], command: str = "") -> Iterator[Check]:

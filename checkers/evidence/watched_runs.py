@@ -32,7 +32,7 @@ from logproof.model.protocol import (
 SUBJECT: Final = "watched_runs"
 SEEDS: Final = range(20)
 CONTROL_SEEDS: Final = range(300)
-"""Those in which a planted bug must show. The first one that shows it ends the trial."""
+"""Those in which an injected bug must show. The first one that shows it ends the trial."""
 EVENTS: Final = 1500
 
 

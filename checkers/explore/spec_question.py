@@ -19,7 +19,7 @@ from weakref import WeakKeyDictionary
 
 from logproof.checkers.counterexample.refinement import upper_instance
 from logproof.checkers.explore.translation.source import definition_of, outer_value
-from logproof.checkers.question import Question, digest_of
+from logproof.checkers.question import CacheKey, digest_of
 from logproof.specs.language import Ablation, Expression, SpecError, evaluate
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.rebinding import is_from_python
@@ -31,16 +31,16 @@ LIVENESS: Final = "liveness properties"
 WITHOUT_MEANING: Final = frozenset({"annotation", "returns", "decorator_list", "type_comment", "ctx", "kind"})
 """Fields of syntax trees. What a decorator does is in the function that it returns."""
 
-_questions: WeakKeyDictionary[Instance, Question] = WeakKeyDictionary()
+_questions: WeakKeyDictionary[Instance, CacheKey] = WeakKeyDictionary()
 
 
-def question_of(instance: Instance) -> Question:
+def question_of(instance: Instance) -> CacheKey:
     """What an instance asks. Like its functions, this keeps the values that names had when it was first used."""
     if instance not in _questions:
         spec = instance.spec
         promises = [(e.name, e.goal, e.trigger) for e in spec.liveness]
         refinements = [(r.mapping, question_of(upper_instance(instance, r)).digest) for r in spec.refines]
-        _questions[instance] = Question(
+        _questions[instance] = CacheKey(
             {
                 "spec": spec.name,
                 "bounds": " ".join(f"{name}={value}" for name, value in sorted(instance.bounds.items())),

@@ -13,11 +13,11 @@ from pathlib import Path
 from stat import S_ISDIR
 
 from logproof.checkers.files.atomic_write import write_atomically
-from logproof.checkers.question import Question, digest_of
+from logproof.checkers.question import CacheKey, digest_of
 from logproof.checkers.verdict import UserError
 
 
-def cached_answer(name: str, question: Question, answer: Callable[[], bytes]) -> bytes:
+def cached_answer(name: str, question: CacheKey, answer: Callable[[], bytes]) -> bytes:
     """The answer to a question, computed only if the cache does not have it. `name` begins the path of its file.
 
     The first line of the file is a digest of the question and the answer, so a file that is cut off, damaged or renamed
@@ -35,7 +35,7 @@ def cached_answer(name: str, question: Question, answer: Callable[[], bytes]) ->
     return found
 
 
-def path_of(name: str, question: Question) -> Path:
+def path_of(name: str, question: CacheKey) -> Path:
     """The file of an answer."""
     return cache_folder() / f"{name}-{question.digest}"
 

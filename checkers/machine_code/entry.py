@@ -32,7 +32,7 @@ from logproof.checkers.machine_code.kinds import (
 )
 from logproof.checkers.machine_code.source import Source
 from logproof.checkers.machine_code.unit import Unit
-from logproof.checkers.question import Question, digest_of, digest_of_modules
+from logproof.checkers.question import CacheKey, digest_of, digest_of_modules
 from logproof.checkers.verdict import UserError
 
 ENTRY = "entry"
@@ -106,7 +106,7 @@ class Entry:
         returns, _, code = cached_answer(*self.place_in_cache(kinds), compile_now).partition(b"\n")
         return link(code), result_from(returns.decode())
 
-    def place_in_cache(self, kinds: tuple[Kind, ...]) -> tuple[str, Question]:
+    def place_in_cache(self, kinds: tuple[Kind, ...]) -> tuple[str, CacheKey]:
         """The name and the question of the machine code."""
         asked = {"source": digest_of([self.text]), "arguments": f"{kinds} {self.optimisation}"}
         return f"{self.folder}/{self.name}", toolchain() | asked
@@ -314,7 +314,7 @@ def link(code: bytes) -> int:
 
 
 @cache
-def toolchain() -> Question:
+def toolchain() -> CacheKey:
     """Everything on which machine code depends in addition to its source: this package, LLVM, and the processor."""
     versions = (platform.system(), platform.machine(), llvmlite.__version__, processor(), np.__version__)
-    return Question({"compiler": digest_of_modules(Path(__file__).parent), "target": str(versions)})
+    return CacheKey({"compiler": digest_of_modules(Path(__file__).parent), "target": str(versions)})

@@ -1,7 +1,7 @@
 """The identity of the question that is asked. What is remembered, or computed elsewhere, counts only for the same one.
 
-Caches, checkpoints, cached results and workers all compare a `Question`. `specs` gives the parts of a question about a
-spec, and `code` those of a question that logproof's own code asks.
+Caches, checkpoints, cached results and workers all compare its `CacheKey`. `specs` gives the parts of a question
+about a spec, and `code` those of a question that logproof's own code asks.
 """
 
 from __future__ import annotations
@@ -13,25 +13,25 @@ from pathlib import Path
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class CacheKey:
     """Everything on which an answer depends, in named parts, so that a message can say which part differs."""
 
     parts: Mapping[str, str]
     """A part is a short text, or the digest of a long one."""
 
-    def __or__(self, more: Mapping[str, str]) -> Question:
-        return Question({**self.parts, **more})
+    def __or__(self, more: Mapping[str, str]) -> CacheKey:
+        return CacheKey({**self.parts, **more})
 
-    def without(self, *names: str) -> Question:
+    def without(self, *names: str) -> CacheKey:
         """The question for an answer that does not depend on some of the parts."""
-        return Question({name: part for name, part in self.parts.items() if name not in names})
+        return CacheKey({name: part for name, part in self.parts.items() if name not in names})
 
     @property
     def digest(self) -> str:
         """A name that no other question has."""
         return digest_of(text for part in sorted(self.parts.items()) for text in part)
 
-    def differences(self, other: Question) -> list[str]:
+    def differences(self, other: CacheKey) -> list[str]:
         """The names of the parts that differ, or that only one of the questions has."""
         return [name for name in {**self.parts, **other.parts} if self.parts.get(name) != other.parts.get(name)]
 

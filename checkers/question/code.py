@@ -20,7 +20,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.question import Question, digest_of
+from logproof.checkers.question import CacheKey, digest_of
 
 PACKAGE: Final = __name__.partition(".")[0]
 PARTS: Final = ("checkers", "model", "reports", "specs", "systems")
@@ -36,12 +36,12 @@ class Code:
         self._changes = {path: changed_at(path) for folder in folders().values() for path in all_files(folder)}
         self._versions: dict[str, str] = {}
 
-    def question(self, names: Iterable[str]) -> Question:
+    def question(self, names: Iterable[str]) -> CacheKey:
         """The versions of modules, of libraries and of Python, by their names. One that is not known is empty."""
         for name in (wanted := tuple(names)):
             if name not in self._versions:
                 self._versions[name] = version_of(name)
-        return Question({name: self._versions[name] for name in wanted})
+        return CacheKey({name: self._versions[name] for name in wanted})
 
     def changed(self, names: Iterable[str]) -> list[str]:
         """The modules whose files have been written to since. A process may have imported either version of them."""
@@ -54,9 +54,9 @@ def imported_modules() -> list[str]:
     return sorted(name for name, module in tuple(sys.modules.items()) if is_module(name) and module is not None)
 
 
-def code_in_use() -> Question:
+def code_in_use() -> CacheKey:
     """Everything that the results of this process depend on: Python, libraries, and the modules imported so far."""
-    return Question({name: version_of(name) for name in (PYTHON, *libraries(), *imported_modules())})
+    return CacheKey({name: version_of(name) for name in (PYTHON, *libraries(), *imported_modules())})
 
 
 def version_of(name: str) -> str:

@@ -31,7 +31,7 @@ from logproof.cli.options import (
 )
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery.variants import counterexample_of
-from logproof.specs.findings import FINDINGS, Finding, unlinked
+from logproof.specs.findings import FINDINGS, BugReport, unlinked
 
 WIDTH_MAX = 100
 VERSION = "4.4.0"
@@ -80,14 +80,14 @@ def run(arguments: Namespace) -> int:
     return 0
 
 
-def summary(finding: Finding) -> Iterator[str]:
+def summary(finding: BugReport) -> Iterator[str]:
     yield finding.name + (" (loses records)" if finding.loses_records else "")
     lines = finding.title, f"affects: {finding.affected}", f"remedy: {finding.advice}", finding.novelty
     for line in lines:
         yield from wrap(line, width(), initial_indent="    ", subsequent_indent="      ", break_on_hyphens=False)
 
 
-def page(finding: Finding) -> Iterator[str]:
+def page(finding: BugReport) -> Iterator[str]:
     """Yield the page of a finding, with the counterexample of its spec after the steps."""
     yield from (finding.title, "")
     for label, text in facts(finding).items():
@@ -98,7 +98,7 @@ def page(finding: Finding) -> Iterator[str]:
             yield from counterexample(*finding.spec)
 
 
-def facts(finding: Finding) -> dict[str, str]:
+def facts(finding: BugReport) -> dict[str, str]:
     """The header of a page, by labels."""
     return {
         "Affected": finding.affected,
@@ -128,7 +128,7 @@ def counterexample(spec: str, variant: str) -> Iterator[str]:
     yield f"To find it, run: {command_for(spec, variant)}"
 
 
-def as_json(finding: Finding) -> dict[str, Any]:
+def as_json(finding: BugReport) -> dict[str, Any]:
     """What --json prints for a finding: its fields, and its parts under the keys that earlier releases had."""
     shown_by = [] if finding.spec is None else [finding.spec]
     sections = finding.sections

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from logproof.checkers.verdict import UserError
-from logproof.specs.findings import Finding
+from logproof.specs.findings import BugReport
 from logproof.systems.blackbox.runner import Played, Runner
 from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.blackbox.targets import TargetOptions
@@ -29,7 +29,7 @@ def options_of(system: str) -> TargetOptions:
     return TargetOptions("kfake --port {port} --data {directory}")
 
 
-def play_finding(finding: Finding, case: str, rounds: int) -> Iterator[Played]:
+def play_finding(finding: BugReport, case: str, rounds: int) -> Iterator[Played]:
     """Play the script of the bug, of its control or of its remedy."""
     if case not in finding.scripts:
         raise UserError(f"the remedy of {finding.name} can't be run; those of all findings that lose records can")

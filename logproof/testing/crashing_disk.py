@@ -31,7 +31,7 @@ from logproof.testing.crash_message import draw_crash
 from logproof.testing.kept_files import shorten_path
 
 Judge = Callable[[list[Any]], object]
-Outcome = tuple[int, Image]
+CrashState = tuple[int, Image]
 """What a judge can tell about a crash: how much was acknowledged, and what is left."""
 
 
@@ -106,7 +106,7 @@ class CrashingDisk:
         return crashes
 
     def _try_crashes(
-        self, program: RecordedProgram, media: Sequence[Medium], judged: set[Outcome], judge: Callable[[Crash], None]
+        self, program: RecordedProgram, media: Sequence[Medium], judged: set[CrashState], judge: Callable[[Crash], None]
     ) -> Crashes:
         """Judge the simple crashes of a program, and then all, except those that are in `judged` already.
 
@@ -206,6 +206,6 @@ def ask(judge: Judge, program: RecordedProgram, acknowledged: Sequence[object]) 
         raise AssertionError("the judge returned False")
 
 
-def outcome_of(crash: Crash) -> Outcome:
+def outcome_of(crash: Crash) -> CrashState:
     """What tells a crash from others."""
     return len(crash.acknowledged), crash.left

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.quantity import quantity
@@ -99,7 +99,7 @@ def verdict_on(result: Result) -> str:
     return f"{result.check.name} {verdict}{f' for {result.outcome.breaks}' if result.outcome.breaks else ''}"
 
 
-def describe(check: Check, outcome: Outcome) -> str:
+def describe(check: Check, outcome: CheckOutcome) -> str:
     """The result of a check in a few words. If it failed, also the reason and the command to repeat it."""
     if outcome.complaint is None:
         return outcome.summary

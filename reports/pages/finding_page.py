@@ -22,7 +22,7 @@ from logproof.reports.history_clock import clock_of
 from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.pages.page import render_page
 from logproof.reports.pages.space_time import SCRIPT, STYLES, data_of, lay_out
-from logproof.specs.findings import Finding, unlinked
+from logproof.specs.findings import BugReport, unlinked
 
 SHOWN_MAX = 45
 """The largest number of operations that are shown."""
@@ -41,7 +41,7 @@ class Recorded:
     """What is wrong with it, in sentences."""
 
 
-def finding_page(finding: Finding, facts: Mapping[str, str]) -> str:
+def finding_page(finding: BugReport, facts: Mapping[str, str]) -> str:
     """Render the page of a finding. `facts` stand below the title, each with its label."""
     shown = None if finding.spec is None else counterexample_of(*finding.spec)
     diagram = None if shown is None else lay_out(shown.instance, shown.violated.trace)
@@ -65,7 +65,7 @@ def finding_page(finding: Finding, facts: Mapping[str, str]) -> str:
     )
 
 
-def recording_of(finding: Finding) -> Recorded:
+def recording_of(finding: BugReport) -> Recorded:
     """The recording of a finding, with what the checkers find in it. For another broker, it is its script."""
     if finding.scripts:
         steps = [step.split() for step in finding.scripts["bug"].split(";")]

@@ -25,7 +25,7 @@ class Cell:
     holds: tuple[str, ...] = ()
     """The results of the checks that must hold."""
     caught: int = 0
-    """How many planted bugs were found."""
+    """How many injected bugs were found."""
     problems: tuple[str, ...] = ()
 
 
@@ -96,7 +96,7 @@ def ladder(results: Sequence[Result]) -> Iterator[tuple[str, str]]:
 
 
 def bugs_found(results: Sequence[Result]) -> Iterator[tuple[str, str, str]]:
-    """The known bugs that were planted in these checks: the id, the title, and what has found each."""
+    """The known bugs that were injected in these checks: the id, the title, and what has found each."""
     caught = {result.outcome.caught for result in results if result.outcome.complaint is None}
     for bug in KNOWN_BUGS:
         shown_by = (*bug.demonstrated_by, *bug.simulated_by)

@@ -60,7 +60,7 @@ GROUP_BUGS = (
     KnownBug(
         "O07",
         "Commits are refused because the member has not heard of its new epoch",
-        "The coordinator advances a member's epoch, and the member commits before the answer reaches it. The "
+        "The coordinator advances a member's epoch, and the member commits before the response reaches it. The "
         "commit is refused although the member still owns the partition.",
         ("KIP-1251", "KAFKA-20066"),
         (("consumer_group", "commit_needs_current_epoch"),),
@@ -69,8 +69,8 @@ GROUP_BUGS = (
         "O08",
         "A member that is refused a committed offset begins at the end of the log",
         "The coordinator gives a member a new epoch while the member asks for a committed offset, so it refuses the "
-        "request. The member takes that for the answer that there is no offset, and skips records. Or it takes the "
-        "refusal for the answer to its second request, too, and never begins to read.",
+        "request. The member takes that for the response that there is no offset, and skips records. Or it takes the "
+        "refusal for the response to its second request, too, and never begins to read.",
         ("platformatic/kafka 267", "KAFKA-20765"),
         (("first_position", "refusal_means_no_offset"), ("first_position", "refusal_answers_retry")),
     ),
@@ -154,7 +154,7 @@ GROUP_BUGS = (
     ),
     KnownBug(
         "G09",
-        "A late answer resets a member that is in the next generation already",
+        "A late response resets a member that is in the next generation already",
         "A member joins the next generation. Then it hears that its old one is over, takes this for news, and begins "
         "anew. So the others have to join again, and the same happens to them.",
         ("KAFKA-9823", "KAFKA-8104"),
@@ -187,9 +187,9 @@ GROUP_BUGS = (
     ),
     KnownBug(
         "G13",
-        "A lost answer keeps a healthy member out",
+        "A lost response keeps a healthy member out",
         "The coordinator tells a member its partitions only once, or refuses a member that joins again because it has "
-        "heard nothing. If that one answer is lost, nobody consumes the partitions. Apache Kafka 4.4 still refuses "
+        "heard nothing. If that one response is lost, nobody consumes the partitions. Apache Kafka 4.4 still refuses "
         "static members (pull request 23542).",
         ("KAFKA-16367",),
         (("consumer_group", "answer_not_repeated"), ("consumer_group", "second_join_refused")),
@@ -248,8 +248,8 @@ GROUP_BUGS = (
     KnownBug(
         "G19",
         "A consumer that joins again asks to join with the epoch -1",
-        "A consumer leaves while an earlier heartbeat is not answered yet. It takes that answer for the end of its "
-        "leaving, and joins again. Then it takes the answer to its leaving for its new epoch, and stays out.",
+        "A consumer leaves while an earlier heartbeat is not answered yet. It takes that response for the end of its "
+        "leaving, and joins again. Then it takes the response to its leaving for its new epoch, and stays out.",
         ("KAFKA-19335",),
         (("resubscription", "any_answer_ends_leaving"),),
     ),

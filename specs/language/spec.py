@@ -161,7 +161,7 @@ class Spec:
     defaults: Mapping[str, int] = field(default_factory=dict)
     """Bounds with other defaults than declared, so that one protocol can be several specs that explore parts of it."""
     columns: str | None = None
-    """The array of the state whose elements get their own columns in a drawing, such as "replicas"."""
+    """The array of the state whose elements get their own columns in a counterexample, such as "replicas"."""
     declared: tuple[Bound | Ablation, ...] = field(default=(), kw_only=True)
     """Constants that the spec has even if no code reads them. Each takes the place of an earlier one with its name."""
     constraints: tuple[Predicate, ...] = field(default=(), kw_only=True)

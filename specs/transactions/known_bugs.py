@@ -18,8 +18,8 @@ TRANSACTION_BUGS = (
     ),
     KnownBug(
         "P02",
-        "A retry after a lost answer is written again",
-        "A batch is written, and the answer is lost. The producer sends it again, and the leader appends it a second "
+        "A retry after a lost response is written again",
+        "A batch is written, and the response is lost. The producer sends it again, and the leader appends it a second "
         "time: it has no sequence numbers, or remembers fewer batches than may be in flight.",
         ("KIP-98", "KAFKA-5494"),
         (("sequence_numbers", "retry_appended"), ("sequence_window", "one_batch_remembered")),
@@ -35,7 +35,7 @@ TRANSACTION_BUGS = (
     KnownBug(
         "P04",
         "A partition forgets a producer with its records, and takes a retry for new",
-        "A batch is written, its answer is lost, and retention deletes it. The partition drops the state of the "
+        "A batch is written, its response is lost, and retention deletes it. The partition drops the state of the "
         "producer with it, and appends the retry.",
         ("KIP-360", "KAFKA-7190"),
         (("sequence_numbers", "state_deleted_with_records"),),
@@ -130,7 +130,7 @@ TRANSACTION_BUGS = (
         "T04",
         "An abort marker is written between the verification of a record and the record",
         "The leader asks the coordinator whether the transaction of a record is open, and it is. Then the transaction "
-        "is aborted, and its marker is written. The leader still relies on the answer and appends the record, which "
+        "is aborted, and its marker is written. The leader still relies on the response and appends the record, which "
         "opens a transaction that nobody will ever end.",
         ("KAFKA-14884",),
         (("transactions", "verified_before_the_marker"),),
@@ -162,8 +162,8 @@ TRANSACTION_BUGS = (
     KnownBug(
         "T08",
         "A transaction is completed twice",
-        "Two answers to markers each find that none is missing, and each writes that the transaction is complete. The "
-        "second record comes after the next transaction has begun.",
+        "Two responses to markers each find that none is missing, and each writes that the transaction is complete. "
+        "The second record comes after the next transaction has begun.",
         ("KAFKA-10080",),
         (("transaction_coordinator", "completed_twice"),),
     ),
@@ -251,7 +251,7 @@ TRANSACTION_BUGS = (
     KnownBug(
         "T19",
         "A client reports a commit whose outcome it does not know",
-        "The answer to a commit is lost, and the client's second attempt returns success without asking. The "
+        "The response to a commit is lost, and the client's second attempt returns success without asking. The "
         "transaction was aborted, and the application goes on behind its inputs.",
         (),
         (("exactly_once", "unknown_commit_counts"),),
@@ -291,7 +291,7 @@ TRANSACTION_BUGS = (
     KnownBug(
         "T24",
         "A producer whose id was replaced is fenced after a fail-over",
-        "Its epochs have run out, and the answer with its new id is lost. The next coordinator does not know the "
+        "Its epochs have run out, and the response with its new id is lost. The next coordinator does not know the "
         "previous id, and refuses the retry.",
         ("KAFKA-20310", "KAFKA-20357"),
         (("transaction_coordinator", "previous_id_not_stored"),),

@@ -10,7 +10,7 @@ import pytest
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.cli.recording.reproduction import exit_code
 from logproof.specs.catalogue import find_spec, properties
-from logproof.specs.findings import FINDINGS, Finding
+from logproof.specs.findings import FINDINGS, BugReport
 from logproof.specs.language.instance import variants
 from logproof.systems.findings.reproduce import REPRODUCTIONS, Round, check_round
 from tests.checkers.history.test_recordings import FOLDER as RECORDINGS
@@ -18,7 +18,7 @@ from tests.command_line import logproof
 
 
 @pytest.mark.parametrize("finding", FINDINGS, ids=lambda finding: finding.name)
-def test_every_finding_has_a_page_with_all_its_parts(finding: Finding) -> None:
+def test_every_finding_has_a_page_with_all_its_parts(finding: BugReport) -> None:
     code, lines = logproof("findings", finding.name)
     text = "\n".join(lines)
     assert code == 0

@@ -13,7 +13,7 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from logproof.checkers.evidence import catalogue
-from logproof.checkers.evidence.check import Check, Effort, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Effort, Evidence
 from logproof.checkers.evidence.model_checking import evidence_of, expected_violations, fixed_check, violation_check
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_one
@@ -27,11 +27,11 @@ from tests.command_line import logproof, logproof_json
 
 ROOT = Path(__file__).parents[2]
 STRONG_ISR = Evidence("REP-3", "E", "replication", "strong_isr", ("some_bug",))
-HOLDS = Outcome("holds", "holds at 3/2")
-CAUGHT = Outcome("violated", "caught after 5 steps", caught="some_bug")
-LOST = Outcome("violated", "", "strong_isr is violated\nafter 5 steps")
-MISSED = Outcome("holds", "", "some_bug must be found, but it holds", caught="some_bug")
-UNKNOWN = Outcome("unknown", "", "memory ran out")
+HOLDS = CheckOutcome("holds", "holds at 3/2")
+CAUGHT = CheckOutcome("violated", "caught after 5 steps", caught="some_bug")
+LOST = CheckOutcome("violated", "", "strong_isr is violated\nafter 5 steps")
+MISSED = CheckOutcome("holds", "", "some_bug must be found, but it holds", caught="some_bug")
+UNKNOWN = CheckOutcome("unknown", "", "memory ran out")
 
 
 def run_here(checks: Sequence[Check], resources: Resources, kept: KeptResults) -> Iterator[Result]:
@@ -51,7 +51,7 @@ def checks_of_log_order(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(catalogue, "all_checks", lambda: (fixed_check(LOG_ORDER, evidence_of(LOG_ORDER)),))
 
 
-def give(monkeypatch: pytest.MonkeyPatch, *outcomes: Outcome, effort: Effort = "quick") -> None:
+def give(monkeypatch: pytest.MonkeyPatch, *outcomes: CheckOutcome, effort: Effort = "quick") -> None:
     """Replace all checks by some with known outcomes."""
     checks = tuple(
         Check(f"check {number}", "", f"logproof explore {number}", (STRONG_ISR,), partial(replace, outcome), effort)
@@ -114,8 +114,8 @@ def test_a_known_bug_that_is_caught_elsewhere_than_expected_has_failed(monkeypat
         ((CAUGHT,), 0, ["E", "P", "S"]),
     ],
 )
-def test_only_what_holds_and_whose_planted_bugs_are_caught_counts_as_evidence(
-    monkeypatch: pytest.MonkeyPatch, outcomes: Sequence[Outcome], code: int, missing: list[str]
+def test_only_what_holds_and_whose_injected_bugs_are_caught_counts_as_evidence(
+    monkeypatch: pytest.MonkeyPatch, outcomes: Sequence[CheckOutcome], code: int, missing: list[str]
 ) -> None:
     give(monkeypatch, *outcomes)
     found_code, found = logproof_json("verify", "REP-3")
@@ -271,7 +271,7 @@ def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeyp
 
 
 def test_a_run_fails_only_the_guarantee_that_its_violation_names(monkeypatch):
-    give(monkeypatch, HOLDS, Outcome("violated", "", "seed 0: TXN-2 (a rule)", breaks="TXN-2"))
+    give(monkeypatch, HOLDS, CheckOutcome("violated", "", "seed 0: TXN-2 (a rule)", breaks="TXN-2"))
     code, lines = logproof("verify")[:2]
     assert code == 1
     assert {line.split()[0]: line.split()[1] for line in lines if line[9:16] in ("FAILED ", "unknown")} == {

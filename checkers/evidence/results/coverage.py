@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.specs.guarantees import GUARANTEES, KINDS, Guarantee, Kind
 from logproof.specs.language import SpecError
 
@@ -56,8 +56,8 @@ def coverage(
     )
 
 
-def refuted_evidence(outcomes: Iterable[tuple[Check, Outcome]]) -> frozenset[Evidence]:
-    """The evidence that does not count: a check behind it has failed, or only planted bugs were checked."""
+def refuted_evidence(outcomes: Iterable[tuple[Check, CheckOutcome]]) -> frozenset[Evidence]:
+    """The evidence that does not count: a check behind it has failed, or only injected bugs were checked."""
     failed, held = set[Evidence](), set[Evidence]()
     for check, outcome in outcomes:
         if outcome.complaint is not None:

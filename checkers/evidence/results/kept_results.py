@@ -17,9 +17,9 @@ from typing import Any, Final
 
 import msgspec
 
-from logproof.checkers.evidence.check import Outcome
+from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.files.atomic_write import write_atomically
-from logproof.checkers.question import Question, digest_of
+from logproof.checkers.question import CacheKey, digest_of
 from logproof.checkers.question.code import PYTHON, Code, libraries
 
 CALL: Final = "the call"
@@ -28,8 +28,8 @@ CALL: Final = "the call"
 class Kept(msgspec.Struct, frozen=True):
     """A result on the disk."""
 
-    question: Question
-    outcome: Outcome
+    question: CacheKey
+    outcome: CheckOutcome
     seconds: float = 0.0
 
 
@@ -40,10 +40,10 @@ class KeptResults:
         """Without `reuse`, earlier results are replaced."""
         self.folder, self.reuse = folder, reuse
         self._code = Code()
-        self._unchanged: Question | None = None
+        self._unchanged: CacheKey | None = None
         """The code of the last result, if it had not changed by then. The results of a process come together."""
 
-    def find(self, name: str, run: Callable[..., Any]) -> Outcome | None:
+    def find(self, name: str, run: Callable[..., Any]) -> CheckOutcome | None:
         """The kept result of the check `name`, which calls `run`, if nothing that it depends on has changed."""
         kept = self._read(name) if self.reuse else None
         return kept.outcome if kept and self._is_valid(kept, run) else None
@@ -58,7 +58,7 @@ class KeptResults:
         kept = self._read(name)
         return kept.seconds if kept else 0.0
 
-    def code_of(self, modules: Iterable[str]) -> Question:
+    def code_of(self, modules: Iterable[str]) -> CacheKey:
         """What `code_in_use` gives in a process of this machine that has imported some modules."""
         return self._code.question((*self._installed, *modules))
 
@@ -66,7 +66,9 @@ class KeptResults:
     def _installed(self) -> tuple[str, ...]:
         return PYTHON, *libraries()
 
-    def keep(self, name: str, run: Callable[..., Any], outcome: Outcome, code: Question, seconds: float = 0.0) -> None:
+    def keep(
+        self, name: str, run: Callable[..., Any], outcome: CheckOutcome, code: CacheKey, seconds: float = 0.0
+    ) -> None:
         """Keep a result that is as expected, unless the code that has found it is not, or no longer, the code here."""
         kept = Kept(code | {CALL: describe_call(run)}, outcome, seconds)
         if self._is_valid(kept, run) and (code is self._unchanged or not self._code.changed(code.parts)):
@@ -87,7 +89,7 @@ class KeptResults:
         asked = self._question(kept.question.parts.keys() - {CALL}, run)
         return kept.outcome.complaint is None and kept.question == asked and all(asked.parts.values())
 
-    def _question(self, code: Iterable[str], run: Callable[..., Any]) -> Question:
+    def _question(self, code: Iterable[str], run: Callable[..., Any]) -> CacheKey:
         return self._code.question((PYTHON, *code)) | {CALL: describe_call(run)}
 
 

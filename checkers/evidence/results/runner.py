@@ -12,9 +12,9 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 
 from logproof.checkers.clock import now
-from logproof.checkers.evidence.check import EFFORTS, Check, Outcome
+from logproof.checkers.evidence.check import EFFORTS, Check, CheckOutcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.question import Question
+from logproof.checkers.question import CacheKey
 from logproof.checkers.question.code import code_in_use, imported_modules
 from logproof.checkers.verdict import UserError
 from logproof.checkers.worker_processes import open_executor, processors
@@ -27,7 +27,7 @@ class Result:
     """What came out of a check."""
 
     check: Check
-    outcome: Outcome
+    outcome: CheckOutcome
     seconds: float = 0.0
     """How long it took; nothing if its result was kept from an earlier run."""
     is_kept: bool = False
@@ -111,7 +111,7 @@ def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | N
     outcomes, code = future.result()
     results = [Result(check, *outcome) for check, outcome in zip(group, outcomes, strict=True)]
     if kept:
-        versions = code if isinstance(code, Question) else kept.code_of(code)
+        versions = code if isinstance(code, CacheKey) else kept.code_of(code)
         for result in results:
             kept.keep(result.check.name, result.check.run, result.outcome, versions, result.seconds)
     yield from results
@@ -119,24 +119,26 @@ def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | N
 
 def without_verdict(group: Group, reason: str) -> Iterator[Result]:
     """The results of checks that were not finished."""
-    return (Result(check, Outcome("unknown", "", reason)) for check in group)
+    return (Result(check, CheckOutcome("unknown", "", reason)) for check in group)
 
 
 # -------------------------------------------------------------------------------------- in the process of the checks
 
-GroupOutcome = tuple[list[tuple[Outcome, float]], Question | list[str]]
+GroupOutcome = tuple[list[tuple[CheckOutcome, float]], CacheKey | list[str]]
 """The outcome of each check of a group with its seconds, and the code that has found the outcomes.
 
 A process of this machine only names its modules. The parent has their versions, and sees if their files change.
 """
 
 
-def run_group(runs: Sequence[Callable[[], Outcome]], find_code: Callable[[], Question | list[str]]) -> GroupOutcome:
+def run_group(
+    runs: Sequence[Callable[[], CheckOutcome]], find_code: Callable[[], CacheKey | list[str]]
+) -> GroupOutcome:
     """Run some checks, one after the other."""
     return [run_one(run) for run in runs], find_code()
 
 
-def run_one(run: Callable[[], Outcome]) -> tuple[Outcome, float]:
+def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:
     """Run a check. If that raises an error, the verdict is unknown."""
     started = now()
     try:
@@ -144,5 +146,5 @@ def run_one(run: Callable[[], Outcome]) -> tuple[Outcome, float]:
     except Exception as error:  # noqa: BLE001 - whatever it is, it is no verdict, and the other checks go on
         place = traceback.extract_tb(error.__traceback__)[-1]
         problem = f"{type(error).__name__}: {error} ({place.filename}, line {place.lineno})"
-        outcome = Outcome("unknown", "", f"internal error: {problem}")
+        outcome = CheckOutcome("unknown", "", f"internal error: {problem}")
     return outcome, now() - started

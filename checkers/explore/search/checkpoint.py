@@ -33,7 +33,7 @@ from logproof.checkers.explore.search.initial_states import Array, initial_rows
 from logproof.checkers.explore.search.state_store import PIECE_BYTES, CompactPartition, OutOfMemory, Partition, Store
 from logproof.checkers.explore.spec_question import INITIAL, LIVENESS, question_of
 from logproof.checkers.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
-from logproof.checkers.question import Question, digest_of
+from logproof.checkers.question import CacheKey, digest_of
 from logproof.checkers.verdict import UserError
 
 FORMAT = "logproof-checkpoint"
@@ -91,7 +91,7 @@ class Checkpoint:
             self.save()
 
     @cached_property
-    def question(self) -> Question:
+    def question(self) -> CacheKey:
         """What a search must have in common with a checkpoint to continue from it."""
         return question_of_search(self.search)
 
@@ -135,7 +135,7 @@ class Checkpoint:
             if header["version"] == 1:
                 self.begin_validation(header, file)
             else:
-                self.compare(Question(dict(header["question"])))
+                self.compare(CacheKey(dict(header["question"])))
                 self.restore(header, file)
         self.saved = self.search.store.count
 
@@ -157,7 +157,7 @@ class Checkpoint:
                 "one to start again"
             ) from error
 
-    def compare(self, saved: Question) -> None:
+    def compare(self, saved: CacheKey) -> None:
         """Raise UserError if the checkpoint belongs to another search."""
         if differences := self.question.differences(saved):
             shown = [
@@ -225,7 +225,7 @@ class Checkpoint:
         self.unvalidated_depth = None
 
 
-def question_of_search(search: Search) -> Question:
+def question_of_search(search: Search) -> CacheKey:
     """What a search asks. It does not depend on limits, on the number of workers, or on where the states are."""
     options = {
         "variant": search.instance.variant.name,

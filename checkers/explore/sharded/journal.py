@@ -24,7 +24,7 @@ import numpy as np
 from logproof.checkers.explore.search.state_store import Array
 from logproof.checkers.explore.sharded.expansion import SHARDS
 from logproof.checkers.files.atomic_write import write_atomically
-from logproof.checkers.question import Question
+from logproof.checkers.question import CacheKey
 from logproof.checkers.verdict import UserError
 
 FORMAT = "logproof-spill"
@@ -39,7 +39,7 @@ class Manifest(msgspec.Struct):
 
     format: str
     version: int
-    question: Question
+    question: CacheKey
     files: dict[str, tuple[int, int]]
     """The length and the CRC-32 of each file."""
     counters: dict[str, Any]
@@ -48,7 +48,7 @@ class Manifest(msgspec.Struct):
 class Journal:
     """The files of one question, in a folder of their own. One process at a time uses them."""
 
-    def __init__(self, parent: Path, question: Question, words: int) -> None:
+    def __init__(self, parent: Path, question: CacheKey, words: int) -> None:
         """Raises OSError if the folder can't be made, and UserError if another search uses it."""
         self.folder, self.question, self.words = parent / f"logproof-{question.digest}", question, words
         self.files: dict[str, tuple[int, int]] = {}

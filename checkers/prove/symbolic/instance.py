@@ -24,7 +24,7 @@ from logproof.checkers.prove.symbolic import operators as operations
 from logproof.checkers.prove.symbolic.bags import canonical_conditions, canonical_values
 from logproof.checkers.prove.symbolic.cells import Cell
 from logproof.checkers.prove.symbolic.merging import Column
-from logproof.checkers.prove.symbolic.paths import Outcome, Paths
+from logproof.checkers.prove.symbolic.paths import PathResult, Paths
 from logproof.checkers.prove.symbolic.quantifiers import SymbolicRange, elements, quantify
 from logproof.checkers.prove.symbolic.ranges import array_length, limits, lowest, refuse_open_domains, refuse_open_sizes
 from logproof.checkers.prove.symbolic.solver import solver
@@ -217,7 +217,7 @@ class SymbolicInstance:
         self.paths_run += paths.paths_run
         return simplify(and_(*returned, *(fault.denial for fault in paths.faults)))
 
-    def _run(self, paths: Paths, function: Callable[..., Any], *arguments: Any) -> list[Outcome]:
+    def _run(self, paths: Paths, function: Callable[..., Any], *arguments: Any) -> list[PathResult]:
         outer, self._paths = self._paths, paths
         try:
             return paths.outcomes(function, *arguments)
@@ -338,11 +338,11 @@ def quantifier_free(conditions: Iterable[z3.BoolRef]) -> Iterator[z3.BoolRef]:
     return (c for c in conditions if not z3.is_quantifier(c))
 
 
-def paths_that_return(outcome: Outcome) -> Iterator[Outcome]:
+def paths_that_return(outcome: PathResult) -> Iterator[PathResult]:
     """The part of an outcome where the action returns True, if this is possible."""
     fires = simplify(bool_term(outcome.returned))
     if not z3.is_false(fires):
-        yield Outcome((*outcome.condition, fires), returned=True, written=outcome.written)
+        yield PathResult((*outcome.condition, fires), returned=True, written=outcome.written)
 
 
 # --------------------------------------------------------------------------------------------------------------- tables

@@ -236,7 +236,7 @@ class Paths:
                 self._assume(reached)
         return merged.returned
 
-    def outcomes(self, function: Callable[..., Any], *arguments: Any, **named: Any) -> list[Outcome]:
+    def outcomes(self, function: Callable[..., Any], *arguments: Any, **named: Any) -> list[PathResult]:
         """The outcome of every path of a function from here. The cells keep their values.
 
         Raises TooManyPaths, and SpecError for code that can't run on symbolic values.
@@ -244,7 +244,7 @@ class Paths:
         saved = (self._script, self._position, self._pending, self._path_count, self._function_name)
         before = [cell.value for cell in self.cells]
         depth, known = len(self._condition), dict(self._known)
-        found: list[Outcome] = []
+        found: list[PathResult] = []
         self._pending, self._path_count, self._function_name = [[]], 0, name_of(function)
         with using_forks(self):
             while self._pending:
@@ -259,7 +259,7 @@ class Paths:
         self._script, self._position, self._pending, self._path_count, self._function_name = saved
         return found
 
-    def _run_path(self, function: Callable[..., Any], arguments: Any, named: Any, depth: int) -> Iterator[Outcome]:
+    def _run_path(self, function: Callable[..., Any], arguments: Any, named: Any, depth: int) -> Iterator[PathResult]:
         try:
             returned = function(*arguments, **named)
         except Infeasible:
@@ -277,16 +277,16 @@ class Paths:
         self.paths_run += 1
         yield self._outcome(depth, returned)
 
-    def _outcome(self, depth: int, returned: Any) -> Outcome:
-        return Outcome(tuple(self._condition[depth:]), returned, tuple([cell.value for cell in self.cells]))
+    def _outcome(self, depth: int, returned: Any) -> PathResult:
+        return PathResult(tuple(self._condition[depth:]), returned, tuple([cell.value for cell in self.cells]))
 
     @staticmethod
-    def merge(outcomes: Sequence[Outcome]) -> Outcome:
+    def merge(outcomes: Sequence[PathResult]) -> PathResult:
         """Merge all outcomes into one. The last one applies where no other condition holds."""
         result = outcomes[-1]
         for outcome in reversed(outcomes[:-1]):
             condition, pairs = and_(*outcome.condition), zip(outcome.written, result.written, strict=True)
-            result = Outcome(
+            result = PathResult(
                 (),
                 merge_returns(condition, outcome.returned, result.returned),
                 tuple([a if a is b else if_then_else(condition, a, b) for a, b in pairs]),
@@ -295,7 +295,7 @@ class Paths:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class PathResult:
     """The result of a path: its condition beyond the caller's, the returned value, and the values of all cells."""
 
     condition: tuple[z3.BoolRef, ...]

@@ -20,7 +20,7 @@ from typing import Any
 import z3
 
 from logproof.checkers.prove.symbolic.arithmetic import are_bits, highest_of, lowest_of
-from logproof.checkers.prove.symbolic.paths import Fault, Outcome, Paths
+from logproof.checkers.prove.symbolic.paths import Fault, PathResult, Paths
 from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import INDEX_MAX, SymbolicBool, SymbolicInt, bool_term
 from logproof.specs.language import SpecError
@@ -191,7 +191,7 @@ class GeneratorExpression:
         self.writes |= any(cell.value is not value for cell, value in zip(self.paths.cells, before, strict=True))
         return number, found
 
-    def outcomes(self) -> list[Outcome]:
+    def outcomes(self) -> list[PathResult]:
         """The outcomes of all runs.
 
         Raises SpecError if one changes the state, because the other runs would not see the change.

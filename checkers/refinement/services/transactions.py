@@ -19,7 +19,7 @@ from logproof.model.transactions.coordinator import decode_records
 from logproof.model.transactions.metadata import DEAD, State, TransactionMetadata
 
 Transactions = Mapping[str, TransactionMetadata]
-Outcome = tuple[int, int, bool]
+Ending = tuple[int, int, bool]
 """A producer id, its epoch, and whether its transaction commits."""
 COMMITS = {
     State.PREPARE_COMMIT: True,
@@ -51,7 +51,7 @@ class TransactionRules:
     def __init__(self, logs: Logs, complain: Complain) -> None:
         """Nothing has happened yet."""
         self.logs, self.complain, self.transactions = logs, complain, Fold[Transactions]({}, after)
-        self.unmarked: dict[Outcome, int] = {}
+        self.unmarked: dict[Ending, int] = {}
         """The outcomes that are committed, each with the partitions that have not committed its marker since."""
         self.committed = set[tuple[int, int, int]]()
         """The batches that `commit` has seen, by partition, offset and leader epoch."""

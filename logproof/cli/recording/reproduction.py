@@ -17,13 +17,13 @@ from logproof.cli.options import (
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.reproductions.catalogue import STORIES
 from logproof.reproductions.story import reproduce_story
-from logproof.specs.findings import Finding
+from logproof.specs.findings import BugReport
 from logproof.systems.brokers.kafka_cluster import SETTINGS
 from logproof.systems.findings.reproduce import REPRODUCTIONS, Request, Round, reproduce
 from logproof.systems.findings.stage import Case
 
 
-def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
+def show_on_cluster(finding: BugReport, arguments: Namespace) -> int:
     """Reproduce a finding, and report in how many rounds it was seen. Returns the exit code."""
     case: Case = "control" if arguments.control else "remedy" if arguments.remedy else "bug"
     request = Request(arguments.kafka, arguments.rounds, case, arguments.out)
@@ -37,7 +37,7 @@ def show_on_cluster(finding: Finding, arguments: Namespace) -> int:
     return code
 
 
-def show_rounds(finding: Finding, request: Request, kind: str) -> tuple[int, int, int, int, int]:
+def show_rounds(finding: BugReport, request: Request, kind: str) -> tuple[int, int, int, int, int]:
     """Returns the exit code, and the numbers of all rounds, and of those seen, clean and without a verdict."""
     subject, playing = prepare(finding.name, request)
     print(f"{kind}: {subject}")
@@ -51,7 +51,7 @@ def show_rounds(finding: Finding, request: Request, kind: str) -> tuple[int, int
     return exit_code(rounds, expects_clean=request.case != "bug"), len(rounds), seen, clean, unknown
 
 
-def show_script(finding: Finding, request: Request, kind: str) -> tuple[int, int, int, int, int]:
+def show_script(finding: BugReport, request: Request, kind: str) -> tuple[int, int, int, int, int]:
     """The same for a finding in another broker."""
     from logproof.reports.broker_verdicts import story_lines  # noqa: PLC0415 - they need the extra `wire`
     from logproof.reproductions.other_brokers import play_finding  # noqa: PLC0415

@@ -39,12 +39,12 @@ PARTITION_EPOCH_LOST = ablation(
 )
 ANSWER_NOT_REPEATED = ablation(
     "answer_not_repeated",
-    "G13, KAFKA-16367: the coordinator tells a member its partitions only once, and that answer may be lost.",
+    "G13, KAFKA-16367: the coordinator tells a member its partitions only once, and that response may be lost.",
     Expect("group_settles", 12, WITHOUT_COMMITS),
 )
 SECOND_JOIN_REFUSED = ablation(
     "second_join_refused",
-    "G13: a member that has no answer to its first heartbeat sends it again, and is refused.",
+    "G13: a member that has no response to its first heartbeat sends it again, and is refused.",
     Expect("group_settles", 9, WITHOUT_COMMITS),
 )
 NAMED_PARTITIONS_TAKEN_FOR_ALL = ablation(

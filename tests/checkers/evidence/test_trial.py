@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.evidence.check import Evidence
-from logproof.checkers.evidence.trial import TrialResult, run_planted_bug, run_trial, trial_checks
+from logproof.checkers.evidence.trial import TrialResult, run_injected_bug, run_trial, trial_checks
 
 
 @pytest.mark.parametrize(
@@ -39,6 +39,6 @@ def forgetful() -> TrialResult:
 def test_a_planted_bug_must_be_found() -> None:
     check, planted = trial_checks("PART-1", "S", "toy", keys_are_kept, forgetful)
     assert (("forgetful",), check.evidence) == (check.evidence[0].catches, planted.evidence)
-    caught, missed = planted.run(), run_planted_bug(keys_are_kept)
+    caught, missed = planted.run(), run_injected_bug(keys_are_kept)
     assert ("forgetful", 0) == (caught.caught, caught.exit_code)
     assert ("keys_are_kept must be found, but the verdict is holds", 1) == (missed.complaint, missed.exit_code)

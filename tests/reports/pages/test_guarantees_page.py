@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from logproof.checkers.evidence.check import Check, Evidence, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
 from logproof.checkers.evidence.results.coverage import coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.reports.pages.guarantees import cell_of, guarantees_page
 from tests.reports.pages.parsed_page import Page
 
 EXPLORED = Evidence("REP-4", "E", "replication", "follower_prefix")
-HOLDS = Outcome("holds", "holds at 3/2/2/2: 123 states")
-CAUGHT = Outcome("violated", "caught after 10 steps", caught="kip_101_lookup")
-FAILED = Outcome("violated", "", "<b>follower_prefix</b> is violated after 3 steps")
+HOLDS = CheckOutcome("holds", "holds at 3/2/2/2: 123 states")
+CAUGHT = CheckOutcome("violated", "caught after 10 steps", caught="kip_101_lookup")
+FAILED = CheckOutcome("violated", "", "<b>follower_prefix</b> is violated after 3 steps")
 
 
-def result_of(name: str, outcome: Outcome) -> Result:
+def result_of(name: str, outcome: CheckOutcome) -> Result:
     """The result of a check that supports REP-4."""
     return Result(Check(name, name, f"logproof explore {name}", (EXPLORED,), lambda: outcome), outcome)
 

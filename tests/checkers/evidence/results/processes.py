@@ -7,33 +7,33 @@ import signal
 from functools import partial
 from pathlib import Path
 
-from logproof.checkers.evidence.check import Check, Outcome
+from logproof.checkers.evidence.check import Check, CheckOutcome
 
 
-def hold(summary: str) -> Outcome:
+def hold(summary: str) -> CheckOutcome:
     """A check that passes."""
-    return Outcome("holds", summary, figures={"bounds": {"replicas": 3}})
+    return CheckOutcome("holds", summary, figures={"bounds": {"replicas": 3}})
 
 
-def append_line(path: Path) -> Outcome:
+def append_line(path: Path) -> CheckOutcome:
     """A check that leaves a trace each time it is run."""
     with path.open("a", encoding="utf-8") as file:
         file.write("run\n")
     return hold("once more")
 
 
-def fail(text: str) -> Outcome:
+def fail(text: str) -> CheckOutcome:
     """A check that has found something."""
-    return Outcome("violated", "", text)
+    return CheckOutcome("violated", "", text)
 
 
-def die() -> Outcome:
+def die() -> CheckOutcome:
     """A check whose process is killed, as if memory had run out."""
     os.kill(os.getpid(), signal.SIGKILL)
     return hold("never")
 
 
-def sleep_for_ever() -> Outcome:
+def sleep_for_ever() -> CheckOutcome:
     """A check that does not end."""
     signal.pause()
     return hold("never")

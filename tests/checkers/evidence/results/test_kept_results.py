@@ -11,7 +11,7 @@ import pytest
 
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.question import Question, code
+from logproof.checkers.question import CacheKey, code
 from logproof.checkers.question.code import code_in_use, files_of, libraries
 from tests.checkers.evidence.results.processes import fail, hold
 
@@ -40,9 +40,9 @@ def keep(folder: Path, *modules: str) -> None:
     assert kept.find("lease", RUN) == HOLDS
 
 
-def versions(*modules: str) -> Question:
+def versions(*modules: str) -> CacheKey:
     """What a process reports that has imported some modules."""
-    return Question({name: code.version_of(name) for name in ("python", "numpy", *modules)})
+    return CacheKey({name: code.version_of(name) for name in ("python", "numpy", *modules)})
 
 
 def find(folder: Path) -> bool:
@@ -97,7 +97,7 @@ def test_a_file_that_changes_while_the_checks_run_spoils_their_results(tmp_path:
 def test_only_complete_results_that_are_as_expected_are_kept(tmp_path: Path) -> None:
     kept = KeptResults(tmp_path)
     kept.keep("lease", RUN, fail("wrong"), code_in_use())
-    kept.keep("lease", RUN, HOLDS, Question({}))
+    kept.keep("lease", RUN, HOLDS, CacheKey({}))
     kept.keep("lease", RUN, HOLDS, versions() | {"not installed": ""})
     assert not list(tmp_path.iterdir())
     kept.keep("lease", RUN, HOLDS, code_in_use())

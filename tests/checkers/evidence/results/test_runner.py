@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from logproof.checkers.evidence.check import Outcome
+from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, groups_of, run_checks
 from logproof.checkers.question.code import code_in_use
@@ -36,7 +36,7 @@ def test_what_is_not_done_in_time_is_unknown() -> None:
     checks = [check("never ends", "1", sleep_for_ever), check("never begins", "2", hold, "x")]
     results = list(run_checks(checks, Resources(workers=1, seconds_max=0.1)))
     assert [(result.check.name, result.outcome) for result in results] == [
-        (one.name, Outcome("unknown", "", "not done within 0.1 s")) for one in checks
+        (one.name, CheckOutcome("unknown", "", "not done within 0.1 s")) for one in checks
     ]
 
 

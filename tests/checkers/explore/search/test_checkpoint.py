@@ -24,7 +24,7 @@ from logproof.checkers.explore.search.state_store import Store
 from logproof.checkers.load_spec import load_spec
 from logproof.checkers.machine_code import entry
 from logproof.checkers.machine_code.cache_folder import cache_folder
-from logproof.checkers.question import Question
+from logproof.checkers.question import CacheKey
 from logproof.checkers.verdict import UserError, Violated
 from logproof.specs import log_order
 from logproof.specs.language.instance import at
@@ -291,7 +291,7 @@ def test_a_checkpoint_that_does_not_fit_into_memory_is_not_called_damaged(tmp_pa
 def test_another_processor_or_library_may_go_on(tmp_path, saved, monkeypatch):
     path = tmp_path / "saved"
     path.write_bytes(saved)
-    monkeypatch.setattr(entry, "toolchain", lambda: Question({"target": "another"}))
+    monkeypatch.setattr(entry, "toolchain", lambda: CacheKey({"target": "another"}))
     monkeypatch.setattr(np, "__version__", "99")
     monkeypatch.setattr("sys.version", "3.99")
     engine = search(replication(), max_states=1)[0]

@@ -12,7 +12,7 @@ import z3
 from logproof.checkers.prove.proofs import replication
 from logproof.checkers.prove.symbolic import merging, state
 from logproof.checkers.prove.symbolic import operators as operations
-from logproof.checkers.prove.symbolic.paths import Outcome, Paths
+from logproof.checkers.prove.symbolic.paths import PathResult, Paths
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.committed_offsets import inductive_invariant as offsets_induction
@@ -240,7 +240,7 @@ def unchecked_index(index: Any, length: int) -> int | None:
     return None if isinstance(index, SymbolicInt) else int(index)
 
 
-def last_path_wins(outcomes: Sequence[Outcome]) -> Outcome:
+def last_path_wins(outcomes: Sequence[PathResult]) -> PathResult:
     return outcomes[-1]
 
 
