@@ -110,13 +110,15 @@ def outdated(verdict: Verdict, expected: Expected) -> list[str]:
 def outcome_of(verdict: Verdict, expected: Expected) -> CheckOutcome:
     """It has no complaint if the verdict is as expected, or is excused."""
     missing, stale, is_listed = unexpected(verdict, expected), outdated(verdict, expected), bool(entries_of(verdict))
-    summary = f"{verdict.status}{' (expected)' * (is_listed and not missing)}: {verdict.reason}"
+    is_expected = is_listed and not missing
+    summary = f"{verdict.status}{' (expected)' * is_expected}: {verdict.reason}"
     told = [line for it in verdict.failures if it.violation.property in missing for line in failure_lines(it)]
     complaint = "\n".join((told or [summary]) * bool(missing) + stale) or None
     violations = [
         it.violation.as_json() | {"script": list(map(str, it.script)), "story": it.story} for it in verdict.failures
     ]
-    figures = {"violations": violations, "is_skipped": complaint is None and verdict.status != "holds"}
+    is_skipped = complaint is None and verdict.status != "holds"
+    figures = {"violations": violations, "is_skipped": is_skipped, "is_expected": is_expected}
     name: VerdictName = "violated" if stale else VERDICTS.get(verdict.status, "unknown")
     return CheckOutcome(name, summary, complaint, figures=figures, breaks=verdict.guarantee if violations else None)
 

@@ -24,6 +24,7 @@ from logproof.reports import broker_verdicts as told
 from logproof.reports.evidence.machine_readable import as_json
 from logproof.specs.guarantees import GUARANTEES
 from logproof.systems.blackbox.expected import Expected, read_expected
+from logproof.systems.blackbox.oracle import PROPERTIES
 from logproof.systems.blackbox.protocol import Comparison, compare_protocol
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import SavedScript, read_script
@@ -91,9 +92,10 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
     if not (wanted := [name for name in VISIBLE if name in ids]):
         raise UserError(f"clients can't see {', '.join(sorted(ids))}; they can see {', '.join(VISIBLE)}")
     expected = read_expected(arguments.expected_failures) if arguments.expected_failures else {}
+    known = [name for name, it in PROPERTIES.items() if {(it.guarantee, name), (it.guarantee, "")} & expected.keys()]
     comparison = None
     with running(arguments) as runner:
-        verdicts, random = verify(runner, wanted, arguments.effort, arguments.seed or 0, tell)
+        verdicts, random = verify(runner, wanted, arguments.effort, arguments.seed or 0, tell, known=known)
         verdicts += [told.random_verdict(random)] if random else []
         if arguments.strict or (arguments.effort != "quick" and len(wanted) == len(VISIBLE)):
             tell("comparing its responses with those of Apache Kafka")

@@ -35,6 +35,7 @@ HIGHEST: Final = {
     "FindCoordinator": 3, "JoinGroup": 5, "SyncGroup": 3, "Heartbeat": 3, "LeaveGroup": 3, "CreateTopics": 7,
     "DeleteTopics": 5, "DeleteRecords": 2, "DeleteGroups": 2, "InitProducerId": 4, "AddPartitionsToTxn": 3,
     "AddOffsetsToTxn": 3, "TxnOffsetCommit": 3, "EndTxn": 3, "ConsumerGroupHeartbeat": 1, "ListGroups": 4,
+    "AlterPartitionReassignments": 0, "ElectLeaders": 2,
 }  # fmt: skip
 """The last versions that are used. Later ones name topics by their ids, or mean version 2 of transactions."""
 RETRIABLE: Final = frozenset((3, 5, 6, 7, 8, 9, 13, 14, 15, 16, 19, 20, 41, 51, 56, 72, 74, 75, 78, 89, 100))
@@ -43,7 +44,7 @@ TIME_IS_UP: Final = "the time is up"
 
 
 class Stuck(Exception):
-    """A script can't go on. `code` is the broker's last error, if it has answered."""
+    """A script can't go on. `code` is the broker's last error, if it has responded."""
 
     def __init__(self, reason: str, code: int = 0) -> None:
         super().__init__(reason)
@@ -170,7 +171,7 @@ class Client:
                 if (error := error_of(response)) not in RETRIABLE or error in final:
                     self.copies = copies
                     return response
-                problem = Stuck(f"{api} is answered with {error_name(error)}", error)
+                problem = Stuck(f"{api} gets {error_name(error)}", error)
             except (OSError, Malformed) as failure:
                 problem = Stuck(f"{api} fails: {failure}")
                 self._failures += 1
@@ -236,7 +237,8 @@ class Client:
             self.routes[route] = response["host"], response["port"]
         elif kind == "controller":
             response = self.ask(ANY, "Metadata", {"topics": []})
-            self.routes[route] = addresses_in(response).get(response.get("controller_id", -1), self.locate(ANY))
+            usable = {node: it for node, it in addresses_in(response).items() if it != self.cluster.avoided}
+            self.routes[route] = usable.get(response.get("controller_id", -1), self.locate(ANY))
         else:
             self.routes[route] = self._find_leader(key, number)
         return self.routes[route]
@@ -248,7 +250,7 @@ class Client:
                 if partition["partition_index"] == index and partition["leader_id"] in brokers:
                     return brokers[partition["leader_id"]]
         error = error_of(described) or ErrorCode.leader_not_available
-        raise Stuck(f"Metadata is answered with {error_name(error)}, for {self.cluster.patience:.0f} s", error)
+        raise Stuck(f"Metadata gets {error_name(error)}, for {self.cluster.patience:.0f} s", error)
 
 
 def addresses_in(metadata: Fields) -> dict[int, Address]:

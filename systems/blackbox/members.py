@@ -10,8 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from threading import Event
 from typing import Final
 from uuid import uuid4
@@ -21,6 +22,7 @@ from logproof.checkers.violation import Place
 from logproof.systems.blackbox.client import Client, Stuck, error_name, error_of
 from logproof.systems.blackbox.oracle import Violated
 from logproof.systems.blackbox.stage import Skipped, Stage
+from logproof.systems.kafka_client.requests import send
 from logproof.systems.wire.codec import (
     ASSIGNMENT,
     SUBSCRIPTION,
@@ -36,6 +38,8 @@ for half of the session."""
 SILENCE_SECONDS: Final = 30.0
 """A member that was silent for longer may have expired: with KIP-848, the broker chooses the timeout, 45 s."""
 REVOCATION_SECONDS: Final = 0.3
+RESTART_SECONDS: Final = 3.0
+"""So long a member holds up a rebalance, for the JoinGroup of a restarted one to arrive. No response tells that."""
 GONE: Final = ErrorCode.unknown_member_id, ErrorCode.illegal_generation, ErrorCode.fenced_member_epoch, 69
 GROUP: Final = Place(group="g")
 
@@ -97,16 +101,26 @@ class Group:
         """All members send a heartbeat. The other steps begin with this."""
         if name not in self.members:
             raise Skipped(f"{name} is no member")
-        protocol, oracle, errors = self._protocol_of(name), self.stage.oracle, []
+        oracle, errors = self.stage.oracle, []
         for member in self.members.values():
             member.client.close()
-            errors.append(error := protocol.beat(member))
+            errors.append(error := self.stage.eventually(partial(self._beat, member), 2 * self.stage.settle))
             if error in GONE and now() - member.heard < SILENCE_SECONDS and oracle.is_disturbed(member.faults):
                 raise Violated("member_forgotten", f"{member.name} is told {error_name(error)}", GROUP)
             member.heard, member.faults = now(), len(oracle.faults)
         if any(errors):
-            raise Stuck(f"a heartbeat in a stable group is answered with {error_name(max(errors))}")
+            raise Stuck(f"a heartbeat in a stable group gets {error_name(max(errors))}")
         return "the group is as it was"
+
+    def _beat(self, member: Member) -> int:
+        try:
+            return self._protocol_of(member.name).beat(member)
+        except Stuck as stuck:
+            if stuck.code == ErrorCode.coordinator_load_in_progress:
+                raise Violated(
+                    "never_loaded", f"{member.name} is told {error_name(stuck.code)}", GROUP, may_pass=True
+                ) from None
+            raise
 
     @contextmanager
     def kept_alive(self) -> Iterator[None]:
@@ -151,6 +165,21 @@ class Group:
             self.heartbeat(next(iter(self.members)))
         return self._change(name, Member(name, Client(self.stage.cluster)))
 
+    def restart_in_join(self, name: str, *, is_late: bool = False) -> str:
+        """A new static member restarts while its JoinGroup waits for the other member."""
+        if name in self.members or len(self.members) != 1:
+            raise Skipped("the group must have one other member")
+        protocol, other = self._protocol_of(name), self._member(next(iter(self.members)))
+        assert isinstance(protocol, ClassicProtocol)
+        with closing(client := Client(self.stage.cluster)):
+            protocol.abandon_join(Member(name, client), other)
+            protocol.restarted, protocol.is_restart_late = name, is_late
+            return self._change(name, Member(name, Client(self.stage.cluster)))
+
+    def restart_in_sync(self, name: str) -> str:
+        """The same after the leader has got the list of members, and before it sends their assignments."""
+        return self.restart_in_join(name, is_late=True)
+
     def leave(self, name: str) -> str:
         """It leaves, and then sends another heartbeat."""
         protocol, member = self._protocol_of(name), self._member(name)
@@ -164,7 +193,12 @@ class Group:
         """A static member starts again, and its old process sends a heartbeat."""
         protocol, old = self._protocol_of(name), self._member(name)
         may_rebalance = isinstance(protocol, ClassicProtocol) and protocol.leader == old.id
-        told = self._change(name, new := Member(name, Client(self.stage.cluster)))
+        try:
+            told = self._change(name, new := Member(name, Client(self.stage.cluster)))
+        except Stuck as stuck:
+            if stuck.code == ErrorCode.group_max_size_reached:
+                raise Violated("static_member_rebalanced", f"in its own place, {stuck}", GROUP) from None
+            raise
         if not may_rebalance and (new.generation, new.owned) != (old.generation, old.owned):
             found = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {told}"
             raise Violated("static_member_rebalanced", found, GROUP)
@@ -216,7 +250,9 @@ class ClassicProtocol:
         self.group, self.leader = group, ""
         self._listed: dict[int, set[str]] = {}
         """The members of each generation, as its leader was told."""
-        self._has_failed = False
+        self.restarted, self.is_restart_late = "", False
+        """The member that restarts in the next rebalance, and whether only when the leader has the list of members."""
+        self._has_failed, self._is_listed = False, Event()
         patience_ms = min(max(round(1000 * group.stage.cluster.patience), REBALANCE_MS), SESSION_MS)
         self._session_ms = SESSION_MS if group.stage.has_faults else patience_ms
 
@@ -232,12 +268,22 @@ class ClassicProtocol:
 
     def settle(self) -> None:
         """Run each member in a thread, since JoinGroup waits for the others."""
-        self._has_failed = False
+        self._has_failed, self._is_listed = False, Event()
         with ThreadPoolExecutor() as pool:
             runs = [pool.submit(self._run, member, now()) for member in self.group.members.values()]
+        self.restarted, self.is_restart_late = "", False
         failures = [failure for run in runs if (failure := run.exception())]
         if failures:
             raise min(failures, key=lambda it: isinstance(it, Stuck))
+
+    def abandon_join(self, member: Member, other: Member) -> None:
+        """Send a JoinGroup whose response nobody reads, and wait until the other member hears of the rebalance."""
+        client, route = member.client, self.group.stage.coordinator()
+        fields = member.fields(route[1]) | self._join_fields()
+        with suppress(OSError):
+            send(client.connection(client.locate(route)), "JoinGroup", client.version("JoinGroup"), fields)
+        if not any(self.beat(other) for _ in client.cluster.attempts()):
+            raise Stuck("the JoinGroup of a new static member begins no rebalance")
 
     def _is_stable(self) -> bool:
         members = self.group.members.values()
@@ -246,6 +292,10 @@ class ClassicProtocol:
 
     def _run(self, member: Member, began: float) -> None:
         cluster = self.group.stage.cluster
+        if self.is_restart_late and member.name == self.restarted:
+            self._is_listed.wait(cluster.patience)
+        elif not self.is_restart_late and self.restarted not in ("", member.name):
+            Event().wait(RESTART_SECONDS)
         try:
             for _ in cluster.attempts(seconds := REBALANCE_MS / 1000 + 2 * cluster.patience):
                 if self._has_failed or self._is_stable():
@@ -260,11 +310,14 @@ class ClassicProtocol:
             self._has_failed = True
             raise
 
-    def _join(self, member: Member, began: float) -> None:
+    def _join_fields(self) -> Fields:
         subscription = encode_for_consumers(SUBSCRIPTION, {"topics": [self.group.stage.topic]})
         protocols = [{"name": "range", "metadata": subscription}]
         fields = {"session_timeout": self._session_ms, "rebalance_timeout": REBALANCE_MS, "protocol_type": "consumer"}
-        joined = self.group.ask(member, "JoinGroup", fields | {"protocols": protocols})
+        return fields | {"protocols": protocols}
+
+    def _join(self, member: Member, began: float) -> None:
+        joined = self.group.ask(member, "JoinGroup", self._join_fields())
         if (error := error_of(joined)) in (0, ErrorCode.member_id_required, ErrorCode.unknown_member_id):
             member.id = "" if error == ErrorCode.unknown_member_id else joined["member_id"]
         elif error != ErrorCode.rebalance_in_progress:
@@ -273,6 +326,9 @@ class ClassicProtocol:
             return
         generation, is_leader = joined["generation_id"], joined["leader"] == member.id and joined["members"]
         plan = self._assign(member, joined, began) if is_leader else []
+        if self.is_restart_late and not self._is_listed.is_set():
+            self._is_listed.set()
+            Event().wait(RESTART_SECONDS)
         synced = self.group.ask(member, "SyncGroup", {"generation_id": generation, "assignments": plan})
         if error_of(synced):
             if is_leader:  # a generation that nobody was assigned anything in may come again
@@ -290,6 +346,9 @@ class ClassicProtocol:
 
     def _assign(self, leader: Member, joined: Fields, began: float) -> list[Fields]:
         generation, ids = joined["generation_id"], {it["member_id"] for it in joined["members"]}
+        instances = [it["group_instance_id"] for it in joined["members"] if it.get("group_instance_id")]
+        if len(set(instances)) < len(instances):
+            raise Violated("static_member_twice", f"generation {generation} has {' and '.join(instances)}", GROUP)
         if generation < max(self._listed, default=0) or len(self._listed.setdefault(generation, ids)) != len(ids):
             found = f"generation {generation} begins after {max(self._listed)}, with other members"
             raise Violated("generation_reused", found, GROUP)

@@ -30,6 +30,7 @@ TIMEOUTS_MS: Final = 300_000, 60_000
 SHORT_SECONDS_MAX: Final = 10
 """A transaction that is to time out gets a third of the patience, or this."""
 RACE_PRODUCERS, RACE_BATCHES = 5, 30
+FENCED: Final = ErrorCode.producer_fenced, ErrorCode.invalid_producer_epoch
 FORGOTTEN: Final = ErrorCode.out_of_order_sequence_number, ErrorCode.unknown_producer_id
 
 
@@ -51,7 +52,7 @@ class Session:
     epoch: int
     sequences: Counter[int] = field(default_factory=Counter)
     sent: list[Sent] = field(default_factory=list)
-    """The acknowledged batches that it may send again."""
+    """The batches that it may send again."""
     transaction: Transaction | None = None
 
 
@@ -75,11 +76,13 @@ class Producer:
         whole = batch.Batch(0, [it.record for it in writes], producer=stamp, compression=batch.Compression(codec))
         return Sent(writes, batch.encode(replace(whole, is_transactional=self.transactional_id is not None)))
 
-    def produce(self, sent: Sent, other: Client | None = None, final: Collection[int] = ()) -> tuple[int, int]:
+    def produce(
+        self, sent: Sent, other: Client | None = None, final: Collection[int] = (), acks: int = -1
+    ) -> tuple[int, int]:
         """The error and the offset. An `other` client, of another thread, meets no fault."""
         stage, partition, client = self.stage, sent.writes[0].partition, other or self.stage.client
         topic = {"name": stage.topic, "partition_data": [{"index": partition, "records": sent.data}]}
-        fields = {"transactional_id": self.transactional_id, "acks": -1, "timeout": 3000, "topic_data": [topic]}
+        fields = {"transactional_id": self.transactional_id, "acks": acks, "timeout": 3000, "topic_data": [topic]}
         version = VERSION_2["Produce"] if self.kind == "txn2" else None
         fault = "" if other else stage.take_fault()
         response = client.ask(stage.leader(partition), "Produce", fields, version=version, fault=fault, final=final)
@@ -110,20 +113,33 @@ class Producer:
             raise Violated(rule, f"the batch with {sent} is acknowledged at offset {offset}")
         return f"refused with {error_name(error)}"
 
-    def send(self, partition: int) -> str:
-        """Write a batch with acks=all."""
+    def _started(self) -> Session | None:
         if self.session is None and self.kind != "plain":
             fields = {"transactional_id": None, "transaction_timeout": TIMEOUTS_MS[-1]}
             response = self.stage.client.require(ANY, "InitProducerId", fields)
             self.session = Session(response["producer_id"], response["producer_epoch"])
-        return self.deliver(self.session, self.build(self.session, partition))
+        return self.session
+
+    def send(self, partition: int) -> str:
+        """Write a batch with acks=all."""
+        return self.deliver(session := self._started(), self.build(session, partition))
 
     def attempt(self) -> str:
         """Send a batch to t-0 without retries. A leader that is cut off then has a record that no other one gets."""
-        error, offset = self.produce(sent := self.build(None, 0), final=RETRIABLE)
+        error, offset = self.produce(sent := self.build(session := self._started(), 0), final=RETRIABLE)
+        if session is not None:
+            session.sequences[0] += 1
+            session.sent.append(sent)
         if not error:
             self.stage.oracle.acknowledge(sent.writes, offset)
         return f"{sent} is given up after {error_name(error)}" if error else f"{sent} at offset {offset} of t-0"
+
+    def acks(self, count: int) -> str:
+        """Send a batch to t-0 with acks=1. It may be lost until somebody has read it."""
+        error, offset = self.produce(sent := self.build(None, 0), acks=count)
+        if error:
+            raise Skipped(f"Produce is refused with {error_name(error)}")
+        return f"{sent} at offset {offset} of the leader's log"
 
     def compress(self, codec: int) -> str:
         """The same with gzip, snappy, lz4 or zstd."""
@@ -178,13 +194,15 @@ class Producer:
             write.copies += 1
         error, offset = self.produce(sent)
         write, is_disturbed = sent.writes[0], self.stage.oracle.is_disturbed(sent.writes[0].faults)
-        if error in FORGOTTEN and not (write.transaction and is_disturbed):
+        if error in FORGOTTEN and write.is_acknowledged and not (write.transaction and is_disturbed):
             raise Violated("retry_not_recognized", f"the batch with {sent} is refused with {error_name(error)}")
         if error:
             raise Skipped(f"Produce is refused with {error_name(error)}")
         if offset >= 0 and write.offset not in (None, offset):
             self.stage.eventually(partial(Reader(self.stage).look, write.partition))
             raise Violated("retry_not_recognized", f"{sent} had offset {write.offset}, and now gets {offset}")
+        if not write.is_acknowledged:
+            write.is_acknowledged, write.offset = True, offset if offset >= 0 else write.offset
         return f"{sent} again, at offset {offset}"
 
 
@@ -203,11 +221,20 @@ class TransactionalProducer:
         self._threatened: Transaction | None = None
         """The one that was open when the zombie has asked the coordinator."""
 
-    def _ask(self, route: Route, api: str, session: Session, fields: Fields, *, is_main: bool = False) -> Fields:
+    def _ask(  # noqa: PLR0913
+        self,
+        route: Route,
+        api: str,
+        session: Session,
+        fields: Fields,
+        *,
+        is_main: bool = False,
+        final: Collection[int] = (),
+    ) -> Fields:
         own = {"transactional_id": self.route[1], "producer_id": session.id, "producer_epoch": session.epoch}
         fields = fields | own | {f"v3_and_below_{name}": value for name, value in own.items()}
         version, fault = VERSION_2.get(api) if self.is_version_2 else None, self.stage.take_fault() if is_main else ""
-        return self.stage.client.ask(route, api, fields, version=version, fault=fault)
+        return self.stage.client.ask(route, api, fields, version=version, fault=fault, final=final)
 
     def _start(self, timeouts_ms: tuple[int, ...] = TIMEOUTS_MS, *, is_main: bool = False) -> Session:
         for timeout in timeouts_ms:
@@ -316,6 +343,27 @@ class TransactionalProducer:
         if response.get("producer_id", -1) >= 0:
             self.session = Session(response["producer_id"], response["producer_epoch"])
         return transaction.state
+
+    def repeat(self) -> str:
+        """Send the last EndTxn once more, as if its response had been lost. Its markers may still be under way."""
+        if self.ended is None or self.ended.transaction is None or (self.session and self.session.transaction):
+            raise Skipped("no transaction has just ended")
+        return self._end_at_once(self.ended, is_commit=self.ended.transaction.state == "committed")
+
+    def abort_empty(self) -> str:
+        """Abort before anything was sent, which version 2 allows. The last markers may still be under way."""
+        if self.session is None or self.session.transaction is not None:
+            raise Skipped("no transaction has just ended")
+        return self._end_at_once(self.session, is_commit=False)
+
+    def _end_at_once(self, session: Session, *, is_commit: bool) -> str:
+        busy = [ErrorCode.concurrent_transactions]
+        response = self._ask(self.route, "EndTxn", session, {"committed": is_commit}, final=busy)
+        if (error := error_of(response)) in (*FENCED, ErrorCode.invalid_txn_state):
+            raise Violated("fenced_by_itself", f"EndTxn is refused with {error_name(error)}")
+        if not error and session is self.session:
+            self.ended, self.session = None, Session(response["producer_id"], response["producer_epoch"])
+        return error_name(error) if error else "done"
 
     def late_send(self, partition: int) -> str:
         """A batch of the last transaction arrives. With version 1, no broker can tell it from one of the next."""

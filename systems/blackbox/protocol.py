@@ -1,12 +1,14 @@
 """Plays the stored sequences on any broker, and lists where its responses differ from those of Apache Kafka.
 
 A sequence ends when the two may be in different states: after a request that changes something and has another error
-code, or that the broker does not offer in this version. What depends on the size of the cluster is not compared.
+code, or that the broker does not offer in this version, or when a member may have expired on a slow machine. What
+depends on the size of the cluster is not compared.
 """
 
 from __future__ import annotations
 
 import json
+import math
 import re
 from contextlib import suppress
 from dataclasses import replace
@@ -14,8 +16,10 @@ from functools import partial
 from itertools import product
 from typing import Any, Final, NamedTuple
 
+from logproof.checkers.clock import now
 from logproof.model.log.records.batch import CorruptBatch
 from logproof.systems.blackbox.client import ANY, CONTROLLER, Client, Route, Stuck, error_of
+from logproof.systems.blackbox.members import SILENCE_SECONDS
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.sequences import (
     OF_GROUPS,
@@ -43,8 +47,12 @@ EMPTY_NAME: Final = re.compile(r'"(name|group_id|transactional_id)": ""|"groups_
 TWO_GROUPS: Final = re.compile(r'"groups_names": \[("[^"]*"), (?!\1)|"groups": \[""')
 """They may have different coordinators."""
 TRANSIENT: Final = frozenset((5, 6, 14, 15, 16, 19, 41, 51))
+UNVERIFIED: Final = frozenset((48, 120))
+"""Apache Kafka verifies the writes of several producers together, and picks one of these errors for all of them."""
 LATE_PATIENCE: Final = 0.03
 """A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
+CHANGE_PATIENCE: Final = 0.3
+"""The same after a request to the controller, until the sequence has its first difference."""
 
 
 class Difference(NamedTuple):
@@ -74,11 +82,11 @@ class Replay:
             Client(replace(runner.cluster, patience=runner.cluster.patience / 2)),
             {"first", "other"},
         )
-        self.problem = ""
+        self.problem, self._may_lag, self._differs = "", False, False
 
     def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> list[tuple[str, list[str]]]:
         """For each response that is compared, its API and its differences."""
-        found: list[tuple[str, list[str]]] = []
+        found, joined = list[tuple[str, list[str]]](), math.inf
         try:
             player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
             for (api, version, template), there in zip(sequence, responses, strict=False):
@@ -88,7 +96,11 @@ class Replay:
                     continue
                 is_offered &= len(self.runner.cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
                 if is_offered and not is_foreign and there.get("connection") != "silent":
-                    found.append((api, lines := self._compare(player, (api, version, template), there)))
+                    began, lines = now(), self._compare(player, (api, version, template), there)
+                    if now() > joined + SILENCE_SECONDS:
+                        break
+                    joined = began if api in ("JoinGroup", "ConsumerGroupHeartbeat") else joined
+                    found.append((api, lines))
                     if not any(re.match(r"[^:]*error_code: |: ", line) for line in lines):
                         continue
                 if not READS.search(api):
@@ -120,11 +132,14 @@ class Replay:
 
     def _compare(self, player: Player, step: tuple[str, int, Fields], there: Fields) -> list[str]:
         api, version, template = step
-        for _ in self.runner.cluster.attempts(LATE_PATIENCE * self.runner.cluster.patience):
+        share = CHANGE_PATIENCE if self._may_lag else LATE_PATIENCE
+        for _ in self.runner.cluster.attempts(share * self.runner.cluster.patience):
             here = player.take_step(api, template, partial(self._ask, api, version, set(errors_in(there))))
             lines = [line for line in differences(there, here) if not BY_SETTINGS.fullmatch(line)]
             if not (lines and READS.search(api)):
                 break
+        self._differs |= bool(lines)
+        self._may_lag = not self._differs and (self._may_lag or bool(OF_THE_CONTROLLER.search(api)))
         return lines
 
     def _own(self, value: Any, name: str = "") -> Any:
@@ -157,6 +172,9 @@ class Replay:
         if api == "OffsetFetch" and version < 8:
             del fields["groups"]
         route = self._route(api, fields)
+        transient = (
+            TRANSIENT | UNVERIFIED if api in ("Produce", "TxnOffsetCommit") and expected & UNVERIFIED else TRANSIENT
+        )
         for _ in cluster.attempts(cluster.patience / 3):
             address = self.client.locate(route)
             try:
@@ -165,13 +183,21 @@ class Replay:
                 self.client.close()
                 state = {TimeoutError: "silent", Malformed: "malformed response"}.get(type(error), "closed")
                 return {"connection": state}
-            if TRANSIENT.isdisjoint(set(errors_in(response)) - expected):
+            if transient.isdisjoint(set(errors_in(response)) - expected):
                 break
             self.client.routes.clear()
+        if api == "CreateTopics" and not fields.get("validate_only"):
+            self._await_topics([it["name"] for it in response["topics"] or () if not it["error_code"]])
         if api in LISTS and (api != "Metadata" or not fields["topics"]):
             response[LISTS[api]] = [it for it in response[LISTS[api]] or () if self.prefix in repr(it)]
         self.members |= {response["member_id"]} if response.get("member_id") else set()
         return dict(self._own(response))
+
+    def _await_topics(self, names: list[str]) -> None:
+        """A broker learns of a new topic some time after the controller's response."""
+        for _ in self.client.cluster.attempts():
+            if all(self.client.describe(name)[0]["partitions"] for name in names):
+                break
 
     def _clean_up(self, apis: set[str]) -> None:
         """Leave no member and no open transaction in a cluster that stays."""

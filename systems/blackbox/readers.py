@@ -137,7 +137,7 @@ class Reader:
 
     def replicas(self) -> str:
         """Wait until all replicas are in sync."""
-        faults = self.stage.oracle.faults
+        faults = [it for it in self.stage.oracle.faults if it != "elect"]
         if faults[-1:] == ["isolate"]:
             raise Skipped("a broker is cut off")
 
@@ -190,6 +190,24 @@ class Admin:
     def commit(self, partition: int) -> str:
         """Commit an offset without being a member."""
         return self.stage.commit(partition, {})
+
+    def elect(self, replica: int) -> str:
+        """Let a replica of t-0 lead: make it the preferred one, and ask for an election."""
+        stage, client, ids = self.stage, self.stage.client, self.stage.replicas
+        if len(ids) < 3:
+            raise Skipped("the topic has fewer than three replicas")
+        order = [{"partition_index": 0, "replicas": ids[replica:] + ids[:replica]}]
+        client.require(
+            CONTROLLER, "AlterPartitionReassignments", {"topics": [{"name": stage.topic, "partitions": order}]}
+        )
+        stage.oracle.note_fault("elect")
+        for _ in stage.cluster.attempts():
+            if first(client.describe(stage.topic)[0], "partitions")["leader_id"] == ids[replica]:
+                client.routes.clear()
+                self.reader.list_offset(0, EARLIEST)
+                return f"replica {replica} leads t-0"
+            client.ask(CONTROLLER, "ElectLeaders", {"topic_partitions": [{"topic": stage.topic, "partitions": [0]}]})
+        raise Skipped(f"replica {replica} is not elected")
 
     def trim(self) -> str:
         """Delete all records of t-0 but the last."""

@@ -28,8 +28,17 @@ from logproof.systems.blackbox.members import Group
 from logproof.systems.blackbox.oracle import Violated
 from logproof.systems.blackbox.producers import Producer, TransactionalProducer
 from logproof.systems.blackbox.readers import Admin, Reader
-from logproof.systems.blackbox.stage import GROUP, Skipped, Stage
-from logproof.systems.blackbox.steps import BROKER_FAULTS, Script, Step, faults_of
+from logproof.systems.blackbox.stage import GROUP, TRANSACTION, Skipped, Stage
+from logproof.systems.blackbox.steps import (
+    BROKER_FAULTS,
+    ISOLATIONS,
+    LAGS,
+    REPLICA_CUTS,
+    WITHOUT_FOLLOWERS,
+    Script,
+    Step,
+    faults_of,
+)
 from logproof.systems.blackbox.targets import Target
 
 T = TypeVar("T")
@@ -38,6 +47,8 @@ PATIENCE_SECONDS: Final = 15.0
 START_PATIENCES, RUN_PATIENCES = 8, 3
 """How long a start may take, and the steps of a script between two faults."""
 PAUSE_SECONDS: Final = 1.0
+FETCH_SECONDS: Final = 0.5
+"""Before and after a cut, the replicas that can fetch get so long for it."""
 SCRIPTS_AT_ONCE: Final = 100
 OPEN_FILES: Final = 4096
 """So many connections they may need. macOS allows 256, unless a program asks for more."""
@@ -46,7 +57,10 @@ TOLD: Final = {
     "stop": "SIGTERM, and a restart",
     "pause": "SIGSTOP, and SIGCONT",
     "isolate": "cut off from the other nodes",
-    "heal": "the cut ends",
+    "heal": "the cuts end",
+    **{name: f"the requests of replica {it[0]} to other brokers are held back" for name, it in LAGS.items()},
+    **{name: f"replica {it[0]} is cut off from the other nodes" for name, it in ISOLATIONS.items()},
+    "stall": "all requests between brokers are held back",
 }
 
 
@@ -70,20 +84,22 @@ class Played:
 
 
 class Arrival(NamedTuple):
-    """A script at a fault: its topic, the leader of its first partition, and what sends its request."""
+    """A script at a fault: its topic, the leader and the first replicas of t-0, and what sends its request."""
 
     topic: str
     leader: Address | None
+    replicas: tuple[Address, ...]
     send: Callable[[], object]
 
 
 class Faults:
-    """The faults that some scripts share. In a cluster, each hits the leader that most of them have."""
+    """The faults that some scripts share. In a cluster, each hits the leader or the replicas that most of them have."""
 
     def __init__(self, runner: Runner, faults: Sequence[str], scripts: int) -> None:
         self.runner, self.left, self.problem = runner, list(faults), ""
         self.victim: Arrival | None = None
-        self.has_failed_over = False
+        self.has_failed_over = self._is_leader_isolated = False
+        self._lagging, self._isolated = set[Address](), set[Address]()
         self._arrivals: list[Arrival] = []
         self._barrier = Barrier(scripts, self._strike)
 
@@ -105,25 +121,54 @@ class Faults:
             self.problem = f"at the fault `{fault}`: {error}"
 
     def _apply(self, fault: str, arrivals: list[Arrival]) -> None:
-        runner, cluster = self.runner, self.runner.cluster
+        runner, was_isolated = self.runner, self._is_leader_isolated
         if failure := runner.target.failure():
             raise Stuck(failure)
+        if was_isolated and fault != "heal":
+            self._recover(arrivals[0].topic)
+        runner.is_disturbed = True
+        if fault in REPLICA_CUTS:
+            self._cut(fault, arrivals)
+            return
         if fault != "heal":
-            if cluster.avoided is not None:
-                runner.recover(arrivals[0].topic)
-            leader = Counter(it.leader for it in arrivals).most_common(1)[0][0]
-            self.victim = next(it for it in arrivals if it.leader == leader)
-            address = leader or cluster.bootstrap[0]
-            cluster.avoided = leader
-            actions: list[Callable[[], object]] = [it.send for it in arrivals]
-            actions.insert(0 if fault == "pause" else len(actions), partial(runner.target.inject, fault, address))
-            for action in actions:
-                with suppress(OSError):
-                    action()
-        if fault != "isolate" and self.victim is not None:
-            self.has_failed_over = runner.target.nodes > 2 and self._await_failover(self.victim)
+            self._hit(fault, arrivals)
+        if fault != "isolate":
+            if self.victim is not None and (was_isolated or fault != "heal"):
+                self.has_failed_over = runner.target.nodes > 2 and self._await_failover(self.victim)
             Event().wait(PAUSE_SECONDS * (fault == "pause"))
-            runner.recover(self.victim.topic)
+            self._recover((self.victim or arrivals[0]).topic)
+
+    def _cut(self, fault: str, arrivals: list[Arrival]) -> None:
+        replicas = Counter(it.replicas for it in arrivals).most_common(1)[0][0]
+        if len(replicas) < 3:
+            raise Stuck("the topic has fewer than three replicas")
+        self.victim = next(it for it in arrivals if it.replicas == replicas)
+        chosen = {replicas[it] for it in REPLICA_CUTS[fault]}
+        if fault in LAGS:
+            self._lagging = chosen
+        else:
+            self._isolated, self.runner.cluster.avoided = chosen, min(chosen)
+        Event().wait(FETCH_SECONDS)
+        self.runner.target.cut(self._lagging, self._isolated)
+        Event().wait(FETCH_SECONDS)
+
+    def _hit(self, fault: str, arrivals: list[Arrival]) -> None:
+        """Hit the leader. Only then the cuts of its followers end, so that one can take over without its records."""
+        target, cluster = self.runner.target, self.runner.cluster
+        leader = cluster.avoided = Counter(it.leader for it in arrivals).most_common(1)[0][0]
+        self.victim, address = next(it for it in arrivals if it.leader == leader), leader or cluster.bootstrap[0]
+        self._is_leader_isolated = fault == "isolate"
+        actions: list[Callable[[], object]] = [it.send for it in arrivals]
+        if fault != "isolate":
+            actions.insert(0 if fault == "pause" else len(actions), partial(target.inject, fault, address))
+        for action in actions:
+            with suppress(OSError):
+                action()
+        target.cut((), [address] * self._is_leader_isolated)
+
+    def _recover(self, topic: str) -> None:
+        self._is_leader_isolated, self._lagging, self._isolated = False, set(), set()
+        self.runner.recover(topic)
 
     def _await_failover(self, victim: Arrival) -> bool:
         client = Client(self.runner.cluster)
@@ -183,6 +228,8 @@ class Performance:
         stage, told = self.stage, TOLD.get(step.fault, "")
         stage.fault = partial(self._suffer, step.fault) if step.fault in BROKER_FAULTS else step.fault
         try:
+            if stage.is_cut and step.client and step.action not in WITHOUT_FOLLOWERS:
+                raise Skipped("it would wait for a replica that is cut off")
             told = self._action(step)(*([] if step.number is None else [step.number])) if step.client else told
         except Skipped as skipped:
             self.played.skipped, told = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
@@ -212,16 +259,22 @@ class Performance:
             stage.client.routes.pop(stage.leader(0), None)
             routes = [stage.leader(0), *([stage.coordinator()] if ("group", GROUP) in stage.keys else [])]
             roles = [stage.client.locate(route) for route in routes]
+        replicas = tuple(stage.cluster.brokers[it] for it in stage.replicas if it in stage.cluster.brokers)
         with self.group.kept_alive():
-            faults.wait(Arrival(stage.topic, roles[0] if roles else None, send))
+            faults.wait(Arrival(stage.topic, roles[0] if roles else None, replicas, send))
         self._began = now()
         stage.client.close()
         if faults.problem:
             raise Stuck(faults.problem)
-        if roles and not stage.oracle.faults and set(roles) != {faults.victim and faults.victim.leader}:
-            self.played.skipped = self.played.skipped or f"`{fault}` has not hit the leader and the coordinator"
-        if roles and fault != "isolate" and not faults.has_failed_over:
-            self.played.skipped = self.played.skipped or f"`{fault}`: no other broker has become the leader"
+        victim, missed = faults.victim, ""
+        if fault in REPLICA_CUTS:
+            missed = "" if victim and victim.replicas == replicas else "has hit other replicas"
+        elif roles and not stage.oracle.faults and set(roles) != {victim and victim.leader}:
+            missed = "has not hit the leader and the coordinator"
+        elif roles and fault != "isolate" and not (faults.has_failed_over or (stage.is_cut and fault == "heal")):
+            missed = "has made no other broker the leader"
+        self.played.skipped = self.played.skipped or (missed and f"`{fault}` {missed}")
+        stage.is_cut = fault in REPLICA_CUTS
         stage.oracle.note_fault(fault)
 
 
@@ -235,12 +288,14 @@ class Runner:
         """Those that may exist."""
         self.left: list[str] = []
         """Those that could not be removed, each with the reason."""
+        self.is_disturbed = False
+        """Whether a fault has not ended yet."""
         self.numbers, self._problem = count(), ""
         self._home: Address | None = None
-        """In a cluster, a broker that coordinates groups. The next scripts gather their roles there."""
+        """In a cluster, a coordinator. The next scripts gather their roles there."""
 
     def __enter__(self) -> Self:
-        """Raises UserError if the brokers don't answer."""
+        """Raises UserError if the brokers don't respond."""
         atexit.register(self.close)
         with suppress(ValueError, OSError):
             allowed, most = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -274,7 +329,7 @@ class Runner:
         return "pause" not in self.target.excuses
 
     def _await_brokers(self) -> None:
-        """Wait until each node answers, and knows all others."""
+        """Wait until each node responds, and knows all others."""
         cluster, problem = self.cluster, ""
         seconds = START_PATIENCES * cluster.patience if self.is_started else 0
         for _ in cluster.attempts(seconds):
@@ -290,7 +345,7 @@ class Runner:
                 cluster.brokers = cluster.brokers or views[0].brokers
                 return
             problem = f"its metadata have {min(len(it.brokers) for it in views)} of {self.target.nodes} brokers"
-        waited = f"has not started in {seconds:.0f} s" if self.is_started else "does not answer"
+        waited = f"has not started in {seconds:.0f} s" if self.is_started else "does not respond"
         raise Stuck(f"the broker {waited}: {problem}")
 
     def _view(self, addresses: list[Address] | None) -> Cluster:
@@ -314,7 +369,7 @@ class Runner:
                 if all(len(it["isr_nodes"]) == len(it["replica_nodes"]) for it in partitions):
                     break
         client.close()
-        self.cluster.avoided = None
+        self.cluster.avoided, self.is_disturbed = None, False
 
     def play(self, scripts: Sequence[Script], settle: float | None = None) -> list[Played]:
         """Play scripts, as many together as can be. Those whose faults begin another's go with that one."""
@@ -330,7 +385,7 @@ class Runner:
         return [results[index] for index in range(len(scripts))]
 
     def _play_together(self, scripts: list[Script], sequence: Sequence[str], settle: float | None) -> list[Played]:
-        if problem := self.make_ready():
+        if problem := self.make_ready(TRANSACTION if "lag-0" in sequence else GROUP):
             return [Played(script, stuck=problem) for script in scripts]
         names, faults = [f"{self.prefix}{next(self.numbers)}" for _ in scripts], Faults(self, sequence, len(scripts))
         seconds = settle or self.cluster.patience
@@ -357,15 +412,18 @@ class Runner:
                 abort()
                 raise
 
-    def make_ready(self) -> str:
-        """End the faults that earlier scripts have left. Returns why no more can run, or nothing."""
+    def make_ready(self, home: int = GROUP) -> str:
+        """End the faults that earlier scripts have left. Returns why no more can run, or nothing.
+
+        The next scripts gather at a coordinator of the kind `home`. `lag-0` is there to hold back markers.
+        """
         client = Client(self.cluster)
         try:
-            if not self._problem and (self.target.failure() or self.cluster.avoided):
+            if not self._problem and (self.target.failure() or self.is_disturbed):
                 self.recover()
             if not self._problem and self.target.nodes > 1:
-                has_groups = self.cluster.offers("FindCoordinator", 0)
-                self._home = client.locate(("coordinator", self.prefix, GROUP) if has_groups else ANY)
+                has_coordinators = self.cluster.offers("FindCoordinator", home)
+                self._home = client.locate(("coordinator", self.prefix, home) if has_coordinators else ANY)
         except (UserError, Stuck) as error:
             self._problem = str(error)
         client.close()

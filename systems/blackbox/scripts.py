@@ -15,11 +15,13 @@ from typing import Final
 from logproof.checkers.simulation.choices import Choices
 from logproof.systems.blackbox.client import Cluster
 from logproof.systems.blackbox.producers import VERSION_2
-from logproof.systems.blackbox.steps import ACTIONS, REQUEST_FAULTS, Script, Step, parse_script
+from logproof.systems.blackbox.steps import ACTIONS, LAGS, REQUEST_FAULTS, Script, Step, parse_script
 
 VARIANTS: Final = {"T": ("txn", "txn2"), "M": ("classic", "consumer"), "F": ("kill", "stop", "pause")}
 """A written script stands for one with each of these in the place of the letter."""
 SEND_5: Final = "; ".join(["idempotent send 0"] * 5)
+EACH: Final = "plain send 0; reader read; " + "; ".join(f"admin elect {n}; reader read" for n in (0, 1, 2))
+"""Each replica leads in turn, and is read."""
 # fmt: off
 WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("LOG-1 LOG-2", "plain send 0; plain send 1; reader read; plain send 0; plain send 1; reader read; reader seek 3"),
@@ -32,6 +34,17 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("REP-1 REP-2", "plain send 0; isolate; reader read; plain send 0; reader read; heal; plain send 0; reader read"),
     ("REP-1 REP-2", "plain send 0; isolate; plain attempt; plain send 0; plain send 0; heal; pause; reader read"),
     ("REP-1 REP-2", "isolate; plain attempt; plain send 0; reader read; heal; plain send 0; pause; reader read"),
+    ("REP-1 REP-2", f"plain send 0; isolate; plain acks 1; plain send 0; heal; {EACH}"),
+    ("REP-1 REP-2", "plain send 0; isolate-1; plain attempt; plain attempt; reader read; pause; reader read"),
+    ("REP-1 REP-2", f"plain send 0; stall; plain acks 1; reader read; admin elect 1; plain acks 1; heal; {EACH}"),
+    ("REP-1 REP-2", "plain send 0; stall; " + "".join(f"plain acks 1; admin elect {n}; " for n in (1, 0, 1))
+                    + f"plain acks 1; heal; {EACH}"),
+    ("REP-1 REP-2", ("plain send 0; lag-2; plain acks 1; lag-1; reader read; stall; admin elect 2; admin elect 1; "
+                    f"heal; {EACH}")),
+    ("REP-1 REP-2", ("plain send 0; lag-2; lag-1; plain acks 1; stall; admin elect 1; plain acks 1; admin elect 2; "
+                    f"heal; {EACH}")),
+    ("REP-1 REP-2", ("plain send 0; lag-1; plain acks 1; isolate-2; admin elect 1; plain acks 1; admin elect 0; "
+                    f"heal; {EACH}")),
     ("REP-5", "plain send 0; F; plain send 0; reader stale-fetch"),
     ("REP-8", "plain send 0; F; plain send 0; reader replicas"),
     ("REP-8", "plain send 0; isolate; plain send 0; heal; reader replicas"),
@@ -47,6 +60,8 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("LOG-8", "plain send 0; plain corrupt; plain send 0; reader read"),
     ("GRP-1 GRP-2 GRP-5", "M-a join; M-b join; M-a leave; M-a join; M-b leave"),
     ("GRP-3", "classic-a join; static-b join; static-b restart; static-b commit; reader offsets"),
+    ("GRP-3", "classic-a join; static-b restart-in-join; static-b commit; reader offsets"),
+    ("GRP-3", "classic-a join; static-b restart-in-sync; static-b commit; reader offsets"),
     ("GRP-4", "M-a join; M-b join; F; M-a heartbeat; M-a leave"),
     ("GRP-4", "admin commit 0; consumer-a join; kill; consumer-a heartbeat; kill; consumer-a heartbeat"),
     ("GRP-5", "consumer-a join; consumer-b join @lose-response; consumer-a leave @lose-response"),
@@ -64,6 +79,11 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("TXN-1", "idempotent send 0; idempotent send 0; F; idempotent retry 2; reader read"),
     ("TXN-1", "idempotent send 0; idempotent send 0 @kill; kill; idempotent retry 1; reader read"),
     ("TXN-1", "idempotent send 0; isolate; idempotent send 0; heal; idempotent retry 1; reader read"),
+    ("TXN-1", "idempotent send 0; idempotent send 0; stop; admin elect 0; idempotent retry 2; reader read"),
+    ("TXN-1", ("idempotent send 0; stall; idempotent attempt; admin elect 1; plain acks 1; heal; plain send 0; "
+              "admin elect 0; idempotent retry 1; reader read")),
+    ("TXN-2 TXN-3 TXN-5", ("txn2-a send 1; lag-0; txn2-a commit; txn2-a repeat; txn2-a abort-empty; isolate; "
+                           "plain send 0; txn2-a send 1; heal; reader read; txn2-a abort; reader read")),
     ("TXN-2", "T-a send 0; T-a init; T-a zombie-send 0; T-a zombie-send 1; T-a zombie-commit; reader read"),
     ("TXN-2", "T-a send 0; T-a init; T-a send 0; T-a zombie-commit; T-a zombie-init; T-a commit; reader read"),
     ("TXN-2", "T-a send 0; T-a init; F; T-a zombie-send 0; T-a zombie-commit; reader read"),
@@ -85,9 +105,15 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("TXN-6 TXN-2", "T-a abandon 0; T-a zombie-send 0; T-a zombie-send 1; T-a zombie-commit; reader read"),
 )
 # fmt: on
-SEQUENCES: Final = ("kill", "kill"), ("stop", "kill"), ("pause", "pause"), ("isolate", "heal", "pause")
-"""The faults of a default run. Those of every written script begin one of these."""
-MORE_SEQUENCES: Final = ("stop", "stop"), ("kill", "stop", "kill"), ("pause", "kill"), ("isolate", "heal") * 2
+SEQUENCES: Final = (
+    *(("kill", "kill"), ("stop", "kill"), ("pause", "pause")),
+    *(("isolate", "heal", "pause"), ("lag-2", "lag-1", "stall", "heal")),
+)
+"""The faults of the random scripts of a default run. Written scripts need no further restarts."""
+MORE_SEQUENCES: Final = (
+    *(("stop", "stop"), ("kill", "stop", "kill"), ("pause", "kill")),
+    *(("isolate", "heal") * 2, ("stall", "lag-1", "stall", "heal")),
+)
 
 LOG_APIS: Final = {"Metadata": 1, "Produce": 3, "Fetch": 4, "ListOffsets": 1}
 OFFSET_APIS: Final = {"FindCoordinator": 0, "OffsetCommit": 2, "OffsetFetch": 1}
@@ -107,6 +133,7 @@ APIS: Final[Mapping[str, Mapping[str, int]]] = {
     "zombie-init": {"InitProducerId": 3},
     "stale-fetch": {"Fetch": 9, "Metadata": 7},
     "plain compress 4": {"Produce": 7, "Fetch": 10},
+    "elect": {"AlterPartitionReassignments": 0, "ElectLeaders": 0},
     "trim": {"DeleteRecords": 0},
     "compact": {"CreateTopics": 2},
     "expire": {"CreateTopics": 2},
@@ -115,18 +142,11 @@ APIS: Final[Mapping[str, Mapping[str, int]]] = {
 """The least versions that a kind of client, an action or a step needs."""
 WEIGHTS: Final = {"send": 6, "commit": 3, "join": 4, "abort": 2, "offsets": 2, "retry": 2}
 RARE: Final = {
-    "abandon",
-    "compact",
-    "expire",
-    "recreate",
-    "replicas",
-    "stale-fetch",
-    "corrupt",
-    "lookup",
-    "race",
-    "attempt",
+    *("abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup", "race", "attempt"),
+    *("acks", "elect", "repeat", "abort-empty", "restart-in-join", "restart-in-sync"),
 }
-"""Only written scripts have these: they wait long, or depend on nothing before them."""
+"""Random scripts of all clients lack these: they wait long, depend on nothing before them, or need a certain state."""
+WHILE_LAGGING: Final = parse_script("plain acks 1; " * 4 + "admin elect 0; admin elect 1; admin elect 2; reader read")
 CASTS: Final = (
     ("plain", "idempotent-a", "idempotent-b", "admin"),
     *((f"{kind}-a", f"{kind}-a", f"{kind}-b", "plain") for kind in VARIANTS["T"]),
@@ -161,8 +181,19 @@ def lacking(cluster: Cluster, script: Script) -> str:
     return ""
 
 
+def random_elections(choices: Choices, faults: Sequence[str]) -> Script:
+    """Leaders change and write while replicas lag, so that their logs diverge. The last fault must be `heal`."""
+    steps = [Step("plain", "send", 0)]
+    for fault in faults[:-1]:
+        steps.append(Step(fault=fault))
+        steps += (choices.pick(WHILE_LAGGING, "step") for _ in range(choices.between(0, 4, "steps")))
+    return (*steps, Step(fault=faults[-1]), *parse_script(EACH))
+
+
 def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> Script:
-    """A script with these faults, and only with steps that the brokers support."""
+    """A script with these faults. Without lags, it has only steps that the brokers support."""
+    if not LAGS.keys().isdisjoint(faults):
+        return random_elections(choices, faults)
     cast = (*choices.pick([it for it in CASTS if not lacking(cluster, (Step(it[0]),))] or CASTS, "clients"), "reader")
     menu = [
         Step(client, action, number)

@@ -31,7 +31,7 @@ CLEANUPS: Final[Mapping[str, Mapping[str, object]]] = {
 }
 """The settings of the topic if the script has such a step. Records before the first two are two hours old."""
 GROUP, TRANSACTION = 0, 1
-NAMES_TRIED: Final = 12
+NAMES_TRIED: Final = 24
 
 
 class Skipped(Exception):
@@ -53,10 +53,17 @@ class Stage:
         """That of the present step, until a request has taken it."""
         self.described: Fields = {}
         """The metadata of the topic when it was new."""
+        self.is_cut = False
+        """Whether a replica is cut off, so that the high watermark may stay behind."""
         self.keys: dict[tuple[str, int], str] = {}
         self.groups: set[str] = set()
         """Gets the name of the group, so that it can be removed."""
         self._offsets = count()
+
+    @property
+    def replicas(self) -> list[int]:
+        """Those of t-0 when the topic was new. The first one led it."""
+        return list(self.described["partitions"][0]["replica_nodes"] or ())
 
     def leader(self, partition: int) -> Route:
         """The route to the leader of a partition."""
@@ -102,6 +109,8 @@ class Stage:
             except Violated as violated:
                 if not violated.may_pass:
                     raise
+                if self.is_cut:
+                    raise Skipped("the leader waits for a replica that is cut off") from None
                 last = violated.violation
                 self.client.routes.clear()
         raise Violated(last.property, f"{last.found}, still after {seconds:.0f} s", last.place)

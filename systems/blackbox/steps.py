@@ -16,27 +16,40 @@ from logproof.checkers.files.json_input import Node
 KIND, FORMAT_VERSION = "broker", 1
 STEPS_MAX: Final = 200
 RESTARTS: Final = "kill", "stop"
-BROKER_FAULTS: Final = (*RESTARTS, "pause", "isolate", "heal")
-"""All but `isolate` are over when their step is."""
+LAGS: Final = {"lag-0": (0,), "lag-1": (1,), "lag-2": (2,), "stall": (0, 1, 2)}
+"""The replicas of t-0 whose requests to other brokers are held back. Each lag ends the one before it."""
+ISOLATIONS: Final = {"isolate-1": (1,), "isolate-2": (2,)}
+"""Those that are cut off from all nodes, including the controller."""
+REPLICA_CUTS: Final = LAGS | ISOLATIONS
+"""They last until `heal`, or until the leader is hit."""
+CUTS: Final = ("isolate", *REPLICA_CUTS, "heal")
+BROKER_FAULTS: Final = (*RESTARTS, "pause", *CUTS)
+WITHOUT_FOLLOWERS: Final = "acks", "attempt", "elect", "read", "commit", "repeat", "abort-empty"
+"""The actions that make sense while a replica is cut off. Others would only wait for it."""
 REQUEST_FAULTS: Final = (*RESTARTS, "pause", "lose-response", "delay-response")
 """They strike while the last request of a step is under way."""
 
 NONE, PARTITION = range(0), range(2)
 TRANSACTIONS: Final = {
     **dict.fromkeys(("send", "offsets", "abandon", "late-send", "zombie-send"), PARTITION),
-    **dict.fromkeys(("init", "commit", "abort", "zombie-commit", "zombie-init", "stale-offsets"), NONE),
+    **dict.fromkeys(("init", "commit", "abort", "zombie-commit", "zombie-init", "stale-offsets", "repeat"), NONE),
     "retry": range(1, 6),
 }
 MEMBERS: Final = dict.fromkeys(("join", "leave", "heartbeat", "commit", "stale-commit"), NONE)
 ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
-    "plain": {"send": PARTITION, "compress": range(1, 5), **dict.fromkeys(("corrupt", "race", "attempt"), NONE)},
-    "idempotent": {"send": PARTITION, "skip": PARTITION, "retry": range(1, 6)},
+    "plain": {
+        "send": PARTITION,
+        "compress": range(1, 5),
+        "acks": range(1, 2),
+        **dict.fromkeys(("corrupt", "race", "attempt"), NONE),
+    },
+    "idempotent": {"send": PARTITION, "skip": PARTITION, "retry": range(1, 6), "attempt": NONE},
     "txn": TRANSACTIONS,
-    "txn2": TRANSACTIONS,
+    "txn2": TRANSACTIONS | {"abort-empty": NONE},
     "classic": MEMBERS,
-    "static": MEMBERS | {"restart": NONE},
+    "static": MEMBERS | dict.fromkeys(("restart", "restart-in-join", "restart-in-sync"), NONE),
     "consumer": MEMBERS,
-    "admin": {"commit": PARTITION, **dict.fromkeys(("trim", "compact", "expire", "recreate"), NONE)},
+    "admin": {"commit": PARTITION, "elect": range(3), **dict.fromkeys(("trim", "compact", "expire", "recreate"), NONE)},
     "reader": {"seek": range(1, 10), **dict.fromkeys(("read", "offsets", "lookup", "replicas", "stale-fetch"), NONE)},
 }
 """What each kind of client can do, and the numbers that each action takes."""
@@ -89,6 +102,11 @@ def parse_script(text: str) -> Script:
 def faults_of(script: Script) -> tuple[str, ...]:
     """Those that hit a broker, and so all scripts that run at that time."""
     return tuple(step.fault for step in script if step.fault in BROKER_FAULTS)
+
+
+def needs_cluster(script: Script) -> bool:
+    """Whether it cuts links or moves a leader."""
+    return any(step.fault in CUTS or step.action == "elect" for step in script)
 
 
 class SavedScript(NamedTuple):

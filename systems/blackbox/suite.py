@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, Literal, NamedTuple
 
@@ -14,7 +14,7 @@ from logproof.specs.guarantees import GUARANTEES
 from logproof.systems.blackbox.oracle import PROPERTIES
 from logproof.systems.blackbox.runner import Played, Runner, size_of
 from logproof.systems.blackbox.scripts import MORE_SEQUENCES, SEQUENCES, lacking, random_script, written_scripts
-from logproof.systems.blackbox.steps import Script, faults_of
+from logproof.systems.blackbox.steps import LAGS, REPLICA_CUTS, Script, faults_of, needs_cluster
 
 Status = Literal["holds", "violated", "not supported", "not checked", "differs"]
 VISIBLE: Final = tuple(name for name in GUARANTEES if any(it.guarantee == name for it in PROPERTIES.values()))
@@ -25,6 +25,15 @@ SHRINK_PATIENCES: Final = 2
 SHRINK_SETTLE: Final = 0.15
 """While shrinking, a broker gets only this part of the patience for what it does late. The result gets all of it."""
 REPEATS: Final = 3
+OUT_OF_REACH: Final = {
+    "LOG-4": ("power failure",),
+    **dict.fromkeys(("REP-1", "REP-2"), ("power failure", "races between nodes", "too few replicas in sync")),
+    "REP-5": ("stale requests of nodes",),
+    "REP-8": ("two nodes down",),
+    **dict.fromkeys(("GRP-4", "OFF-1"), ("faults while a coordinator loads",)),
+    **dict.fromkeys(("TXN-3", "TXN-5"), ("races with markers",)),
+}
+"""What known bugs of a guarantee need, and no script has. A verdict names it, so that it claims no more."""
 
 
 class Failure(NamedTuple):
@@ -69,18 +78,32 @@ def excuse_of(runner: Runner, guarantee: str) -> str:
         return ""
     if guarantee.startswith("REP") and runner.target.nodes < 3:
         return "it needs --nodes 3"
+    if guarantee in ("REP-1", "REP-2") and "isolate" in runner.target.excuses:
+        return runner.target.excuses["isolate"]
     return "it needs --nodes 1, since replicas hide it" if guarantee == "LOG-4" and runner.target.nodes > 1 else ""
 
 
-def verify(runner: Runner, wanted: Collection[str], effort: str, seed: int, tell: Callable[[str], None]) -> Report:
-    """Check some guarantees. Random scripts are only played for all."""
+def verify(  # noqa: PLR0913
+    runner: Runner,
+    wanted: Collection[str],
+    effort: str,
+    seed: int,
+    tell: Callable[[str], None],
+    *,
+    known: Collection[str] = (),
+) -> Report:
+    """Check some guarantees. Random scripts are only played for all. Violations of `known` properties aren't shrunk."""
     is_all = set(VISIBLE) <= set(wanted)
-    written = [(names, script) for names, script in written_scripts() if is_all or not names.isdisjoint(wanted)]
+    written = [
+        (names, script)
+        for names, script in written_scripts()
+        if (is_all or not names.isdisjoint(wanted)) and (runner.target.nodes > 2 or not needs_cluster(script))
+    ]
     scripts = list(dict.fromkeys(script for _, script in written if obstacle(runner, script) is None))
     random = list(random_scripts(runner, effort, seed)) if is_all else []
     tell(f"playing {quantity(len(scripts), 'written script')} and {len(random)} random ones")
     results = runner.play(scripts + random)
-    failures = shrink(runner, results, tell)
+    failures = shrink(runner, results, tell, known)
     played = {it.script: it for it in results}
     verdicts = [
         verdict_of(runner, name, [played.get(it, it) for names, it in written if name in names], failures)
@@ -99,21 +122,22 @@ def random_scripts(runner: Runner, effort: str, seed: int) -> Iterator[Script]:
                 yield script
 
 
-def shrink(runner: Runner, results: Sequence[Played], tell: Callable[[str], None]) -> list[Failure]:
+def shrink(
+    runner: Runner, results: Sequence[Played], tell: Callable[[str], None], known: Collection[str] = ()
+) -> list[Failure]:
     """One failure for each violated property. A shrunk script counts only if it fails again with the full patience."""
     shortest: dict[str, Played] = {}
     for played in sorted(results, key=size_of):
         if played.violation is not None:
             shortest.setdefault(played.violation.property, played)
-    if not shortest:
-        return []
-    tell(f"shrinking the scripts of {', '.join(shortest)}")
     patience, failures = runner.cluster.patience, []
-    quick = [it for it in shortest.values() if not is_slow(it)]
-    shrunk = runner.shrink(quick, SHRINK_SETTLE * patience, now() + SHRINK_PATIENCES * patience)
+    quick = {name: it for name, it in shortest.items() if name not in known and not is_slow(it)}
+    if quick:
+        tell(f"shrinking the scripts of {', '.join(quick)}")
+    shrunk = runner.shrink(list(quick.values()), SHRINK_SETTLE * patience, now() + SHRINK_PATIENCES * patience)
     again = runner.play([it.cut_short for it in shrunk for _ in range(REPEATS)])
     for name, played in shortest.items():
-        own = again[REPEATS * quick.index(played) :][:REPEATS] if played in quick else []
+        own = again[REPEATS * list(quick).index(name) :][:REPEATS] if name in quick else []
         same = [it for it in own if it.violation and it.violation.property == name]
         best = min(same, key=size_of, default=played)
         assert best.violation is not None
@@ -123,8 +147,15 @@ def shrink(runner: Runner, results: Sequence[Played], tell: Callable[[str], None
 
 def is_slow(played: Played) -> bool:
     """Whether a script has waited for a timer of the broker. Those are written, and short already."""
-    is_waiting = played.violation is not None and played.violation.property == "never_stable"
+    is_waiting = played.violation is not None and played.violation.property in ("never_stable", "never_loaded")
     return is_waiting or any(step.action in ("abandon", "compact", "expire") for step in played.cut_short)
+
+
+def fault_kinds(scripts: Iterable[Script]) -> list[str]:
+    """Those of some scripts, and elections, each once."""
+    faults = (step.fault or step.action * (step.action == "elect") for script in scripts for step in script)
+    kinds = ("lag" if it in LAGS else "isolate" if it in REPLICA_CUTS else it for it in faults)
+    return [it for it in dict.fromkeys(kinds) if it not in ("", "heal")]
 
 
 def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script], failures: Sequence[Failure]) -> Verdict:
@@ -141,11 +172,11 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script], fa
         other = it.violation and f"{it.violation.guarantee} is violated first ({it.violation.property})"
         if problem := other or it.stuck or it.skipped:
             return Verdict(name, "not checked", problem)
-    faults = dict.fromkeys(step.fault for it in played for step in it.script if step.fault not in ("", "heal"))
+    faults = fault_kinds(it.script for it in played)
     reason = quantity(len(played), "script") + (f" with {', '.join(faults)}" if faults else "")
     lacks = dict.fromkeys(text.removeprefix("the broker lacks ") for kind, text in obstacles if kind == "not supported")
-    wanted = {fault for it in scripts if not isinstance(it, Played) for fault in faults_of(it)}
-    untried = [it for it in runner.target.excuses if it in wanted - {"heal", "isolate" * (runner.target.nodes < 3)}]
+    untried = [it for it in fault_kinds(it for it in scripts if not isinstance(it, Played)) if it not in faults]
+    untried += OUT_OF_REACH.get(name, ())
     notes = (
         f"; {what}: {', '.join(names)}" for what, names in (("not tried", untried), ("not supported", lacks)) if names
     )

@@ -16,16 +16,16 @@ import shlex
 import shutil
 import socket
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import permutations
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from logproof.checkers.verdict import UserError
 from logproof.systems.blackbox.client import Address
-from logproof.systems.blackbox.steps import BROKER_FAULTS, RESTARTS
+from logproof.systems.blackbox.steps import BROKER_FAULTS, CUTS, LAGS, RESTARTS
 from logproof.systems.faults.process import LOOPBACK, Service, require_free_port
 from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.features import connect, log_in
@@ -36,6 +36,14 @@ PORTS: Final = {"port": 0, "peer_port": 5, "controller_port": 6}
 """The places in a block. Those after `port` are for a process with several brokers."""
 NODES_MAX: Final = 9
 STOP_SECONDS: Final = 60.0
+
+
+class Link(NamedTuple):
+    """The connections that a node opens to a port of a peer."""
+
+    node: int
+    peer: int
+    port: str
 
 
 class Target(Protocol):
@@ -53,7 +61,10 @@ class Target(Protocol):
         """A connection to a broker, by the address that it advertises."""
 
     def inject(self, fault: str, address: Address) -> None:
-        """Begin a fault of the node that has this broker."""
+        """Kill, stop or pause the node that has this broker."""
+
+    def cut(self, lagging: Collection[Address], isolated: Collection[Address]) -> None:
+        """Hold back the requests of lagging brokers to others, and all traffic of isolated nodes. Heal the rest."""
 
     def failure(self) -> str:
         """Which node has ended, and its last output; or nothing."""
@@ -123,6 +134,10 @@ class RunningCluster:
         """Never called, because there are no faults."""
         raise AssertionError(f"{fault} at {address}: there are no faults")
 
+    def cut(self, lagging: Collection[Address], isolated: Collection[Address]) -> None:
+        """Never called either."""
+        raise AssertionError(f"cuts of {lagging} and {isolated}: there are no faults")
+
     def failure(self) -> str:
         """Nothing is known of its processes."""
         return ""
@@ -138,7 +153,7 @@ class StartedNodes:
         self.nodes, self._command, self._security = nodes, command, security
         self._first, self._folder = 0, Path()
         self._services: list[Service] = []
-        self._proxies: list[tuple[int, int, Proxy]] = []
+        self._proxies: dict[Link, Proxy] = {}
         used, known = set(PLACEHOLDER.findall(command)), self._values(0)
         if unknown := sorted(used - set(known)):
             names = ", ".join(f"{{{name}}}" for name in known if not name[-1].isdigit() or name.endswith("_0"))
@@ -147,9 +162,11 @@ class StartedNodes:
             raise UserError(f"--start {command!r}: must have {{port}}, where the broker is to listen for clients")
         self._can_cut = platform.system() == "Linux" and any(re.match("peers|host", name) for name in used)
         excuses = dict.fromkeys(RESTARTS if in_memory else (), "--in-memory promises no durability")
+        if not any(name.startswith("controller_port") for name in used):
+            excuses |= dict.fromkeys(LAGS, "lags need {controller_port} in --start")
         if nodes < 3 or not self._can_cut:
             needs = "--nodes 3" if nodes < 3 else "Linux, and {peers}, {host_N} or {hosts} in --start"
-            excuses |= dict.fromkeys(("isolate", "heal"), f"cuts need {needs}")
+            excuses |= dict.fromkeys(CUTS, f"cuts need {needs}")
         self.excuses: Mapping[str, str] = excuses
 
     def _host(self, node: int, peer: int) -> str:
@@ -180,15 +197,15 @@ class StartedNodes:
             log = self._folder / f"node-{node}.log"
             self._services.append(Service(f"node {node}", ["sh", "-c", command], [int(values["port"])], log))
         for node, peer in permutations(range(self.nodes), 2) if self._can_cut else ():
-            for port in (self._first + BLOCK * peer + PORTS[name] for name in ("peer_port", "controller_port")):
-                self._proxies.append((node, peer, Proxy(port, port, self._host(node, peer), is_kafka=False)))
+            for name in ("peer_port", "controller_port"):
+                port = self._first + BLOCK * peer + PORTS[name]
+                self._proxies[Link(node, peer, name)] = Proxy(port, port, self._host(node, peer), is_kafka=False)
 
     def start(self) -> list[Address]:
         """Start all nodes that don't run, on the data that they have."""
         if not self._services:
             self._prepare()
-        for _, _, proxy in self._proxies:
-            proxy.heal()
+        self.cut((), ())
         for service in self._services:
             service.resume()
             service.start()
@@ -206,17 +223,24 @@ class StartedNodes:
         return open_connection((LOOPBACK, address[1]), self._security, seconds)
 
     def inject(self, fault: str, address: Address) -> None:
-        """Kill, stop, pause or isolate a node."""
-        service = self._services[node := self._node_of(address)]
-        if fault == "isolate":
-            for proxy in (proxy for *ends, proxy in self._proxies if node in ends):
-                proxy.cut()
-        elif fault == "stop":
+        """By a signal."""
+        service = self._services[self._node_of(address)]
+        if fault == "stop":
             service.stop(STOP_SECONDS)
         elif fault == "kill":
             service.kill()
         else:
             service.pause()
+
+    def cut(self, lagging: Collection[Address], isolated: Collection[Address]) -> None:
+        """The new cuts begin before the old ones end."""
+        slow, alone = ({self._node_of(it) for it in addresses} for addresses in (lagging, isolated))
+        links = {it for it in self._proxies if it.node in slow and it.port == "peer_port"}
+        links |= {it for it in self._proxies if alone & {it.node, it.peer}}
+        for link in links:
+            self._proxies[link].cut()
+        for link in self._proxies.keys() - links:
+            self._proxies[link].heal()
 
     def failure(self) -> str:
         """The first node that does not run."""
@@ -226,7 +250,7 @@ class StartedNodes:
         """Kill the nodes."""
         for service in self._services:
             service.kill()
-        for _, _, proxy in self._proxies:
+        for proxy in self._proxies.values():
             proxy.close()
         if self._first:
             shutil.rmtree(self._folder, ignore_errors=True)

@@ -86,7 +86,7 @@ class Proxy:
         self._is_refusing = False
 
     def lose_answers(self, api_key: int | None) -> None:
-        """Lose all answers on a connection from its next request with this API key on. None spares other connections.
+        """Lose all responses on a connection from its next request with this API key on. None spares other connections.
 
         The requests arrive, and the connection stays open, as if only one direction of the network were cut.
         """
@@ -160,7 +160,7 @@ class Proxy:
                     await self._forward(writer, request)
 
     async def _carry_answers(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
-        """Forward the answers of a broker, even if nobody reads them. When it closes its connection, so does this."""
+        """Forward the responses of a broker, even if nobody reads them. When it closes its connection, so does this."""
         with suppress(OSError):
             while data := await reader.read(CHUNK_BYTES):
                 if sender not in self._deaf:

@@ -1,4 +1,4 @@
-"""Performs planned operations with a client, and interprets the answers: ok, fail or info, with what is known.
+"""Performs planned operations with a client, and interprets the responses: ok, fail or info, with what is known.
 
 - send: ok if every record was appended, fail if certainly none was, and otherwise info.
 - poll, fetch, end_offset: these change nothing that others see, so every error is fail.

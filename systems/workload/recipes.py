@@ -33,7 +33,7 @@ class Recipe:
     control: str | None = None
     """The recipe that differs in one setting only, and has the other outcome."""
     mutant: str | None = None
-    """The known bug of transactions that it needs. Only the simulated cluster can be given one."""
+    """The injected bug of transactions that it needs. Only the simulated cluster can be given one."""
 
 
 GONE: Final = frozenset({"lost_write", "inconsistent_offsets"})
@@ -103,8 +103,8 @@ RECIPES: Final[Mapping[str, Recipe]] = {
     ),
     "retries": Recipe(
         "Can Kafka have a message twice that was sent once?",
-        "Yes, if enable.idempotence is false. A producer that gets no answer in time sends again, although the leader "
-        "may have the message already.",
+        "Yes, if enable.idempotence is false. A producer that gets no response in time sends again, although the "
+        "leader may have the message already.",
         {**ANSWERS_LOST, "idempotent": False},
         operations=1500,
         outcome="messages that were sent once are there twice",

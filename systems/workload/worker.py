@@ -1,6 +1,6 @@
 """A client that performs its planned operations one after the other, and records them.
 
-Every operation is recorded as invoked before it is sent to the system, and as completed after the system has answered.
+Every operation is recorded as invoked before it is sent to the system, and as completed after the system has responded.
 If the outcome is unknown, the client is closed, and a new one with a new process number replaces it. The new client
 first resumes the assignment or subscription of the old one.
 

@@ -36,5 +36,5 @@ def test_broker(name, results, request):
         request.node.user_properties.append((BROKEN, result.outcome.breaks))
         pytest.fail(f"{result.outcome.complaint}\nto reproduce: {result.check.command}", pytrace=False)
     if result.outcome.verdict != "holds":
-        (pytest.xfail if "(expected)" in result.outcome.summary else pytest.skip)(result.outcome.summary)
+        (pytest.xfail if result.outcome.figures["is_expected"] else pytest.skip)(result.outcome.summary)
     request.node.user_properties.append((SUPPORTS, True))

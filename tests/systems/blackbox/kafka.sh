@@ -1,6 +1,6 @@
 #!/bin/sh
 # A node of Apache Kafka for `logproof verify --start`; see docs/brokers.md.
-# kafka.sh JARS NODE PORT DIRECTORY PEER_PORT CONTROLLER_PORT HOSTS VOTERS
+# kafka.sh JARS NODE PORT DIRECTORY PEER_PORT CONTROLLER_PORT HOSTS VOTERS [SETTING=VALUE ...]
 set -ef
 replicas=$(echo "$8" | tr , '\n' | wc -l | tr -d ' ')
 cat > "$4/properties" <<END
@@ -26,9 +26,10 @@ log.cleaner.backoff.ms=2000
 log.cleaner.dedupe.buffer.size=8388608
 END
 options="-Xmx400m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
-set -- "$4" -Djdk.net.hosts.file="$7" -cp "$1/*"
-directory=$1
-shift
+jars=$1 directory=$4 hosts=$7
+shift 8
+printf '%s\n' "$@" >> "$directory/properties"
+set -- -Djdk.net.hosts.file="$hosts" -cp "$jars/*"
 [ -d "$directory/log" ] ||
     java $options "$@" kafka.tools.StorageTool format --cluster-id AAAAAAAAAAAAAAAAAAAAAQ --config "$directory/properties"
 exec java $options "$@" kafka.Kafka "$directory/properties"

@@ -1,4 +1,4 @@
-"""The served reference cluster as a target with three nodes, in this process, and with a known bug if one is named.
+"""The served reference cluster as a target with three nodes, in this process, and with an injected bug if one is named.
 
 As a program, it serves from the port in its argument on, and forgets everything when it ends.
 """
@@ -11,6 +11,7 @@ from dataclasses import replace
 import pytest
 
 from logproof.checkers.simulator.bugs import PARTS, bugs_of
+from logproof.model.cluster import events
 from logproof.systems.wire import live_cluster
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners, pass_through
@@ -19,9 +20,13 @@ from logproof.testing import kafka_cluster
 SETTINGS = {"log.retention.check.interval.ms": 200}
 
 
-def with_bug(settings, bug):
+SESSION_SECONDS = 1.0
+"""After so long, the controller fences a node that is isolated."""
+
+
+def with_bug(settings, bug, group_max_size):
     bugs = bugs_of(bug)
-    groups = replace(settings.group_defaults, switches=bugs.group)
+    groups = replace(settings.group_defaults, switches=bugs.group, group_max_size=group_max_size)
     state = replace(settings.producer_switches, **({bug: True} if PARTS.get(bug) == "state" else {}))
     transactions = replace(settings.transactions, switches=bugs.transactions, group=groups)
     return replace(
@@ -29,11 +34,11 @@ def with_bug(settings, bug):
     )
 
 
-def served_cluster(folder, bug=None, **security):
+def served_cluster(folder, bug=None, group_max_size=100, **security):
     """It is not judged by the specs, which would see a bug first."""
     correct = live_cluster.settings_of_model
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(live_cluster, "settings_of_model", lambda *given: with_bug(correct(*given), bug))
+        patch.setattr(live_cluster, "settings_of_model", lambda *given: with_bug(correct(*given), bug, group_max_size))
         patch.setattr(kafka_cluster, "Control", lambda _, given: Control(2, given, is_judged=False))
         cluster = kafka_cluster.KafkaCluster(folder / "history", SETTINGS, **security)
     cluster._listeners.intercept = pass_through
@@ -41,18 +46,25 @@ def served_cluster(folder, bug=None, **security):
 
 
 class ServedNodes:
-    """See `Target`. Its brokers can't be paused, and a killed one keeps its log."""
+    """See `Target`. Its brokers can't be paused, and a killed one keeps its log.
+
+    A cut holds messages back, as proxies do. But a follower of the model has only one fetch, so isolation loses that.
+    """
 
     nodes, excuses = 3, {}
 
-    def __init__(self, folder, bug=None):
-        self.cluster = served_cluster(folder, bug)
+    def __init__(self, folder, bug=None, **settings):
+        self.cluster = served_cluster(folder, bug, **settings)
+        self.live = self.cluster._control.cluster
+        self.lagging, self.isolated, self.held = set(), set(), []
+        self.deliver, self.live._deliver = self.live._deliver, self.deliver_or_hold
         self.addresses = [
             (host, int(port)) for host, port in (it.split(":") for it in self.cluster.bootstrap_servers.split(","))
         ]
 
     def start(self):
-        live = self.cluster._control.cluster
+        live = self.live
+        self.cut((), ())
         for broker in range(3):
             self.cluster._run(live.reconnect if broker in live.cut else live.restart, broker)
         return self.addresses
@@ -63,6 +75,35 @@ class ServedNodes:
     def inject(self, fault, address):
         broker = self.addresses.index(address)
         (self.cluster.kill_broker if fault in ("kill", "stop") else self.cluster.cut_off)(broker)
+
+    def cut(self, lagging, isolated):
+        self.cluster._run(self.set_cuts, *({self.addresses.index(it) for it in some} for some in (lagging, isolated)))
+
+    def set_cuts(self, lagging, isolated):
+        live, back = self.live, self.isolated - isolated
+        for broker in isolated - self.isolated:
+            live.loop.call_later(SESSION_SECONDS, self.expire, broker)
+        self.lagging, self.isolated, held, self.held = lagging, isolated, self.held, []
+        live._wake(*live._asleep)
+        live._arrivals.extend(held)
+        live._settle()
+        for broker in back:
+            live.perform(events.Unfence(broker))
+
+    def expire(self, broker):
+        if broker in self.isolated:
+            self.live.perform(events.Fence(broker))
+
+    def deliver_or_hold(self, message, now):
+        ends = {message.sender, message.receiver}
+        asker = getattr(message.delivery, "follower", message.sender)
+        is_lagging = asker in self.lagging and not isinstance(message.delivery, events.ClusterEvent)
+        if len(ends) == 2 and ends & self.isolated and isinstance(message.delivery, events.PartitionEvent):
+            self.live.loop.call_later(live_cluster.LOSS_SECONDS, self.live._perform_late, message.loss)
+        elif len(ends) == 2 and (ends & self.isolated or (is_lagging and ends <= set(self.live.brokers))):
+            self.held.append(message)
+        else:
+            self.deliver(message, now)
 
     def failure(self):
         return ""

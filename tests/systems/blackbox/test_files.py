@@ -12,7 +12,7 @@ from logproof.systems.blackbox.client import HIGHEST, Cluster
 from logproof.systems.blackbox.expected import read_expected
 from logproof.systems.blackbox.oracle import PROPERTIES
 from logproof.systems.blackbox.scripts import SEQUENCES, lacking, random_script, written_scripts
-from logproof.systems.blackbox.steps import SavedScript, faults_of, parse_script, read_script
+from logproof.systems.blackbox.steps import RESTARTS, SavedScript, faults_of, parse_script, read_script
 from logproof.systems.blackbox.suite import VISIBLE
 from tests.command_line import logproof
 
@@ -22,10 +22,10 @@ def cluster_without(*apis):
     return Cluster([], None, 1, versions=versions, features={"transaction.version": 2})
 
 
-def test_every_visible_guarantee_has_written_scripts_whose_faults_a_default_run_has():
+def test_every_visible_guarantee_has_written_scripts_that_need_no_further_restarts():
     assert {name for names, _ in written_scripts() for name in names} == set(VISIBLE)
     beginnings = {sequence[:size] for sequence in SEQUENCES for size in range(4)}
-    assert {faults_of(script) for _, script in written_scripts()} <= beginnings
+    assert {it for _, script in written_scripts() if set(it := faults_of(script)) & set(RESTARTS)} <= beginnings
 
 
 @pytest.mark.parametrize("faults", [(), *SEQUENCES])

@@ -11,8 +11,9 @@ from logproof.systems.brokers.kafka_install import installed_jars, java
 from tests.command_line import logproof, logproof_json
 
 pytestmark = pytest.mark.real
-OF_APACHE_KAFKA = {"retry_not_recognized", "successor_fenced"}
+OF_APACHE_KAFKA = "TXN-1 retry_not_recognized\nTXN-2 successor_fenced\n"
 """The findings suspended-producer and fenced-successor."""
+AS_RECORDED = "group.consumer.assignment.interval.ms=0 group.consumer.assignor.offload.enable=false"
 WITH_SCRIPTS = {finding.name: finding for finding in FINDINGS if finding.scripts}
 
 
@@ -23,8 +24,7 @@ def or_skip(function, *arguments):
         pytest.skip(str(error))
 
 
-def violations(tmp_path, *options):
-    found = logproof_json("verify", "--scripts", tmp_path, *options)[1]
+def violations(found):
     checks = (check for it in found["guarantees"] for evidence in it["evidence"] for check in evidence["checks"])
     return {it["property"]: it["script"] for check in checks for it in check["violations"]}
 
@@ -34,14 +34,18 @@ def test_apache_kafka_shows_only_its_known_findings(tmp_path, nodes):
     jars, voters = or_skip(installed_jars), ",".join(f"{n}@node-{n}:{{controller_port_{n}}}" for n in range(nodes))
     or_skip(java)
     places = "{node} {port} {directory} {peer_port} {controller_port} {hosts}"
-    command = f"{Path(__file__).with_name('kafka.sh')} {jars} {places} {voters}"
-    assert {"successor_fenced"} <= set(violations(tmp_path, "--start", command, "--nodes", nodes)) <= OF_APACHE_KAFKA
+    command = f"{Path(__file__).with_name('kafka.sh')} {jars} {places} {voters} {AS_RECORDED}"
+    (known := tmp_path / "known").write_text(OF_APACHE_KAFKA)
+    options = "--start", command, "--nodes", nodes, "--strict", "--expected-failures", known
+    code, lines = logproof("verify", "--scripts", tmp_path, *options)
+    assert code == 0, "\n".join(lines)
 
 
 @pytest.mark.parametrize("system", sorted({it.system for it in WITH_SCRIPTS.values()}))
 def test_a_default_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system):
     options = or_skip(options_of, system)
-    found = violations(tmp_path, "--start", options.start, *["--in-memory"] * options.in_memory)
+    broker = "--start", options.start, *["--in-memory"] * options.in_memory
+    found = violations(logproof_json("verify", "--scripts", tmp_path, *broker)[1])
     assert {it.violates for it in WITH_SCRIPTS.values() if it.system == system} <= set(found)
     assert max(map(len, found.values())) <= 10
 

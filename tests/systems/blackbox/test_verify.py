@@ -1,4 +1,4 @@
-"""`verify` and `replay` on the served cluster: correct, with known bugs, and with brokers that don't do their work."""
+"""`verify` and `replay` on the served cluster: correct, with injected bugs, and as brokers that fail."""
 
 import asyncio
 import json
@@ -20,24 +20,6 @@ from tests.command_line import logproof, logproof_json
 from tests.systems.blackbox.served import ServedNodes, served_cluster
 
 SERVE = f"cd {Path(__file__).parents[3]} && exec {sys.executable} -m tests.systems.blackbox.served {{port}}"
-CAUGHT = {
-    "one_batch_remembered": "TXN-1",
-    "aborted_list_missing": "TXN-3",
-    "unverified_transaction": "TXN-5",
-    "timeout_keeps_epoch": "TXN-2",
-    "any_epoch_fences": "TXN-2",
-    "old_epoch_ends_transaction": "TXN-2",
-    "generation_not_checked": "TXN-4",
-    "unstable_offset_fetched": "TXN-4",
-    "former_coordinator_stays": "GRP-4",
-    "answered_before_commit": "OFF-1",
-    "unfenced_commit": "OFF-1",
-    "replacement_not_logged": "GRP-4",
-    "revocation_forgotten": "GRP-1",
-    "previous_epoch_refused": "GRP-5",
-    "assignment_epoch_ignored": "OFF-1",
-}
-"""The known bugs of brokers that the written scripts show, each with the guarantee that fails."""
 
 
 @pytest.fixture(autouse=True)
@@ -82,7 +64,8 @@ def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys):
         assert cases == {"LOG-4 crash recovery": "skipped", "TXN-1 idempotence": "failure"}
         assert "retry_not_recognized" in Path("page.html").read_text(encoding="utf-8")
         Path("expected").write_text("TXN-1 retry_not_recognized\n")
-        assert logproof("verify", "TXN-1", *broker, "--expected-failures", "expected")[0] == 0
+        code, found = logproof_json("verify", "TXN-1", *broker, "--expected-failures", "expected")
+        assert (code, found["guarantees"][0]["evidence"][0]["checks"][0]["is_expected"]) == (0, True)
     with serving() as cluster:
         broker = "--bootstrap", cluster.bootstrap_servers
         assert logproof("replay", file, *broker)[0] == 0
@@ -175,16 +158,31 @@ def test_the_served_cluster_is_clean_and_is_left_as_it_was():
 
 
 @pytest.mark.deep
-def test_the_served_cluster_is_clean_under_faults(tmp_path):
+@pytest.mark.parametrize("effort", ["default", "deep"])
+def test_the_served_cluster_is_clean_under_faults(tmp_path, effort):
     with Runner(ServedNodes(tmp_path)) as runner:
-        verdicts, random = verify(runner, VISIBLE, "default", 0, print)
+        verdicts, random = verify(runner, VISIBLE, effort, 0, print)
     assert [it.guarantee for it in verdicts if it.status != "holds"] == ["LOG-4"]
     assert [it.stuck for it in random if it.stuck] == []
+    assert (
+        "; not tried: power failure, races between nodes"
+        in next(it for it in verdicts if it.guarantee == "REP-1").reason
+    )
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("bug", CAUGHT)
-def test_a_known_bug_fails_its_guarantee(tmp_path, bug):
-    with Runner(ServedNodes(tmp_path, bug)) as runner:
-        verdicts, _ = verify(runner, [CAUGHT[bug]], "quick", 0, print)
-    assert {it.guarantee: it.status for it in verdicts}[CAUGHT[bug]] == "violated"
+def test_differences_fail_a_strict_run_unless_they_are_expected():
+    async def invent(call, serve):
+        response = await serve()
+        return response | {"error_code": 31} if call.api == "ListTransactions" else response
+
+    with serving() as cluster:
+        cluster._listeners.intercept = invent
+        options = "verify", "OFF-5", "--strict", "--bootstrap", cluster.bootstrap_servers
+        code, found = logproof_json(*options)
+        assert (code, found["protocol"]["status"]) == (1, "violated")
+        assert ("ListTransactions", "error_code") in {
+            (it["api"], it["field"]) for it in found["protocol"]["differences"]
+        }
+        Path("expected").write_text("protocol\n")
+        assert logproof(*options, "--expected-failures", "expected")[0] == 0
