@@ -99,7 +99,7 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
         (("returning-leader", "--reproduce", "--rounds", "0"), "--rounds 0: must be 1 or more"),
         (("returning-leader", "--reproduce", "--kafka", "newest"), "'newest' is not a version of Apache Kafka"),
         (("returning-leader", "--remedy"), "--remedy needs --reproduce"),
-        (("deaf-broker", "--reproduce", "--remedy"), "the remedy of deaf-broker can't be played"),
+        (("deaf-broker", "--reproduce", "--remedy"), "the remedy of deaf-broker can't be run"),
     ],
 )
 def test_what_can_not_be_reproduced_is_an_error(
