@@ -60,7 +60,7 @@ def print_summary(runner, harmless):
     print()
     for area, *cells in head, *score_rows(runner.results, harmless):
         print(f"{area:<13}", *(f"{cell:>{len(title)}}" for cell, title in zip(cells, head[1:], strict=True)), sep="  ")
-    reached, seconds = len(runner.tests_at), sum(runner.seconds.values())
+    reached, seconds = len(runner.reached), sum(runner.seconds.values())
     statements = f"{reached:,} of {len(runner.statements):,} statements ({reached / len(runner.statements):.1%})"
     print(f"\nThe tests run {statements}, in {seconds:.0f} s of CPU time.")
 
@@ -89,7 +89,7 @@ def main(arguments):
             print(f"model/{file}:{line}: not reached")
     print_summary(runner, harmless)
     survivors = (mutant for mutant, result in runner.results.items() if result.verdict in (SURVIVES, NOT_REACHED))
-    is_thin = len(runner.tests_at) < REACHED_SHARE_MIN * len(runner.statements)
+    is_thin = len(runner.reached) < REACHED_SHARE_MIN * len(runner.statements)
     return int(is_thin or any(mutant.name not in harmless for mutant in survivors))
 
 

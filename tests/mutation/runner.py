@@ -70,6 +70,11 @@ class MutationRunner:
         self.seconds, self.tests_at, self.failure = {}, defaultdict(dict), None
         self.statements, self.compared, self.confirmed = [], set(), set()
 
+    @property
+    def reached(self):
+        """The statements that some test runs."""
+        return self.tests_at.keys() - self.compared
+
     def pytest_configure(self, config):
         config.option.shrink = False
 
