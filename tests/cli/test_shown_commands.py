@@ -55,7 +55,7 @@ PLACEHOLDERS = {
 EXIT_CODES = {
     r"^replay \S+ --start": {0},
     r"^replay|^app|^model failure last-replica|^groups --seeds": {1},
-    r"^simulate .*--bug .*--events 300": {0, 1},  # a shorter form may miss the bug
+    r"^simulate (?=.*--bug ).*--events 300": {0, 1},  # a shorter form may miss the bug
     r"^(explore|prove|simulate (spec|cluster|controllers|groups)) .*--bug": {1},
     r"^audit --bootstrap|--pipeline orders:invoices": {1},
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 from pathlib import Path
 
 import pytest
@@ -37,7 +38,9 @@ def test_commands_are_kept(release: str) -> None:
 
 @RELEASES
 @pytest.mark.release
-def test_programs_and_stored_files_still_work(release: str, tmp_path: Path) -> None:
+def test_programs_and_stored_files_still_work(release: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # in a background job, children would ignore it
+    request.addfinalizer(lambda: signal.signal(signal.SIGINT, before))
     results = check_runs(HERE / release, tmp_path / "files")
     renamed = tuple(f" properties {name}" for name in PROPERTIES)  # commands take them, but list the new names
     assert_kept((promise, problem) for promise, problem in results if not promise.endswith(renamed))
