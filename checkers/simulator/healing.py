@@ -60,8 +60,10 @@ class ClusterHealing:
         """What a healthy system would still have to do. Clients count only if no node is missing."""
         stalled = convergence.find_stalled(self.run, missing)
         found = convergence.find_pending(self.run, missing, stalled)
-        if found or missing:
-            return found
+        return found if found or missing else self.clients_pending(stalled)
+
+    def clients_pending(self, stalled: Collection[int] = ()) -> Violation | None:
+        """What the clients of all kinds would still have to do, once the brokers have done everything."""
         others = (check.pending(stalled) for check in self.checks)
         return convergence.clients_pending(self.run, stalled) or next(filter(None, others), None)
 

@@ -75,11 +75,6 @@ def lose_a_broker(seed, profile):
         return None
     gone = spare[seed % len(spare)]
     run.cut(both_ways((gone, other) for other in (*run.nodes(), *run.deployment.clients) if other != gone))
-
-    def find_unread():
-        others = (check.pending(()) for check in simulation.checks)
-        return convergence.clients_pending(run) or next(filter(None, others), None)
-
     found = wait_for(simulation, lambda: convergence.find_pending(run, (gone,)))
-    found = found or find_refused(simulation) or wait_for(simulation, find_unread)
+    found = found or find_refused(simulation) or wait_for(simulation, simulation.healing.clients_pending)
     return simulation.violation or found

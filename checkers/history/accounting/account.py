@@ -187,7 +187,7 @@ def offset_jump(fates: Fates) -> Findings:
     summarises = np.array([client.summarises for client in ledger.clients], bool)[runs.client[rows]]
     kept &= ~summarises | (runs.end[rows - 1] != runs.begin[rows])
     shares = runs.shares[rows] | ~runs.keeps_assignment[rows]
-    kept &= ~shares | (fates.given.count_between(group * fates.size + low, group * fates.size + high) == 0)
+    kept &= ~shares | (fates.given_to_groups.count_between(group * fates.size + low, group * fates.size + high) == 0)
     rows, first, last, low, high = rows[kept], first[kept], last[kept], low[kept], high[kept]
 
     def show(number: int) -> Evidence:

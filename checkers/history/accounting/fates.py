@@ -116,7 +116,7 @@ class Fates:
         return self.of_groups(ranges.low // self.size, ranges.low % self.size, ranges.high % self.size)
 
     @cached_property
-    def given(self) -> Ranges:
+    def given_to_groups(self) -> Ranges:
         """What each group was given."""
         return self.of_groups(self.runs.client, self.runs.low, self.runs.high)
 
@@ -150,7 +150,9 @@ class Fates:
             return moves
         base = group * self.size
         is_blind = np.zeros(len(group), bool)
-        rows = np.flatnonzero(self.given.count_between(base + moves.low, base + moves.high) < moves.high - moves.low)
+        rows = np.flatnonzero(
+            self.given_to_groups.count_between(base + moves.low, base + moves.high) < moves.high - moves.low
+        )
         rows = rows[moves.shares[rows]]
         # A blind spot is a transaction whose polls are unknown. It lasts from `place` to the place in its `offset`, and
         # counts as simultaneous with whatever is in another file.
@@ -194,7 +196,7 @@ class Fates:
         """What no member received. `unrecorded` explains only the moves of readers that share their partitions."""
         alone, shared = moves.where(~moves.shares), moves.where(moves.shares)
         passed = self.of_groups(shared.client, shared.low, shared.high) - unrecorded - self._of_possible_members
-        return (passed | self.of_groups(alone.client, alone.low, alone.high)) - self.given
+        return (passed | self.of_groups(alone.client, alone.low, alone.high)) - self.given_to_groups
 
     @cached_property
     def skipped_by_clients(self) -> Ranges:
@@ -286,7 +288,10 @@ class Fates:
         log_start = points - message + self.messages.begin[self.messages.log[message]]
         # From a member's first position back to the last recorded delivery of its group, or to the start of the log.
         return union(
-            np.maximum(np.append(0, self.given.high)[np.searchsorted(self.given.low, points)], log_start), points
+            np.maximum(
+                np.append(0, self.given_to_groups.high)[np.searchsorted(self.given_to_groups.low, points)], log_start
+            ),
+            points,
         )
 
     @cached_property

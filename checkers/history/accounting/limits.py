@@ -31,7 +31,7 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
         moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
         beyond = fates.of_clients(moves.client, moves.low, moves.high)
         beyond -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
-        if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given).any():
+        if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given_to_groups).any():
             yield NotExamined(
                 GROUPS,
                 "A consumer committed beyond messages that only the consumer of another file received. That is a loss "

@@ -120,7 +120,7 @@ class Pipeline:
         if self._group != NONE:
             own = union(np.array([self._group * size]), np.array([self._group * size + size - 1]))
             committed = (fates.below_commits & own) - fates.below(fates.starts)
-            is_due = committed.fold(size) & (is_due | (fates.given & own).fold(size))
+            is_due = committed.fold(size) & (is_due | (fates.given_to_groups & own).fold(size))
         has_senders = bool(self._sends_outputs.any())
         has_all_outputs = has_senders or (settings.drained and not fates.removal.is_removable[self._outputs].any())
         if not settings.partial and has_all_outputs and (settings.drained or self._group != NONE):

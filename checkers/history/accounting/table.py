@@ -41,7 +41,7 @@ class Balance:
 
 def balances_of(fates: Fates) -> tuple[Balance, ...]:
     """The rows of the table, by topic and then by group."""
-    ledger, messages, removal, given = fates.ledger, fates.messages, fates.removal, fates.given
+    ledger, messages, removal, given = fates.ledger, fates.messages, fates.removal, fates.given_to_groups
     readers = _readers(fates)
     everything = _whole_topics(fates, readers)
     begun = everything - fates.below(fates.starts) if fates.settings.partial else everything

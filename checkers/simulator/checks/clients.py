@@ -211,13 +211,13 @@ def find_missed(run: Run, got: Got, who: Consumer | GroupSettings, *, is_drained
     """
     ledger, cluster = run.ledger, run.cluster
     if isinstance(who, Consumer):
-        reader, clients, topics, names = who, {who.number}, who.settings.topics, {"member": run.name_of(who.number)}
+        reader, clients, topics, whose = who, {who.number}, who.settings.topics, Place(member=run.name_of(who.number))
     else:
         members = (it.number for it in run.deployment.consumers if it.settings.group_id == who.group_id)
-        reader, clients, topics, names = None, {*members}, who.topics, {"group": who.group_id}
+        reader, clients, topics, whose = None, {*members}, who.topics, Place(group=who.group_id)
 
     def place_of(partition: int) -> Place:
-        return replace(ledger.places[partition], group=names.get("group"), member=names.get("member"))
+        return replace(ledger.places[partition], group=whose.group, member=whose.member)
 
     values, offsets = {record.value for _, record in got}, {(p, record.offset) for p, record in got}
     ends = dict(sorted(offsets))

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from itertools import pairwise
 
 from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.simulator.checks.anomalies import find_anomalies
 from logproof.checkers.simulator.checks.check import Check, combine
 from logproof.checkers.simulator.checks.clients import find_missed
+from logproof.checkers.simulator.checks.deadlines import has_gone_back
 from logproof.checkers.simulator.history.groups import GroupHistory
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.run import Run
@@ -194,8 +194,7 @@ class GroupRules(GroupObserver):
 
     def expire(self, before_ms: int) -> None:
         """Offsets may expire if nobody has used the group since then, as the clocks tell."""
-        has_jumped = any(before[1] > after[1] for before, after in pairwise(self.run.events))
-        if before_ms + CLOCK_ERROR_MS * has_jumped > self.used_ms:
+        if before_ms + CLOCK_ERROR_MS * has_gone_back(self.run.events) > self.used_ms:
             self.history.reset_offsets()
 
     def delete_offsets(self) -> None:
