@@ -17,12 +17,7 @@ from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.connection import add_command_config, connection_settings
 from logproof.cli.help_text import Values
-from logproof.cli.options import (
-    add_list,
-    add_number,
-    add_output,
-    refuse_unknown,
-)
+from logproof.cli.options import add_list, add_number, add_output, refuse_unknown
 
 if TYPE_CHECKING:
     from logproof.checkers.audit.settings.clients import Client
@@ -49,7 +44,7 @@ def add(parser: ArgumentParser) -> None:
     add_command_config(settings)
     add_list(settings, "--topic", "NAME", "only this topic")
     text = "what makes the exit code 1, as for `logproof check`; lost-by-settings leaves out what only KIP-966 prevents"
-    settings.add_argument("--fail-on", metavar="LIST", help=f"{text} (order)")
+    settings.add_argument("--fail-on", action="append", metavar="LIST", help=f"{text}; repeatable (order)")
     disks = parser.add_argument_group("disks")
     add_list(disks, "--compacted", "TOPIC", "this topic is compacted, so gaps in it are expected")
     add_number(disks, "--transaction-max-timeout-ms", TIMEOUT_MS, "the brokers' transaction.max.timeout.ms")
@@ -82,7 +77,7 @@ def audit_cluster(arguments: Namespace) -> int:
     from logproof.reports import settings_audit  # noqa: PLC0415
     from logproof.reports.paragraphs import text_width  # noqa: PLC0415
 
-    names = ["order"] if arguments.fail_on is None else arguments.fail_on.split(",")
+    names = ",".join(arguments.fail_on or ["order"]).split(",")
     for name in names:
         refuse_unknown("--fail-on", name, FAIL_ON)
     asked = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))

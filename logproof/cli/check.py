@@ -29,13 +29,7 @@ from logproof.checkers.load_spec import instantiate, load_spec
 from logproof.checkers.verdict import EXIT_CODES, UserError
 from logproof.cli.help_text import Values
 from logproof.cli.model.units import size
-from logproof.cli.options import (
-    add_flag,
-    add_list,
-    add_number,
-    add_output,
-    add_verbose,
-)
+from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose
 from logproof.cli.spec_arguments import parse_bound
 from logproof.reports.history_verdict.json_form import SHOWN_JSON, as_json, losses_in
 from logproof.reports.history_verdict.progress import read_progress
@@ -57,7 +51,7 @@ def add(parser: ArgumentParser) -> None:
     add("--level", choices=tuple(LEVELS), help="also check a consistency level of logs")
     add_flag(parser, "--ww-deps", "treat the order of records in a log as an order of their transactions")
     text = "what makes the exit code 1, with commas: severities, each with all worse ones, or names of anomalies"
-    add("--fail-on", default=str(FailureRule()), metavar="LIST", help=f"{text} ({FailureRule()})")
+    add("--fail-on", action="append", metavar="LIST", help=f"{text}; repeatable ({FailureRule()})")
     add_verbose(parser, f"show all evidence, not the first {SHOWN} ({SHOWN_JSON} in JSON), and in JSON also the lag")
     add_output(parser, "--html", "also write an HTML report with the timeline and all anomalies")
     group = parser.add_argument_group("options for histories")
@@ -134,7 +128,9 @@ def parse_value(text: str) -> Json:
 
 def run(arguments: Namespace) -> int:
     """Check recordings. Returns 0 if nothing was found that counts, 1 if something was, and 2 if this is unknown."""
-    rule = parse_failure_rule(arguments.fail_on)
+    rule = parse_failure_rule(",".join(arguments.fail_on)) if arguments.fail_on else FailureRule()
+    if "inconsistent" in rule.names and arguments.level is None:
+        raise UserError("--fail-on inconsistent needs --level, which says what to check")
     options = CheckOptions(
         model=requested_model(arguments),
         settings=Settings(ww_deps=arguments.ww_deps),

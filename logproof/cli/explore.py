@@ -26,12 +26,7 @@ from logproof.checkers.verdict import EXIT_CODES, Unknown, UserError, Verdict, V
 from logproof.checkers.worker_processes import processors
 from logproof.cli.help_text import Values
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.options import (
-    add_executor,
-    add_flag,
-    add_number,
-    add_output,
-)
+from logproof.cli.options import add_executor, add_flag, add_number, add_output
 from logproof.cli.spec_arguments import add_subject, instance_of, requested_properties
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.progress import progress_line
@@ -94,6 +89,9 @@ def run(arguments: Namespace) -> int:
         result = run_search(arguments, instance, options)
     finally:
         stop()
+    for option, declared in ("liveness", instance.spec.liveness), ("refine", instance.spec.refines):
+        if getattr(arguments, option) and not declared:
+            result = replace(result, notes=(*result.notes, f"--{option} checks nothing: the spec declares none"))
     if isinstance(result.verdict, Violated) and arguments.save is not None:
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
     print(as_text(arguments, instance, result))

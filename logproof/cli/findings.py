@@ -23,12 +23,7 @@ from rich.markdown import Markdown
 from logproof.checkers.files.atomic_write import write_atomically
 from logproof.checkers.verdict import UserError
 from logproof.cli.bugs import command_for
-from logproof.cli.options import (
-    add_flag,
-    add_number,
-    add_output,
-    refuse_unknown,
-)
+from logproof.cli.options import add_flag, add_number, add_output, refuse_unknown
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery.variants import counterexample_of
 from logproof.specs.findings import FINDINGS, BugReport, unlinked
@@ -54,11 +49,12 @@ def add(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace) -> int:
     """List the findings, describe one, or reproduce it. See the module for the exit codes."""
-    if arguments.remedy and not (arguments.reproduce and arguments.name):
-        raise UserError("--remedy needs --reproduce and the name of a finding")
+    for option, default in {"control": False, "remedy": False, "out": None, "kafka": VERSION, "rounds": ROUNDS}.items():
+        if getattr(arguments, option) != default and not arguments.reproduce:
+            raise UserError(f"--{option} needs --reproduce and the name of a finding")
     if arguments.name is None:
-        if arguments.html is not None:
-            raise UserError("--html needs the name of a finding")
+        if arguments.reproduce or arguments.html is not None:
+            raise UserError(f"--{'reproduce' if arguments.reproduce else 'html'} needs the name of a finding")
         if arguments.json:
             print(json.dumps([as_json(finding) for finding in FINDINGS]))
         else:

@@ -44,8 +44,10 @@ class ShowCompletion(Action):
         for name, command in parsers_below(whole):
             lists = {option: it[""] for option, it in values_of(name).items() if option != "--set" and "" in it}
             for action in command._actions:
-                vars(action).update({"complete": shtab.FILE} if action.type is Path else {})
-                action.choices = action.choices or lists.get("".join(action.option_strings), "").split() or None
+                is_file = action.type is Path or str(action.metavar).endswith(("FILE", "SPEC", "DIRECTORY"))
+                vars(action).update({"complete": shtab.FILE} if is_file else {})
+                listed = lists.get("".join(action.option_strings) or str(action.metavar))
+                action.choices = action.choices or (listed and listed.split())
         print(shtab.complete(whole, shell))
         parser.exit()
 

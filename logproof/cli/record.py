@@ -59,7 +59,7 @@ INCOMPLETE = 2
 def add(parser: ArgumentParser) -> None:
     add = parser.add_argument
     add("system", nargs="?", metavar="SYSTEM", help=f"`{SIMULATION}` is the simulated one; your own is {EXAMPLE}")
-    add("--recipe", metavar="NAME", help="answer a question (see `logproof recipes`)")
+    add("--recipe", metavar="NAME", help="take the settings and faults of a recipe (see `logproof recipes`)")
     add_output(parser, "--out", "write the history, as JSON Lines (with --recipe: NAME.jsonl)")
     add("--seed", type=int, default=0, metavar="N", help="the seed for the settings that --set does not give (0)")
     add("--operations", type=int, metavar="N", help=f"the number of operations ({OPERATIONS}, or the recipe's)")

@@ -45,7 +45,7 @@ def add_aliases(name: str, parser: ArgumentParser) -> None:
 
 def with_current_values(arguments: Namespace) -> Namespace:
     if arguments.command == "audit" and arguments.fail_on is not None:
-        arguments.fail_on = ",".join(HARMS.get(name, name) for name in arguments.fail_on.split(","))
+        arguments.fail_on = [HARMS.get(name, name) for name in ",".join(arguments.fail_on).split(",")]
     for text in [it for it in arguments.set if it.startswith("mutant=")] if arguments.command == "record" else ():
         arguments.set.remove(text)
         arguments.bug = text.removeprefix("mutant=")

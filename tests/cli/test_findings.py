@@ -99,6 +99,9 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
         (("returning-leader", "--reproduce", "--rounds", "0"), "--rounds 0: must be 1 or more"),
         (("returning-leader", "--reproduce", "--kafka", "newest"), "'newest' is not a version of Apache Kafka"),
         (("returning-leader", "--remedy"), "--remedy needs --reproduce"),
+        (("returning-leader", "--control"), "--control needs --reproduce"),
+        (("returning-leader", "--rounds", "2"), "--rounds needs --reproduce"),
+        (("--reproduce",), "--reproduce needs the name of a finding"),
         (("deaf-broker", "--reproduce", "--remedy"), "the remedy of deaf-broker can't be run"),
     ],
 )

@@ -17,7 +17,9 @@ from logproof.cli.simulate import SUBCOMMANDS
 from tests.checkers.audit.settings.test_files import SOUND
 from tests.command_line import logproof, logproof_json
 from tests.released.promises import HERE as RELEASED
+from tests.tree import ROOT
 
+RECORDED = ROOT / "checkers" / "evidence" / "recorded"
 ENGINES = (
     "logproof.checkers.audit.settings.audit.audit_settings",
     "logproof.checkers.simulator.scenarios.recording.record",
@@ -64,6 +66,8 @@ def listed_lines(name):
                 for value in (key + equals + it for it in re.split(r"\||\.\.", values)):
                     if option.isupper():
                         yield [value, *required[1:]]
+                    elif value == "inconsistent":
+                        yield [*required, option, value, "--level", "one_log"]
                     else:
                         yield [*([argument] if argument else required[:1]), *required[1:], option, value]
                     if (name, option, argument) == ("record", "--set", ""):
@@ -162,8 +166,26 @@ def test_fail_on_means_the_same_for_a_history_and_for_an_audit(failure, harm, tm
         assert is_open or logproof("check", tmp_path / "history", "--fail-on", names)[0] == fails, names
 
 
+def test_each_fail_on_counts_and_not_only_the_last(tmp_path):
+    (topics := tmp_path / "topics.txt").write_text(SOUND.replace("min.insync.replicas=2", "min.insync.replicas=1"))
+    for words in ("audit", topics), ("check", RECORDED / "minimal" / "lost_write.jsonl"):
+        assert logproof(*words, "--fail-on", "duplicate")[0] == 0
+        assert logproof(*words, "--fail-on", "lost_write", "--fail-on", "duplicate")[0] == 1
+
+
+@pytest.mark.parametrize("line", ["check history --fail-on inconsistent", "simulate groups --set groups=0"])
+def test_a_check_that_could_not_fail_is_refused(line, capsys):
+    assert logproof(*line.split()) == (2, [])
+    assert capsys.readouterr().err.startswith(f"logproof: {line[line.index('--') :]}")
+
+
+def test_an_option_for_which_a_spec_declares_nothing_is_named():
+    code, lines = logproof("explore", "log_order", "--set", "log_size=2", "--set", "max_records=2", "--refine")
+    assert (code, "--refine checks nothing: the spec declares none" in lines) == (0, True)
+
+
 @pytest.mark.slow
-def test_bash_completes_commands_options_and_values_but_no_old_spellings(capsys):
+def test_bash_completes_commands_options_and_values_but_no_old_spellings(capsys, monkeypatch):
     def complete(*words):
         call = f"COMP_WORDS=(logproof {' '.join(words)}); COMP_CWORD={len(words)}; _shtab_logproof"
         program = f'{script}\n{call}; echo "${{COMPREPLY[@]}}"'
@@ -177,6 +199,9 @@ def test_bash_completes_commands_options_and_values_but_no_old_spellings(capsys)
     assert complete("simulate", "cluster", "--b") == ["--bug"]
     assert complete("record", "--recipe", "acks") == ["acks-1", "acks-all"]
     assert complete("verify", "--w") == []
+    monkeypatch.chdir(ROOT)
+    assert complete("record", "clu") == ["cluster"]
+    assert complete("explore", "READ") == complete("audit", "--client", "READ") == ["README.md"]
 
 
 def test_the_commands_that_write_files_print_json(tmp_path, monkeypatch):

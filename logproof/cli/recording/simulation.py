@@ -42,7 +42,7 @@ NO_CLIENTS: Final = (FAULTS, WORKLOAD)
 def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recipe | None) -> Recording:
     """Record a recipe, a consumer group, a workload with given settings, or else random clients. Raises UserError."""
     if arguments.plan or arguments.client:
-        raise UserError("--plan and --client: the simulated cluster has neither a plan nor librdkafka's settings")
+        raise UserError(f"--{'plan' if arguments.plan else 'client'} is for real systems, not the simulated cluster")
     if arguments.operations < 1:
         raise UserError(f"--operations {arguments.operations}: must be 1 or more")
     if arguments.out is None:

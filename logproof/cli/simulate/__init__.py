@@ -109,7 +109,7 @@ def values(subcommand: str) -> Values:
     settings = [f"{name}={value}" for name, value in possible_settings().items()]
     lists: dict[str, dict[str, list[str]]] = {
         "cluster": {"--set": sizes, "--recipe": list(FAULT_RECIPES)},
-        "groups": {"--set": sizes[:-2]},
+        "groups": {"--set": [it.replace("groups=0", "groups=1") for it in sizes[:-2]]},
         "rebalance": {"--set": settings, "--recipe": list(QUESTIONS)},
     }
     return {option: {"": " ".join(names)} for option, names in lists.get(subcommand, {}).items()}

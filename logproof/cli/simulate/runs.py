@@ -124,6 +124,8 @@ def options_of(arguments: Namespace) -> RunOptions:
             raise UserError(f"--set {profile}=0: the bug {arguments.bug} needs them")
         profile = "cluster" if is_asked and profile in ("replication", "groups") else profile
         size = size._replace(groups=size.groups or 1) if PROFILES[arguments.bug] == "groups" else size
+    if arguments.subject == "groups" and size.groups == 0:
+        raise UserError("--set groups=0: leaves no group to check; `logproof simulate cluster` can run without")
     if profile == "groups" and (size.transactions or size.share_groups):
         raise UserError("transactions and share groups are for `simulate cluster`, which can have groups, too")
     if size.transactions and (size.partitions or 1) * ((size.topics or 1) + 1) > TRANSACTION_PARTITIONS_MAX:
