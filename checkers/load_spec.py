@@ -117,7 +117,7 @@ def further_ablations(instance: Instance) -> tuple[str, ...]:
 def describe_ablations(instance: Instance) -> list[str]:
     """A line for each ablation that is not part of the variant: its name, and what goes wrong with it."""
     docs = {a.name: a.doc for a in instance.spec.ablations}
-    return [f"ablation: {name} ({_clause(docs[name])})" for name in further_ablations(instance)]
+    return [f"injected bug: {name} ({_clause(docs[name])})" for name in further_ablations(instance)]
 
 
 def _clause(doc: str) -> str:

@@ -68,7 +68,7 @@ def _style(code: str, look: Look) -> Style:
 
 def header(instance: Instance, violated: Violated) -> list[str]:
     """The spec, its variant, bounds and ablations, what is violated, and the description of this property."""
-    variant = [] if instance.variant.name == FIXED else [f"variant {instance.variant.name}"]
+    variant = [] if instance.variant.name == FIXED else [f"injected bug {instance.variant.name}"]
     bounds = [" ".join(f"{name}={value}" for name, value in instance.bounds.items())] if instance.bounds else []
     return [
         ", ".join([instance.spec.name, *variant, *bounds]),

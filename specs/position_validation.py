@@ -53,12 +53,12 @@ EPOCH = Int(0, MAX_LEADER_EPOCH)
 
 ONLY_END_OFFSET_COMPARED = ablation(
     "only_end_offset_compared",
-    "Apache Kafka up to 4.4: a position is valid if the answer has no smaller offset, whatever epoch the answer names.",
+    "Apache Kafka up to 4.4: a position is valid if the response has no smaller offset, whatever epoch it names.",
     Expect("no_record_is_skipped", 6, {"replicas": 2, "max_leader_epoch": 2, "log_size": 1}),
 )
 OTHER_EPOCH_STARTS_OVER = ablation(
     "other_epoch_starts_over",
-    "A consumer starts from the beginning if the answer names another epoch: safe, but it reads everything again.",
+    "A consumer starts from the beginning if the response names another epoch: safe, but it reads everything again.",
 )
 COMMITTED_WITHOUT_EPOCH = ablation(
     "committed_without_epoch",

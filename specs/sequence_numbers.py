@@ -51,7 +51,7 @@ SEQUENCE_NOT_CHECKED = ablation(
 )
 RETRY_APPENDED = ablation(
     "retry_appended",
-    "P02, before KIP-98: a batch whose answer was lost is appended again.",
+    "P02, before KIP-98: a batch whose response was lost is appended again.",
     Expect("written_once_and_in_order", 3, {}),
 )
 GAP_NOT_CLOSED = ablation(

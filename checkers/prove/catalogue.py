@@ -49,5 +49,5 @@ def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
     known = proofs()
     for name in names:
         if name not in known:
-            raise UserError(f"unknown proof {name!r}; choose from {', '.join(known)}")
+            raise UserError(f"unknown proof {name!r}; choose from {', '.join(known)}; a spec needs --max-steps N")
     return [proof for proof in known.values() if (proof.name in names if names else deep or not proof.deep_only)]

@@ -52,4 +52,4 @@ def explain_core(
     core = failure.core if everything else failure.core[-CORE_SHOWN:]
     yield draw_timeline(timeline_of_core(history, failure, core), terminal_look()).rstrip("\n")
     if len(core) < count:
-        yield f"\nNot drawn without --verbose: {quantity(count - len(core), 'earlier operation')} of this set."
+        yield f"\nNot shown without --verbose: {quantity(count - len(core), 'earlier operation')} of this set."

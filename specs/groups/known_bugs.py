@@ -28,7 +28,7 @@ GROUP_BUGS = (
         "O03",
         "A member commits for the last time with each poll, and never joins",
         "A member must commit before it joins again. Each poll sends a new commit and forgets the one before, so no "
-        "answer counts. The member misses the rebalance, and the coordinator expels it.",
+        "response counts. The member misses the rebalance, and the coordinator expels it.",
         ("KAFKA-14024",),
         (("last_commit", "new_commit_with_each_poll"), ("last_commit", "given_up_before_repeated_commit")),
     ),

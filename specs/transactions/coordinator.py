@@ -48,7 +48,7 @@ from logproof.specs.transactions.coordinator_rules import (
 )
 
 MAX_CALLS = bound("max_calls", 3, low=1, high=5, doc="how often the client starts, recovers or ends a transaction")
-MAX_FAULTS = bound("max_faults", 2, low=0, high=4, doc="lost answers, failed writes, fail-overs and deletions")
+MAX_FAULTS = bound("max_faults", 2, low=0, high=4, doc="lost responses, failed writes, fail-overs and deletions")
 
 STOPPED = 0
 STARTING = 1
@@ -61,7 +61,7 @@ PHASES = ("STOPPED", "STARTING", "READY", "WRITING", "ADDING", "COMMITTING", "AB
 
 COMPLETED_TWICE = ablation(
     "completed_twice",
-    "T08, KAFKA-10080: two answers to markers both find that all are written, and each writes the completion.",
+    "T08, KAFKA-10080: two responses to markers both find that all are written, and each writes the completion.",
     Expect("transactions_end_by_markers", 13, {}),
 )
 FAILED_FENCE_RAISES_EPOCH = ablation(
@@ -431,7 +431,7 @@ def no_transaction_is_open(s: State) -> bool:
 
 
 def client_asks_nothing(s: State) -> bool:
-    """TXN-6: a client that asks for a producer id, or for anything else, gets its answer."""
+    """TXN-6: a client that asks for a producer id, or for anything else, gets its response."""
     return s.client.phase in (STOPPED, READY, WRITING)
 
 

@@ -77,7 +77,7 @@ MARKER_CONFIRMED_EARLY = ablation(
 )
 UNKNOWN_COMMIT_COUNTS = ablation(
     "unknown_commit_counts",
-    "T19: a client that repeats a commit whose answer was lost reports success without asking.",
+    "T19: a client that repeats a commit whose response was lost reports success without asking.",
     Expect(REFINES, 13, {}),
 )
 POSITION_KEPT_AFTER_ABORT = ablation(

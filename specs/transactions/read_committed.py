@@ -52,7 +52,7 @@ HIGH_WATERMARK_READ_TWICE = ablation(
 )
 ABORTED_LIST_MISSING = ablation(
     "aborted_list_missing",
-    "T13, KAFKA-5376: the answer to a fetch that had to wait lacks the list of aborted transactions.",
+    "T13, KAFKA-5376: the response to a fetch that had to wait lacks the list of aborted transactions.",
     Expect("consumer_has_the_committed_records", 6, {}),
 )
 STABLE_BEFORE_REPLICATION = ablation(

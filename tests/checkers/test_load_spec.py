@@ -119,5 +119,5 @@ def test_what_a_spec_does_not_have_is_said(
 def test_an_ablation_is_described_by_what_goes_wrong_with_it() -> None:
     instance = instantiate(replication.SPEC, {}, ablations=["unfenced_fetch"])
     assert describe_ablations(instance) == [
-        "ablation: unfenced_fetch (a follower fetches from a leader in another epoch)"
+        "injected bug: unfenced_fetch (a follower fetches from a leader in another epoch)"
     ]

@@ -69,7 +69,7 @@ def test_of_a_large_core_the_last_operations_are_drawn(tmp_path: Path, capsys: p
     writes = [(client, "invoke", "write", client % 2) for client in range(30)]
     reads = [event for turn in range(31) for event in call(30, "read", None, turn % 2)]
     lines = print_explanation(tmp_path / "register.jsonl", capsys, *writes, *reads)
-    assert [line for line in lines if line.startswith("Not drawn without --verbose: ")]
+    assert [line for line in lines if line.startswith("Not shown without --verbose: ")]
     assert len(lines) < 60
 
 

@@ -127,10 +127,11 @@ def test_the_last_line_says_what_is_broken() -> None:
 def test_the_header_names_the_ablation_and_says_what_it_does() -> None:
     assert counter("by_one", 1, "skips", LOOK).splitlines()[:2] == [
         "counter, limit=3",
-        "ablation: skips (it counts by two)",
+        "injected bug: skips (it counts by two)",
     ]
+    bounds = "replicas=2 log_size=1 max_records=1 max_leader_epoch=2"
     assert kip_101(LOOK).splitlines()[:3] == [
-        "replication, variant truncate_to_own_high_watermark, replicas=2 log_size=1 max_records=1 max_leader_epoch=2",
+        f"replication, injected bug truncate_to_own_high_watermark, {bounds}",
         "strong_isr is violated after 10 steps",
         "  REP-3: every record below a presumed leader's high watermark is on every member of the true ISR.",
     ]

@@ -49,7 +49,7 @@ BOUNDS = {"records": 2, "max_failures": 2}
 
 NEW_COMMIT_WITH_EACH_POLL = ablation(
     "new_commit_with_each_poll",
-    "O03, KAFKA-14024: each poll sends a new last commit, and no answer to an earlier one counts (Apache Kafka 3.2).",
+    "O03, KAFKA-14024: each poll sends a new last commit, and no response to an earlier one counts (Apache Kafka 3.2).",
     Expect("member_joins", 4, BOUNDS | {"max_failures": 0}),
 )
 GIVEN_UP_BEFORE_REPEATED_COMMIT = ablation(

@@ -46,7 +46,7 @@ BOUNDS = {"records": 2, "max_epoch": 3}
 
 REFUSAL_MEANS_NO_OFFSET = ablation(
     "refusal_means_no_offset",
-    "O08, issue 267 of platformatic/kafka: a member that is refused takes this for the answer that there is no "
+    "O08, issue 267 of platformatic/kafka: a member that is refused takes this to mean that there is no "
     "committed offset.",
     Expect("members_begin_at_the_committed_offset", 4, BOUNDS),
 )

@@ -44,7 +44,7 @@ LEAVING: Final = 3
 
 ANY_ANSWER_ENDS_LEAVING = ablation(
     "any_answer_ends_leaving",
-    "G19, KAFKA-19335: a consumer that leaves takes the late answer to an earlier heartbeat for the last one.",
+    "G19, KAFKA-19335: a consumer that leaves takes the late response to an earlier heartbeat for the last one.",
     Expect("consumers_join_with_epoch_0", 6, {"max_epoch": 3}),
 )
 
@@ -152,7 +152,7 @@ def earlier_answer_is_late(s: State) -> bool:
 
 SPEC = Spec(
     name="resubscription",
-    doc="A consumer of KIP-848 leaves its group and joins it again, while answers are late.",
+    doc="A consumer of KIP-848 leaves its group and joins it again, while responses are late.",
     state=State,
     initial=initial,
     actions=(subscribe, send_heartbeat, unsubscribe, handle_answer, lose_connection),

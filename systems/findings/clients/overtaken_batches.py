@@ -44,7 +44,7 @@ def play(stage: Stage) -> None:
         raise NoVerdict("the first record was not acknowledged")
 
     oldest, others = send_without_answers(stage, producer, in_flight)
-    stage.tell(f"the records up to {in_flight} are written and replicated, but the answers of broker 0 are lost")
+    stage.tell(f"the records up to {in_flight} are written and replicated, but the responses of broker 0 are lost")
 
     begin = one.log.end()
     stage.elect_preferred_leader(two)

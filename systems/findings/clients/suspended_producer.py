@@ -39,7 +39,7 @@ def play(stage: Stage) -> None:
     zero.resume()
     zero.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
     stage.tell(
-        "all batches in flight are written and replicated; the producer is suspended before it reads the answers"
+        "all batches in flight are written and replicated; the producer is suspended before it reads the responses"
     )
 
     if not stage.is_control:
