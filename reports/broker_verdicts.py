@@ -13,11 +13,13 @@ from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import VerdictName
 from logproof.specs.guarantees import GUARANTEES
+from logproof.systems.blackbox.client import TIME_IS_UP
 from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, Expected
 from logproof.systems.blackbox.protocol import Comparison
 from logproof.systems.blackbox.runner import Played
 from logproof.systems.blackbox.steps import Script
 from logproof.systems.blackbox.suite import REPEATS, Failure, Verdict
+from logproof.systems.blackbox.targets import HAS_ENDED
 
 TITLES: Final = {
     "LOG-1": "records stay", "LOG-2": "log order", "LOG-4": "crash recovery", "LOG-5": "lookup of offsets",
@@ -147,9 +149,10 @@ def verdict_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
 
 
 def summary_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[str]:
-    """What is out of date, what to add to the file, and the counts."""
+    """What is out of date, what to add to the file, and the counts. A run that broke off is nothing to add."""
     yield from (complaint for it in verdicts for complaint in outdated(it, expected))
-    if missing := [f"  {it.guarantee} {entry}".rstrip() for it in verdicts for entry in unexpected(it, expected)]:
+    whole = (it for it in verdicts if not any(text in it.reason for text in (TIME_IS_UP, HAS_ENDED)))
+    if missing := [f"  {it.guarantee} {entry}".rstrip() for it in whole for entry in unexpected(it, expected)]:
         yield from ("To accept this for now, put into the file of --expected-failures:", *missing)
     statuses = [it.status for it in verdicts if it.guarantee in GUARANTEES]
     counts = (f"{statuses.count(it)} {it}" for it in ("holds", "violated", "not supported", NOT_CHECKED))

@@ -202,6 +202,13 @@ class Client:
             self._connections[address] = self.cluster.connect(address, self.cluster.patience)
         return self._connections[address]
 
+    def has_response(self) -> bool:
+        """Whether a broker has sent something that was not read, or has closed its connection."""
+        poll = select.poll()
+        for connection in self._connections.values():
+            poll.register(connection, select.POLLIN)
+        return bool(poll.poll(0))
+
     def _await(self, route: Route, address: Address, api: str) -> socket.socket:
         """Wait for a response. A broker that is cut off is given up when another one has taken its place."""
         connection, end, poll = self._connections[address], now() + self.cluster.patience, select.poll()

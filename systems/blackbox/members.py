@@ -279,11 +279,16 @@ class ClassicProtocol:
     def abandon_join(self, member: Member, other: Member) -> None:
         """Send a JoinGroup whose response nobody reads, and wait until the other member hears of the rebalance."""
         client, route = member.client, self.group.stage.coordinator()
-        fields = member.fields(route[1]) | self._join_fields()
-        with suppress(OSError):
-            send(client.connection(client.locate(route)), "JoinGroup", client.version("JoinGroup"), fields)
-        if not any(self.beat(other) for _ in client.cluster.attempts()):
-            raise Stuck("the JoinGroup of a new static member begins no rebalance")
+        fields, is_refused = member.fields(route[1]) | self._join_fields(), True
+        for _ in client.cluster.attempts():
+            with suppress(OSError):
+                if is_refused:
+                    client.close()
+                    send(client.connection(client.locate(route)), "JoinGroup", client.version("JoinGroup"), fields)
+                is_refused = client.has_response()
+            if self.beat(other):
+                return
+        raise Stuck("the JoinGroup of a new static member begins no rebalance")
 
     def _is_stable(self) -> bool:
         members = self.group.members.values()
@@ -366,7 +371,7 @@ class ClassicProtocol:
 
 
 class ConsumerProtocol:
-    """KIP-848. A member gives up a partition only after the others have sent another heartbeat."""
+    """KIP-848. A member gives up a partition only after it and the others have sent two more heartbeats."""
 
     def __init__(self, group: Group) -> None:
         self.group, self.is_lossy = group, False
@@ -385,8 +390,10 @@ class ConsumerProtocol:
         """The error of a heartbeat. The member takes what it is assigned at once."""
         error = error_of(response := self._send(member, member.generation or 0))
         if not error and self.is_lossy and member.generation not in (None, response["member_epoch"]):
+            copies = member.client.copies
             error = error_of(response := self._send(member, member.generation or 0))
-            if error == ErrorCode.fenced_member_epoch and not self.group.stage.oracle.faults:
+            has_missed_one = copies + member.client.copies == 2 and not self.group.stage.oracle.faults
+            if error == ErrorCode.fenced_member_epoch and has_missed_one:
                 found = f"{member.name} is fenced because it has missed the response with its next epoch"
                 raise Violated("lost_response_fences", found, GROUP)
         if error:
@@ -411,6 +418,7 @@ class ConsumerProtocol:
         stage, members = self.group.stage, list(self.group.members.values())
         self.is_lossy = stage.fault == "lose-response"
         for _ in stage.cluster.attempts(seconds := REBALANCE_MS / 1000 + stage.settle):
+            due = {it.name: it.owned - it.assigned for it in members}
             for member in (*members, *members):
                 if error := self.beat(member):
                     raise Stuck(f"ConsumerGroupHeartbeat is refused with {error_name(error)}", error)
@@ -419,8 +427,8 @@ class ConsumerProtocol:
             ):
                 break
             for member in members:
-                member.revoked |= member.owned - member.assigned
-                member.owned = member.assigned
+                member.revoked |= due[member.name] - member.assigned
+                member.owned -= due[member.name] - member.assigned
         else:
             found = "; ".join(f"{it.name} has {sorted(it.owned)} in epoch {it.generation}" for it in members)
             raise Violated("never_stable", f"after {seconds:.0f} s, {found}", GROUP)

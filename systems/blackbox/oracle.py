@@ -26,7 +26,7 @@ PROPERTIES: Final = {it.name: it for it in (Property(*row, "clients") for row in
     ("LOG-2", "nonmonotonic_poll", "a fetch returns records in the order of their offsets"),
     ("LOG-2", "poll_skip", "a consumer that follows the end of the log goes past no record"),
     ("LOG-4", "lost_in_restart", "a record that was acknowledged or read is there after a restart"),
-    ("LOG-5", "wrong_lookup", "ListOffsets finds the first record at or after a time, and the end of the log"),
+    ("LOG-5", "wrong_lookup", "ListOffsets finds the first record at or after a time, the newest, and the ends"),
     ("LOG-6", "lost_in_compaction", "compaction keeps the last committed value of each key at its offset"),
     ("LOG-7", "lost_in_retention", "only records that have expired or were deleted are removed"),
     ("LOG-7", "log_start_regression", "the log start offset does not go back"),
@@ -141,8 +141,9 @@ class Register:
 
 
 def name_of(record: Record) -> str:
-    """Its value, which is different for each write."""
-    return (record.value or b"").decode(errors="replace")[:20]
+    """The first word of its value, or else of its first header. It is different for each write."""
+    text = record.value or next((value for _, value in record.headers if value), b"")
+    return text[:20].decode(errors="replace").partition(" ")[0]
 
 
 class Oracle:
@@ -155,6 +156,8 @@ class Oracle:
         self.transactions: list[Transaction] = []
         self.registers = [Register(), Register()]
         self.log_starts = [0, 0]
+        self.has_append_times = False
+        """Whether the broker gives records its own timestamps, and says so."""
 
     def note_fault(self, fault: str) -> None:
         """Apache Kafka writes the start of a log to disk only now and then, so a crash may take it back."""
@@ -216,8 +219,9 @@ class Oracle:
                 offsets = " and ".join(str(it.offset) for it in records if name_of(it) == write.name)
                 rule = "duplicate" if write.is_idempotent else "phantom_read"
                 raise Violated(rule, f"{write.name} is at the offsets {offsets}", place)
-            if (record.key, tuple(record.headers)) != (write.record.key, write.record.headers):
-                raise Violated("record_changed", f"{at} with another key or other headers", place)
+            for part in ("key", "value", "headers", *["timestamp"] * (not self.has_append_times)):
+                if (read := getattr(record, part)) != (sent := getattr(write.record, part)):
+                    raise Violated("record_changed", f"{at} with the {part} {read!r:.40}, not {sent!r:.40}", place)
 
     def check_log(self, partition: int, fetched: Fetched, *, is_whole: bool) -> None:
         """Judge what read_uncommitted returns, from the start of the log if it `is_whole`."""

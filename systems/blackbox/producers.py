@@ -1,36 +1,38 @@
-"""The steps of producers: plain, idempotent, and with transactions of both versions. Each returns what has happened.
+"""The steps of plain and idempotent producers. Each returns what has happened.
 
-A producer that is refused does what an application does: it begins anew, which aborts its transaction.
-
-Source: TransactionManager of Apache Kafka's producer; KIP-98, KIP-360, KIP-447, KIP-890.
+Source: Apache Kafka's documentation, Record format; KIP-98.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from logproof.checkers.clock import epoch_ms
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
-from logproof.systems.blackbox.client import ANY, RETRIABLE, Client, Route, Stuck, error_name, error_of, first
+from logproof.systems.blackbox.client import ANY, HIGHEST, RETRIABLE, Client, Stuck, error_name, error_of, first
 from logproof.systems.blackbox.oracle import Transaction, Violated, Write
-from logproof.systems.blackbox.readers import COMMITTED, UNCOMMITTED, Reader
-from logproof.systems.blackbox.stage import TRANSACTION, Skipped, Stage
-from logproof.systems.wire.codec import ErrorCode, Fields
+from logproof.systems.blackbox.readers import UNCOMMITTED, Reader
+from logproof.systems.blackbox.stage import Skipped, Stage
+from logproof.systems.wire.codec import ErrorCode
 
 VERSION_2: Final = {"Produce": 12, "EndTxn": 5, "TxnOffsetCommit": 5}
 """The versions of requests that mean version 2 of transactions."""
 TIMEOUTS_MS: Final = 300_000, 60_000
 """That of a transaction, and the one for a broker that refuses it."""
-SHORT_SECONDS_MAX: Final = 10
-"""A transaction that is to time out gets a third of the patience, or this."""
 RACE_PRODUCERS, RACE_BATCHES = 5, 30
-FENCED: Final = ErrorCode.producer_fenced, ErrorCode.invalid_producer_epoch
+LARGE_BYTES: Final = 100_000
+ODD: Final[Sequence[Mapping[str, Any]]] = (
+    {"value": b""}, {"value": None}, {"key": b""}, {"key": None}, {"headers": ()}, {"key": bytes(range(256))},
+    {"headers": (("h", None), ("h", b""), ("", b"v"), ("\xe9", b"\xff"))},
+)  # fmt: skip
+"""How records differ from the usual one, in ways that brokers confuse."""
 FORGOTTEN: Final = ErrorCode.out_of_order_sequence_number, ErrorCode.unknown_producer_id
 
 
@@ -41,7 +43,7 @@ class Sent(NamedTuple):
     data: bytes
 
     def __str__(self) -> str:
-        return " and ".join(it.name for it in self.writes)
+        return (" and " if len(self.writes) < 3 else ", ").join(it.name for it in self.writes)
 
 
 @dataclass(slots=True)
@@ -62,14 +64,24 @@ class Producer:
     def __init__(self, stage: Stage, kind: str, transactional_id: str | None = None) -> None:
         self.stage, self.kind, self.transactional_id = stage, kind, transactional_id
         self.session: Session | None = None
+        self.version = VERSION_2["Produce"] if kind == "txn2" else None
+        """That of Produce, unless it is the highest."""
 
-    def build(self, session: Session | None, partition: int, *, gap: int = 0, codec: int = 0) -> Sent:
-        """A new batch, with one record for t-0 and two for t-1. Its sequence is not used up."""
+    def build(
+        self,
+        session: Session | None,
+        partition: int,
+        changes: Sequence[Mapping[str, Any]] = (),
+        *,
+        gap: int = 0,
+        codec: int = 0,
+    ) -> Sent:
+        """A new batch, with a record for each change; or else one for t-0 and two for t-1. It uses no sequence up."""
         oracle, writes, transaction = self.stage.oracle, [], session.transaction if session else None
-        for index in range(1 + partition):
+        for index, change in enumerate(changes or [{}] * (1 + partition)):
             number = len(oracle.writes) + 1
             name, key, time = f"r{number}", f"k{number % 2}".encode(), self.stage.time_ms + 10 * number
-            record = Record(index, time, key, name.encode(), (("h", b"v"),))
+            record = replace(Record(index, time, key, name.encode(), (("name", name.encode()),)), **change)
             writes.append(Write(name, partition, record, transaction, session is not None, len(oracle.faults)))
             oracle.writes[name] = writes[-1]
         stamp = batch.Producer(session.id, session.epoch, session.sequences[partition] + gap) if session else None
@@ -80,29 +92,41 @@ class Producer:
         self, sent: Sent, other: Client | None = None, final: Collection[int] = (), acks: int = -1
     ) -> tuple[int, int]:
         """The error and the offset. An `other` client, of another thread, meets no fault."""
-        stage, partition, client = self.stage, sent.writes[0].partition, other or self.stage.client
-        topic = {"name": stage.topic, "partition_data": [{"index": partition, "records": sent.data}]}
-        fields = {"transactional_id": self.transactional_id, "acks": acks, "timeout": 3000, "topic_data": [topic]}
-        version = VERSION_2["Produce"] if self.kind == "txn2" else None
-        fault = "" if other else stage.take_fault()
-        response = client.ask(stage.leader(partition), "Produce", fields, version=version, fault=fault, final=final)
-        for write in sent.writes:
-            write.copies += client.copies - 1
-        if (error := error_of(response)) == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1:
-            return 0, -1
-        return error, -1 if error else first(response, "responses", "partition_responses")["base_offset"]
+        return self._produce([sent], other, final, acks)[0]
 
-    def deliver(self, session: Session | None, sent: Sent) -> str:
-        """Send a new batch. Raises Skipped if it is refused."""
-        error, offset = self.produce(sent)
-        if error:
-            self.session = None
-            raise Skipped(f"Produce is refused with {error_name(error)}")
-        self.stage.oracle.acknowledge(sent.writes, offset)
-        if session is not None:
-            session.sequences[sent.writes[0].partition] += len(sent.writes)
-            session.sent.append(sent)
-        return f"{sent} at offset {offset} of t-{sent.writes[0].partition}"
+    def _produce(
+        self, batches: Sequence[Sent], other: Client | None = None, final: Collection[int] = (), acks: int = -1
+    ) -> list[tuple[int, int]]:
+        stage, client, partitions = self.stage, other or self.stage.client, [it.writes[0].partition for it in batches]
+        data = [{"index": index, "records": it.data} for index, it in zip(partitions, batches, strict=True)]
+        topics = [{"name": stage.topic, "partition_data": data}]
+        fields = {"transactional_id": self.transactional_id, "acks": acks, "timeout": 3000, "topic_data": topics}
+        route, fault = stage.leader(partitions[0]), "" if other else stage.take_fault()
+        response = client.ask(route, "Produce", fields, version=self.version, fault=fault, final=final)
+        parts, results = {it["index"]: it for it in first(response, "responses")["partition_responses"] or ()}, []
+        for index, sent in zip(partitions, batches, strict=True):
+            if index not in parts:
+                raise Stuck(f"the response to Produce lacks t-{index}")
+            for write in sent.writes:
+                write.copies += client.copies - 1
+            error = error_of(parts[index])
+            is_known = error == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1
+            results.append((0 if is_known else error, -1 if error else parts[index]["base_offset"]))
+        return results
+
+    def deliver(self, session: Session | None, *batches: Sent) -> str:
+        """Send new batches of different partitions in one request. Raises Skipped if one is refused."""
+        told = []
+        for sent, (error, offset) in zip(batches, self._produce(batches), strict=True):
+            if error:
+                self.session = None
+                raise Skipped(f"Produce is refused with {error_name(error)}")
+            self.stage.oracle.acknowledge(sent.writes, offset)
+            if session is not None:
+                session.sequences[sent.writes[0].partition] += len(sent.writes)
+                session.sent.append(sent)
+            told.append(f"{sent} at offset {offset} of t-{sent.writes[0].partition}")
+        return "; ".join(told)
 
     def expect_refusal(self, sent: Sent, rule: str) -> str:
         """Send a batch that must not get into the log."""
@@ -123,6 +147,35 @@ class Producer:
     def send(self, partition: int) -> str:
         """Write a batch with acks=all."""
         return self.deliver(session := self._started(), self.build(session, partition))
+
+    def both(self) -> str:
+        """The same for both partitions in one request. One broker must lead both."""
+        if len({self.stage.client.locate(self.stage.leader(it)) for it in (0, 1)}) > 1:
+            raise Skipped("the partitions have different leaders")
+        return self.deliver(session := self._started(), self.build(session, 0), self.build(session, 1))
+
+    def batch(self) -> str:
+        """Write three records to t-0, of which the second has the highest timestamp. It is too young to expire."""
+        time_ms = epoch_ms() if self.stage.oracle.cleanup == "expire" else self.stage.time_ms
+        return self.deliver(None, self.build(None, 0, ({}, {"timestamp": time_ms + 5000}, {})))
+
+    def tombstone(self) -> str:
+        """Write a record without a value to t-0."""
+        return self.deliver(None, self.build(None, 0, ({"value": None},)))
+
+    def odd(self) -> str:
+        """Write records to t-0 whose parts are empty, null, repeated, binary or large."""
+        large = f"r{len(self.stage.oracle.writes) + 1} ".encode().ljust(LARGE_BYTES, b"\xff")
+        return self.deliver(None, self.build(None, 0, ({"value": large}, *ODD)))
+
+    def versions(self) -> str:
+        """Write a batch to t-1 with each version of Produce."""
+        offered = [it for it in self.stage.cluster.versions["Produce"] if 3 <= it <= HIGHEST["Produce"]]
+        for version in offered:
+            other = Producer(self.stage, "plain")
+            other.version = version
+            other.send(1)
+        return f"a batch with each version from {offered[0]} to {offered[-1]}"
 
     def attempt(self) -> str:
         """Send a batch to t-0 without retries. A leader that is cut off then has a record that no other one gets."""
@@ -204,229 +257,3 @@ class Producer:
         if not write.is_acknowledged:
             write.is_acknowledged, write.offset = True, offset if offset >= 0 else write.offset
         return f"{sent} again, at offset {offset}"
-
-
-class TransactionalProducer:
-    """The instances with one transactional id. `former_owner` gives what a fenced member of the group would commit."""
-
-    def __init__(self, stage: Stage, name: str, former_owner: Callable[[], tuple[int, str, int]]) -> None:
-        self.stage, self.route, self._former_owner = stage, stage.coordinator(name, TRANSACTION), former_owner
-        self.is_version_2 = name.startswith("txn2")
-        self.producer = Producer(stage, name.partition("-")[0], self.route[1])
-        self.session: Session | None = None
-        self.zombie: Session | None = None
-        """The instance before the present one."""
-        self.ended: Session | None = None
-        """The present one, as it was in its last transaction."""
-        self._threatened: Transaction | None = None
-        """The one that was open when the zombie has asked the coordinator."""
-
-    def _ask(  # noqa: PLR0913
-        self,
-        route: Route,
-        api: str,
-        session: Session,
-        fields: Fields,
-        *,
-        is_main: bool = False,
-        final: Collection[int] = (),
-    ) -> Fields:
-        own = {"transactional_id": self.route[1], "producer_id": session.id, "producer_epoch": session.epoch}
-        fields = fields | own | {f"v3_and_below_{name}": value for name, value in own.items()}
-        version, fault = VERSION_2.get(api) if self.is_version_2 else None, self.stage.take_fault() if is_main else ""
-        return self.stage.client.ask(route, api, fields, version=version, fault=fault, final=final)
-
-    def _start(self, timeouts_ms: tuple[int, ...] = TIMEOUTS_MS, *, is_main: bool = False) -> Session:
-        for timeout in timeouts_ms:
-            fields = {"transaction_timeout": timeout}
-            response = self._ask(self.route, "InitProducerId", Session(-1, -1), fields, is_main=is_main)
-            if (error := error_of(response)) != ErrorCode.invalid_transaction_timeout:
-                break
-        if error:
-            raise Stuck(f"InitProducerId is refused with {error_name(error)}", error)
-        if self.session and self.session.transaction and self.session.transaction.state == "open":
-            self.stage.oracle.end(self.session.transaction, "aborted")
-        self.zombie, self.ended = self.session, None
-        self.session = Session(response["producer_id"], response["producer_epoch"])
-        return self.session
-
-    def _begin(self) -> tuple[Session, Transaction]:
-        session = self.session or self._start()
-        session.transaction = session.transaction or self.stage.oracle.begin()
-        return session, session.transaction
-
-    def _recover(self, transaction: Transaction, refusal: str) -> str:
-        """Begin anew. A broker may abort the transactions that a fault has interrupted."""
-        is_disturbed = self.stage.oracle.is_disturbed(transaction.faults)
-        if transaction is self._threatened and "FENCED" in refusal and not is_disturbed:
-            raise Violated("successor_fenced", f"after the request of the old instance, {refusal}")
-        self._start()
-        if not is_disturbed:
-            raise Skipped(refusal)
-        return f"{refusal}; a new instance takes over"
-
-    def _add(self, session: Session, partition: int) -> int:
-        assert session.transaction is not None
-        if self.is_version_2 or partition in session.transaction.partitions:
-            return 0
-        topics = [{"name": self.stage.topic, "partitions": [partition]}]
-        return error_of(self._ask(self.route, "AddPartitionsToTxn", session, {"v3_and_below_topics": topics}))
-
-    def init(self) -> str:
-        """A new instance takes the id."""
-        return f"epoch {self._start(is_main=not self._is_delayed()).epoch}"
-
-    def _is_delayed(self) -> bool:
-        """A copy of InitProducerId that is handled last would fence the instance that has sent it."""
-        return self.stage.fault == "delay-response"
-
-    def send(self, partition: int) -> str:
-        """Write a batch in the open transaction, or in a new one."""
-        session, transaction = self._begin()
-        if error := self._add(session, partition):
-            return self._recover(transaction, f"AddPartitionsToTxn is refused with {error_name(error)}")
-        transaction.partitions.add(partition)
-        try:
-            return self.producer.deliver(session, self.producer.build(session, partition))
-        except Skipped as refusal:
-            return self._recover(transaction, str(refusal))
-
-    def retry(self, back: int) -> str:
-        """Send a batch of the open transaction again."""
-        self.producer.session = self.session
-        return self.producer.retry(back)
-
-    def _send_offset(self, partition: int, offset: int, member: Fields) -> int:
-        session, group = self._begin()[0], self.stage.coordinator()
-        if not self.is_version_2 and (
-            error := error_of(self._ask(self.route, "AddOffsetsToTxn", session, {"group_id": group[1]}))
-        ):
-            return error
-        fields = self.stage.offset_fields(partition, offset) | member
-        return error_of(self._ask(group, "TxnOffsetCommit", session, fields, is_main=True))
-
-    def offsets(self, partition: int) -> str:
-        """Commit an offset in the open transaction, or in a new one."""
-        transaction, offset = self._begin()[1], self.stage.next_offset()
-        if error := self._send_offset(partition, offset, {}):
-            return self._recover(transaction, f"TxnOffsetCommit is refused with {error_name(error)}")
-        transaction.offsets[partition] = offset, self.stage.oracle.registers[partition].commits
-        return f"offset {offset} of t-{partition}"
-
-    def stale_offsets(self) -> str:
-        """The same for a member that has lost the partition. Then a new instance takes over."""
-        partition, member, generation = self._former_owner()
-        fields = {"member_id": member, "generation_id": generation}
-        if not (error := self._send_offset(partition, self.stage.next_offset(), fields)):
-            raise Violated("stale_member_accepted", f"the offset of generation {generation} is accepted")
-        self._start()
-        return f"refused with {error_name(error)}"
-
-    def commit(self) -> str:
-        """Commit the open transaction."""
-        return self._end(is_commit=True)
-
-    def abort(self) -> str:
-        """Abort the open transaction."""
-        return self._end(is_commit=False)
-
-    def _end(self, *, is_commit: bool) -> str:
-        if (session := self.session) is None or (transaction := session.transaction) is None:
-            raise Skipped("no transaction is open")
-        response = self._ask(self.route, "EndTxn", session, {"committed": is_commit}, is_main=True)
-        if error := error_of(response):
-            if is_commit and (self.stage.client.copies > 1 or error == ErrorCode.unknown_server_error):
-                self.stage.oracle.end(transaction, "unknown")
-            return self._recover(transaction, f"EndTxn is refused with {error_name(error)}")
-        self.stage.oracle.end(transaction, "committed" if is_commit else "aborted")
-        self.ended, self.session = session, Session(session.id, session.epoch, session.sequences)
-        if response.get("producer_id", -1) >= 0:
-            self.session = Session(response["producer_id"], response["producer_epoch"])
-        return transaction.state
-
-    def repeat(self) -> str:
-        """Send the last EndTxn once more, as if its response had been lost. Its markers may still be under way."""
-        if self.ended is None or self.ended.transaction is None or (self.session and self.session.transaction):
-            raise Skipped("no transaction has just ended")
-        return self._end_at_once(self.ended, is_commit=self.ended.transaction.state == "committed")
-
-    def abort_empty(self) -> str:
-        """Abort before anything was sent, which version 2 allows. The last markers may still be under way."""
-        if self.session is None or self.session.transaction is not None:
-            raise Skipped("no transaction has just ended")
-        return self._end_at_once(self.session, is_commit=False)
-
-    def _end_at_once(self, session: Session, *, is_commit: bool) -> str:
-        busy = [ErrorCode.concurrent_transactions]
-        response = self._ask(self.route, "EndTxn", session, {"committed": is_commit}, final=busy)
-        if (error := error_of(response)) in (*FENCED, ErrorCode.invalid_txn_state):
-            raise Violated("fenced_by_itself", f"EndTxn is refused with {error_name(error)}")
-        if not error and session is self.session:
-            self.ended, self.session = None, Session(response["producer_id"], response["producer_epoch"])
-        return error_name(error) if error else "done"
-
-    def late_send(self, partition: int) -> str:
-        """A batch of the last transaction arrives. With version 1, no broker can tell it from one of the next."""
-        is_next_open = self.session and self.session.transaction and not self.is_version_2
-        if self.ended is None or self.ended.transaction is None or is_next_open:
-            raise Skipped("no transaction has just ended")
-        if self.ended.transaction.state != "aborted" or partition not in self.ended.transaction.partitions:
-            raise Skipped("no transaction was aborted in this partition")
-        self._await_marker(partition)
-        return self.producer.expect_refusal(self.producer.build(self.ended, partition), "late_write_accepted")
-
-    def _await_marker(self, partition: int, seconds: float | None = None, rule: str = "hanging_transaction") -> None:
-        """Wait until readers get past the records of a partition. Until then, a batch may still join them."""
-        writes = self.stage.oracle.writes_to(partition)
-        if any(it.state == "open" for it in writes) or self.stage.oracle.cleanup:
-            raise Skipped("another transaction hides the end of this one")
-        last = max((it.offset for it in writes if it.offset is not None and it.transaction), default=-1)
-
-        def look() -> None:
-            if (end := Reader(self.stage).fetch(partition, 0, COMMITTED).end) <= last:
-                raise Violated(rule, f"read_committed stops at offset {end} of t-{partition}", may_pass=True)
-
-        self.stage.eventually(look, seconds)
-
-    def abandon(self, partition: int) -> str:
-        """A new instance writes a batch and hangs until the broker has aborted its transaction."""
-        seconds = min(self.stage.cluster.patience / 3, SHORT_SECONDS_MAX)
-        session = self._start((round(1000 * seconds),))
-        told = self.send(partition)
-        if self.session is session and session.transaction is not None:
-            self.stage.oracle.end(session.transaction, "aborted")
-            self.zombie, self.session = session, None
-            self._await_marker(partition, seconds + 2 * self.stage.cluster.patience, "never_timed_out")
-        return f"{told}, which times out"
-
-    def _interrupted(self) -> Session:
-        if self.zombie is None or self.zombie.transaction is None or self.zombie.transaction.state != "aborted":
-            raise Skipped("no earlier instance was in a transaction")
-        return self.zombie
-
-    def zombie_send(self, partition: int) -> str:
-        """The instance before the present one goes on with its transaction."""
-        if error := self._add(zombie := self._interrupted(), partition):
-            return f"refused with {error_name(error)}"
-        return self.producer.expect_refusal(self.producer.build(zombie, partition), "zombie_accepted")
-
-    def zombie_commit(self) -> str:
-        """It commits its transaction."""
-        return self._expect_fenced("EndTxn", self._interrupted(), {"committed": True})
-
-    def zombie_init(self) -> str:
-        """It asks for its next epoch, as after an error."""
-        if self.zombie is None or self.session is None:
-            raise Skipped("there is no earlier instance")
-        return self._expect_fenced("InitProducerId", self.zombie, {"transaction_timeout": TIMEOUTS_MS[-1]})
-
-    def _expect_fenced(self, api: str, zombie: Session, fields: Fields) -> str:
-        self._threatened = self.session.transaction if self.session else None
-        if not (error := error_of(self._ask(self.route, api, zombie, fields, is_main=True))):
-            raise Violated("zombie_accepted", f"{api} of the old epoch {zombie.epoch} succeeds")
-        return f"refused with {error_name(error)}"
-
-    def close(self) -> None:
-        """Leave no transaction open."""
-        if self.session is not None and self.session.transaction is not None:
-            self._ask(self.route, "EndTxn", self.session, {"committed": False})

@@ -1,37 +1,38 @@
-"""The steps of `reader`, which looks at the log and the offsets, and of `admin`. Each returns what has happened.
+"""The steps of `reader`, which looks at the log and the offsets. Each returns what has happened.
 
 Source: CompletedFetch of Apache Kafka's consumer, for how aborted transactions are left out.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from logproof.checkers.clock import epoch_ms
 from logproof.checkers.violation import Place
 from logproof.model.log.records.batch import CorruptBatch, checked_records
+from logproof.model.log.records.header import TimestampType
 from logproof.model.log.records.record import ITEMS_MAX, Record
 from logproof.model.log.validation import split_batches
-from logproof.systems.blackbox.client import CONTROLLER, Stuck, error_name, error_of, first
-from logproof.systems.blackbox.oracle import NO_OFFSET, Fetched, Oracle, Violated, name_of
+from logproof.systems.blackbox.client import HIGHEST, Stuck, error_name, error_of, first
+from logproof.systems.blackbox.oracle import NO_OFFSET, Fetched, Violated, name_of
 from logproof.systems.blackbox.stage import Skipped, Stage
 from logproof.systems.wire.codec import ErrorCode, Fields
 
-EARLIEST, LATEST = -2, -1
+NEWEST, EARLIEST, LATEST = -3, -2, -1
 UNCOMMITTED, COMMITTED = 0, 1
 FETCHES_MAX, SHOWN = 500, 12
+FETCH_BYTES: Final = 1 << 20
+FETCH_VERSIONS: Final = range(4, 19)
+"""Those with isolation levels. The ones after `HIGHEST` name a topic by its id."""
 ABORT_MARKER: Final = bytes(4)
-CLEANUP_PATIENCES: Final = 2.5
-"""Brokers clean logs now and then, so they get so many times the usual patience."""
 
 
 class Reader:
-    """It has no state of its own."""
+    """It has no state of its own. Without a `version` of Fetch, it takes the highest."""
 
-    def __init__(self, stage: Stage) -> None:
-        self.stage = stage
+    def __init__(self, stage: Stage, version: int | None = None, fetch_bytes: int = FETCH_BYTES) -> None:
+        self.stage, self.version, self.fetch_bytes = stage, version, fetch_bytes
 
     def read(self) -> str:
         """Read both partitions from their start, at both isolation levels."""
@@ -41,6 +42,32 @@ class Reader:
             names = [*map(name_of, fetched.records[:SHOWN]), *["..."] * (len(fetched.records) > SHOWN)]
             shown += [f"t-{partition}: {' '.join(names)}"] * bool(fetched.records)
         return "; ".join(shown) or "nothing"
+
+    def reread(self) -> str:
+        """Read as other consumers do: with each version of Fetch, a batch at a time, and both partitions at once."""
+        stage, has_id = self.stage, self.stage.described.get("topic_id")
+        versions = [it for it in stage.cluster.versions["Fetch"] if it in FETCH_VERSIONS]
+        for version in (it for it in versions if has_id or it <= HIGHEST["Fetch"]):
+            for size, how in ((FETCH_BYTES, ""), (1, ", a batch at a time")):
+                try:
+                    told = Reader(stage, version, size).read()
+                except Violated as violated:
+                    found = violated.violation
+                    raise Violated(found.property, f"with Fetch {version}{how}, {found.found}", found.place) from None
+        if stage.client.locate(stage.leader(0)) == stage.client.locate(stage.leader(1)):
+            for isolation in (UNCOMMITTED, COMMITTED):
+                stage.eventually(partial(self._read_both, isolation))
+        return told
+
+    def _read_both(self, isolation: int) -> None:
+        alone = [self.fetch(it, max(self.list_offset(it, EARLIEST), 0), isolation) for it in (0, 1)]
+        fields = self.fetch_fields({0: alone[0].start, 1: alone[1].start}) | {"isolation_level": isolation}
+        for data in first(self.stage.client.require(self.stage.leader(0), "Fetch", fields), "responses")["partitions"]:
+            start, _, right = alone[index := data["partition_index"] % 2]
+            if (given := self._records_in(data, start, isolation)[0]) != right[: len(given)]:
+                names = (" ".join(map(name_of, it)) or "nothing" for it in (given, right))
+                found = "a fetch of both partitions returns {}, and a fetch of this one {}".format(*names)
+                raise Violated("phantom_read", found, Place("t", index), may_pass=True)
 
     def seek(self, number: int) -> str:
         """The same from the record with this number on."""
@@ -53,68 +80,93 @@ class Reader:
     def look(self, partition: int, start: int | None = None) -> Fetched:
         """Have the oracle judge a partition. Returns what read_committed gets, if the script has transactions."""
         oracle = self.stage.oracle
-        try:
-            offset = max(self.list_offset(partition, EARLIEST), 0) if start is None else start
-            fetched = self.fetch(partition, offset, UNCOMMITTED)
-        except Stuck as stuck:
-            kept = [it for it in oracle.writes.values() if oracle.must_stay(it) and oracle.is_disturbed(it.faults)]
-            if stuck.code == ErrorCode.unknown_topic_or_partition and kept:
-                raise Violated(oracle.loss_of(kept[0]), f"the topic is gone with {kept[0].name}: {stuck}") from None
-            raise
+        offset = max(self.list_offset(partition, EARLIEST), 0) if start is None else start
+        fetched = self.fetch(partition, offset, UNCOMMITTED)
         oracle.check_log(partition, fetched, is_whole=start is None)
         if oracle.transactions:
             oracle.check_committed(partition, fetched := self.fetch(partition, offset, COMMITTED))
         return fetched
 
-    def list_offset(self, partition: int, timestamp: int) -> int:
+    def list_offset(self, partition: int, timestamp: int, isolation: int = UNCOMMITTED) -> int:
         """The offset at a time, or at an end of the log."""
         topic = {"name": self.stage.topic, "partitions": [{"partition_index": partition, "timestamp": timestamp}]}
-        fields = {"replica_id": -1, "topics": [topic]}
+        fields = {"replica_id": -1, "isolation_level": isolation, "topics": [topic]}
         response = self.stage.client.require(self.stage.leader(partition), "ListOffsets", fields)
         return int(first(response, "topics", "partitions")["offset"])
 
-    def fetch_fields(self, partition: int, offset: int, **more: int) -> Fields:
-        """Those of a request that does not wait."""
-        asked = {"partition": partition, "fetch_offset": offset, "partition_max_bytes": 1 << 20, **more}
-        topics = [{"topic": self.stage.topic, "partitions": [asked]}]
-        return {"max_wait": 50, "min_bytes": 1, "max_bytes": 1 << 20, "topics": topics}
+    def fetch_fields(self, offsets: Mapping[int, int], size: int = FETCH_BYTES, **more: int) -> Fields:
+        """Those of a request for some partitions that does not wait."""
+        asked = [{"partition": n, "fetch_offset": it, "partition_max_bytes": size, **more} for n, it in offsets.items()]
+        topic = {"topic": self.stage.topic, "topic_id": self.stage.described.get("topic_id"), "partitions": asked}
+        return {"max_wait": 50, "min_bytes": 1, "max_bytes": FETCH_BYTES, "topics": [topic]}
 
     def fetch(self, partition: int, start: int, isolation: int) -> Fetched:
         """All that a consumer gets. If the offset is out of range, the log counts as ending there."""
-        records, position, end = list[Record](), start, start
+        records, position, size = list[Record](), start, self.fetch_bytes
         for _ in range(FETCHES_MAX):
-            fields = self.fetch_fields(partition, position) | {"isolation_level": isolation}
-            response = self.stage.client.ask(self.stage.leader(partition), "Fetch", fields)
+            fields = self.fetch_fields({partition: position}, size) | {"isolation_level": isolation}
+            response = self.stage.client.ask(self.stage.leader(partition), "Fetch", fields, version=self.version)
             if (error := error_of(response)) == ErrorCode.offset_out_of_range:
                 return Fetched(start, position, records)
             if error:
                 raise Stuck(f"Fetch is refused with {error_name(error)}", error)
-            data = first(response, "responses", "partitions")
-            try:
-                given, after = records_in(data, position, isolation)
-            except CorruptBatch as corrupt:
-                raise Violated("record_changed", f"a batch is corrupt: {corrupt}", Place("t", partition)) from None
+            given, after = self._records_in(data := first(response, "responses", "partitions"), position, isolation)
             records += given
             end = data["last_stable_offset" if isolation else "high_watermark"]
-            if after >= end or after == position:
+            if after >= end or (after == position and size == FETCH_BYTES):
                 return Fetched(start, max(after, start) if isolation else min(end, after), records)
-            position = after
+            position, size = after, FETCH_BYTES if after == position else size
         raise Stuck(f"the log has no end after {FETCHES_MAX} fetches")
 
+    def _records_in(self, data: Fields, position: int, isolation: int) -> tuple[list[Record], int]:
+        """The records of a response that an application gets, and the next position."""
+        listed = sorted((it["first_offset"], it["producer_id"]) for it in data.get("aborted_transactions") or ())
+        given, aborted, after = list[Record](), set[int](), position
+        try:
+            batches = [(it, checked_records(it, rest, ITEMS_MAX)) for it, rest in split_batches(data["records"] or b"")]
+        except CorruptBatch as error:
+            raise Violated(
+                "record_changed", f"a batch is corrupt: {error}", Place("t", data["partition_index"])
+            ) from None
+        for header, records in batches:
+            self.stage.oracle.has_append_times |= header.timestamp_type == TimestampType.LOG_APPEND_TIME
+            while listed and listed[0][0] <= header.last_offset:
+                aborted.add(listed.pop(0)[1])
+            if header.is_control:
+                aborted -= {header.producer_id} if records and records[0].key == ABORT_MARKER else set()
+            elif not (isolation and header.is_transactional and header.producer_id in aborted):
+                given += (it for it in records if it.offset >= position)
+            after = max(after, header.last_offset + 1)
+        return given, after
+
     def lookup(self) -> str:
-        """Ask for the offset at the time of each record of t-0, and for the end."""
-        if self.stage.oracle.transactions or self.stage.oracle.cleanup:
-            raise Skipped("markers and removed records have times of their own")
-        fetched = self.stage.eventually(partial(self.look, 0))
-        for time in sorted({it.timestamp - early for it in fetched.records for early in (0, 1)}):
-            right = next(it for it in fetched.records if it.timestamp >= time)
+        """Ask t-0 for the offset at the time of each record, for the newest record, and for the ends."""
+        oracle, place = self.stage.oracle, Place("t", 0)
+        if oracle.cleanup or not (writes := oracle.writes_to(0)):
+            raise Skipped("t-0 has no records, or some may be removed")
+        records = self.stage.eventually(partial(self.look, 0)).records
+        if records and (told := self.list_offset(0, LATEST)) <= records[-1].offset:
+            raise Violated("wrong_lookup", f"{told} is told as the end, and {records[-1].offset} was read", place)
+        if not oracle.transactions:  # markers have times of their own
+            self._look_up_times(records)
+        for it in writes if self.stage.client.version("ListOffsets") >= 2 else ():
+            is_open = it.state == "open" and not oracle.is_disturbed(it.faults)
+            if is_open and it.offset is not None and (told := self.list_offset(0, LATEST, COMMITTED)) > it.offset:
+                found = f"read_committed is told {told} as the end, and {it.name} at {it.offset} is not committed"
+                raise Violated("wrong_lookup", found, place)
+        return "all offsets are found"
+
+    def _look_up_times(self, records: Sequence[Record]) -> None:
+        for time in sorted({it.timestamp - early for it in records for early in (0, 1)}):
+            right = next(it for it in records if it.timestamp >= time)
             if (told := self.list_offset(0, time)) != right.offset:
                 when = f"{'' if time == right.timestamp else '1 ms before '}the time of {name_of(right)}"
                 raise Violated("wrong_lookup", f"offset {told} is told for {when}, at {right.offset}", Place("t", 0))
-        if fetched.records and (told := self.list_offset(0, LATEST)) <= fetched.records[-1].offset:
-            found = f"{told} is told as the end, and {fetched.records[-1].offset} was read"
-            raise Violated("wrong_lookup", found, Place("t", 0))
-        return "all offsets are found"
+        if records and self.stage.client.version("ListOffsets") >= 7:
+            newest = [it.offset for it in records if it.timestamp == max(it.timestamp for it in records)]
+            if (told := self.list_offset(0, NEWEST)) not in newest:
+                found = f"offset {told} is told for the highest timestamp, which is at {newest[0]}"
+                raise Violated("wrong_lookup", found, Place("t", 0))
 
     def offsets(self) -> str:
         """Ask for the stable offsets of the group."""
@@ -122,6 +174,12 @@ class Reader:
         return "; ".join(f"t-{n}: {'unstable' if it is None else it}" for n, it in enumerate(told) if it != NO_OFFSET)
 
     def _offset(self, partition: int) -> int | None:
+        told = self.committed_offset(partition)
+        self.stage.oracle.check_offset(partition, told, is_stable=self.stage.client.version("OffsetFetch") >= 7)
+        return told
+
+    def committed_offset(self, partition: int) -> int | None:
+        """The stable offset of the group. None if an open transaction may change it."""
         client, route = self.stage.client, self.stage.coordinator()
         group = {"group_id": route[1], "topics": [{"name": self.stage.topic, "partition_indexes": [partition]}]}
         response = client.ask(route, "OffsetFetch", group | {"groups": [group], "require_stable": True})
@@ -132,7 +190,6 @@ class Reader:
             topics = [topic for it in response.get("groups", [response]) for topic in it["topics"] or ()]
             entries = (it for topic in topics for it in topic["partitions"] if it["partition_index"] == partition)
             told = max(next((it["committed_offset"] for it in entries), NO_OFFSET), NO_OFFSET)
-        self.stage.oracle.check_offset(partition, told, is_stable=client.version("OffsetFetch") >= 7)
         return told
 
     def replicas(self) -> str:
@@ -157,105 +214,9 @@ class Reader:
         if not 0 <= old.get("leader_epoch", -1) < new.get("leader_epoch", -1):
             raise Skipped("the leader epoch has not changed")
         stage.client.routes.clear()
-        stage.client.ask(stage.leader(0), "Fetch", self.fetch_fields(0, 0, current_leader_epoch=new["leader_epoch"]))
-        fields = self.fetch_fields(0, 0, current_leader_epoch=old["leader_epoch"])
+        stage.client.ask(stage.leader(0), "Fetch", self.fetch_fields({0: 0}, current_leader_epoch=new["leader_epoch"]))
+        fields = self.fetch_fields({0: 0}, current_leader_epoch=old["leader_epoch"])
         if error := error_of(stage.client.ask(stage.leader(0), "Fetch", fields, final=[74])):
             return f"refused with {error_name(error)}"
         found = f"a fetch of epoch {old['leader_epoch']} is served in epoch {new['leader_epoch']}"
         raise Violated("stale_epoch_served", found, Place("t", 0))
-
-
-def records_in(data: Fields, position: int, isolation: int) -> tuple[list[Record], int]:
-    """The records of a response that an application gets, and the next position. Raises CorruptBatch."""
-    listed = sorted((it["first_offset"], it["producer_id"]) for it in data.get("aborted_transactions") or ())
-    given, aborted, after = list[Record](), set[int](), position
-    for header, batch in split_batches(data["records"] or b""):
-        while listed and listed[0][0] <= header.last_offset:
-            aborted.add(listed.pop(0)[1])
-        records = checked_records(header, batch, ITEMS_MAX)
-        if header.is_control:
-            aborted -= {header.producer_id} if records and records[0].key == ABORT_MARKER else set()
-        elif not (isolation and header.is_transactional and header.producer_id in aborted):
-            given += (it for it in records if it.offset >= position)
-        after = max(after, header.last_offset + 1)
-    return given, after
-
-
-class Admin:
-    """`send` writes a record to a partition without idempotence."""
-
-    def __init__(self, stage: Stage, send: Callable[[int], str]) -> None:
-        self.stage, self.reader, self._send = stage, Reader(stage), send
-
-    def commit(self, partition: int) -> str:
-        """Commit an offset without being a member."""
-        return self.stage.commit(partition, {})
-
-    def elect(self, replica: int) -> str:
-        """Let a replica of t-0 lead: make it the preferred one, and ask for an election."""
-        stage, client, ids = self.stage, self.stage.client, self.stage.replicas
-        if len(ids) < 3:
-            raise Skipped("the topic has fewer than three replicas")
-        order = [{"partition_index": 0, "replicas": ids[replica:] + ids[:replica]}]
-        client.require(
-            CONTROLLER, "AlterPartitionReassignments", {"topics": [{"name": stage.topic, "partitions": order}]}
-        )
-        stage.oracle.note_fault("elect")
-        for _ in stage.cluster.attempts():
-            if first(client.describe(stage.topic)[0], "partitions")["leader_id"] == ids[replica]:
-                client.routes.clear()
-                self.reader.list_offset(0, EARLIEST)
-                return f"replica {replica} leads t-0"
-            client.ask(CONTROLLER, "ElectLeaders", {"topic_partitions": [{"topic": stage.topic, "partitions": [0]}]})
-        raise Skipped(f"replica {replica} is not elected")
-
-    def trim(self) -> str:
-        """Delete all records of t-0 but the last."""
-        stage, writes = self.stage, self.stage.oracle.writes_to(0)
-        if len(writes) < 2 or (offset := writes[-1].offset) is None or stage.oracle.transactions:
-            raise Skipped("there is nothing to delete")
-        for write in writes[:-1]:
-            write.may_be_removed = True
-        topic = {"name": stage.topic, "partitions": [{"partition_index": 0, "offset": offset}]}
-        response = stage.client.require(stage.leader(0), "DeleteRecords", {"topics": [topic], "timeout": 5000})
-        start = stage.oracle.log_starts[0] = first(response, "topics", "partitions")["low_watermark"]
-        if start <= 0:
-            raise Skipped("DeleteRecords has removed nothing")
-        return f"t-0 starts at {start}"
-
-    def compact(self) -> str:
-        """Write a record in a new segment of t-0, and wait until an old value is gone."""
-        return self._await_cleanup("compact", "compacted")
-
-    def expire(self) -> str:
-        """Write a record in a new segment of t-0, and wait until old ones are gone."""
-        for write in self.stage.oracle.writes.values():
-            write.may_be_removed = True
-        return self._await_cleanup("expire", "removed by retention")
-
-    def _await_cleanup(self, cleanup: str, done: str) -> str:
-        stage, old = self.stage, {it.name for it in self.stage.oracle.writes_to(0) if it.state == "committed"}
-        if stage.oracle.cleanup != cleanup or len(old) < 3:
-            raise Skipped(f"there is nothing to be {done}")
-        stage.time_ms = epoch_ms()
-        self._send(0)
-        for _ in stage.cluster.attempts(seconds := CLEANUP_PATIENCES * stage.settle):
-            fetched = stage.eventually(partial(self.reader.look, 0))
-            if gone := old - set(map(name_of, fetched.records)):
-                stage.oracle.log_starts[0] = fetched.start
-                return f"{' '.join(sorted(gone))} {done}"
-        raise Skipped(f"nothing was {done} in {seconds:.0f} s; let the broker clean its logs more often")
-
-    def recreate(self) -> str:
-        """Delete the topic, and create one of the same name."""
-        stage, old = self.stage, self.stage.oracle
-        if old.writes or old.transactions:
-            raise Skipped("producers know the topic")
-        stage.client.require(CONTROLLER, "DeleteTopics", {"topic_names": [stage.topic], "timeout": 5000})
-        stage.create_topic()
-        stage.client.routes.clear()
-        stage.oracle = Oracle(is_cluster=old.is_cluster, cleanup=old.cleanup)
-        stage.oracle.faults = old.faults
-        for register in stage.oracle.registers:
-            register.rule = "offset_outlives_topic"
-        return "the topic is new"

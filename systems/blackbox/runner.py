@@ -23,11 +23,12 @@ from typing import Any, Final, NamedTuple, Self, TypeVar
 from logproof.checkers.clock import now
 from logproof.checkers.verdict import UserError
 from logproof.checkers.violation import Violation
+from logproof.systems.blackbox.admin import Admin
 from logproof.systems.blackbox.client import ANY, CONTROLLER, Address, Client, Cluster, Stuck, error_name, error_of
 from logproof.systems.blackbox.members import Group
 from logproof.systems.blackbox.oracle import Violated
-from logproof.systems.blackbox.producers import Producer, TransactionalProducer
-from logproof.systems.blackbox.readers import Admin, Reader
+from logproof.systems.blackbox.producers import Producer
+from logproof.systems.blackbox.readers import Reader
 from logproof.systems.blackbox.stage import GROUP, TRANSACTION, Skipped, Stage
 from logproof.systems.blackbox.steps import (
     BROKER_FAULTS,
@@ -40,6 +41,8 @@ from logproof.systems.blackbox.steps import (
     faults_of,
 )
 from logproof.systems.blackbox.targets import Target
+from logproof.systems.blackbox.transactions import TransactionalProducer
+from logproof.systems.wire.codec import ErrorCode
 
 T = TypeVar("T")
 PATIENCE_SECONDS: Final = 15.0
@@ -233,6 +236,12 @@ class Performance:
             told = self._action(step)(*([] if step.number is None else [step.number])) if step.client else told
         except Skipped as skipped:
             self.played.skipped, told = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
+        except Stuck as stuck:
+            oracle = stage.oracle
+            kept = [it for it in oracle.writes.values() if oracle.must_stay(it) and oracle.is_disturbed(it.faults)]
+            if stuck.code == ErrorCode.unknown_topic_or_partition and kept:
+                raise Violated(oracle.loss_of(kept[0]), f"the topic is gone with {kept[0].name}: {stuck}") from None
+            raise
         if callable(fault := stage.take_fault()):
             fault(lambda: None)
         return told
@@ -246,7 +255,7 @@ class Performance:
         elif kind in ("txn", "txn2"):
             self._clients[step.client] = TransactionalProducer(stage, step.client, self.group.former_owner)
         elif kind == "admin":
-            self._clients[step.client] = Admin(stage, Producer(stage, "plain").send)
+            self._clients[step.client] = Admin(stage)
         else:
             self._clients[step.client] = Reader(stage) if kind == "reader" else Producer(stage, kind)
         action: Callable[..., str] = getattr(self._clients[step.client], name)
@@ -334,7 +343,7 @@ class Runner:
         seconds = START_PATIENCES * cluster.patience if self.is_started else 0
         for _ in cluster.attempts(seconds):
             if failure := self.target.failure():
-                raise Stuck(f"the broker does not start: {failure}")
+                raise Stuck(f"the broker does not start, or does not stay in the foreground: {failure}")
             try:
                 views = [self._view([it]) for it in cluster.bootstrap] if self.is_started else [self._view(None)]
             except Stuck as stuck:
@@ -397,7 +406,7 @@ class Runner:
         results = self.at_once(runs, faults.abort)
         if failure := self.target.failure():
             for played in results:
-                played.stuck = played.stuck and failure
+                played.stuck = played.stuck and f"{played.stuck.partition(': ')[0]}: {failure}"
         elif not self.is_started or self.target.nodes > 1:
             self.remove()
         return results

@@ -23,10 +23,16 @@ from logproof.systems.blackbox.steps import Script, faults_of
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 T = TypeVar("T")
-HOUR_MS: Final = 3_600_000
+HOUR_MS, DAY_MS = 3_600_000, 86_400_000
+ROLLED: Final = {"segment.ms": HOUR_MS, "message.timestamp.type": "CreateTime"}
 CLEANUPS: Final[Mapping[str, Mapping[str, object]]] = {
-    "compact": {"cleanup.policy": "compact", "segment.ms": HOUR_MS, "min.cleanable.dirty.ratio": 0.01},
-    "expire": {"cleanup.policy": "delete", "segment.ms": HOUR_MS, "retention.ms": HOUR_MS},
+    "compact": {
+        **ROLLED,
+        "cleanup.policy": "compact",
+        "min.cleanable.dirty.ratio": 0.01,
+        "delete.retention.ms": DAY_MS,
+    },
+    "expire": {**ROLLED, "cleanup.policy": "delete", "retention.ms": HOUR_MS},
     "trim": {},
 }
 """The settings of the topic if the script has such a step. Records before the first two are two hours old."""
@@ -46,6 +52,8 @@ class Stage:
         self.settle = settle
         """How many seconds a broker has for what it does after its response, such as writing markers."""
         self.has_faults = bool(faults_of(script))
+        self._is_together = any(step.action in ("both", "reread") for step in script)
+        """Whether one broker should lead both partitions."""
         cleanup = next((step.action for step in script if step.action in CLEANUPS), "")
         self.oracle = Oracle(is_cluster=home is not None, cleanup=cleanup)
         self.time_ms = epoch_ms() - (2 * HOUR_MS if CLEANUPS.get(cleanup) else 0)
@@ -119,7 +127,7 @@ class Stage:
         """Create the topic, on up to three brokers. A broker without CreateTopics is asked for its metadata."""
         can_create, error = self.cluster.offers("CreateTopics", 2), 0
         for _ in self.cluster.attempts() if can_create and not is_created else ():
-            error = self._create(is_placed=True) if self.home else -1
+            error = self._create(is_placed=True) if self.home or self._is_together else -1
             error = error and self._create(is_placed=False)
             if error != ErrorCode.topic_already_exists:  # its deletion is not complete
                 break
@@ -137,7 +145,8 @@ class Stage:
         topic: Fields = {"name": self.topic, "num_partitions": 2, "replication_factor": len(ids)}
         topic["configs"] = [{"name": name, "value": str(value)} for name, value in settings.items()]
         if is_placed:
-            placed = [{"partition_index": index, "broker_ids": ids[index:] + ids[:index]} for index in (0, 1)]
+            second = ids if self._is_together else ids[1:] + ids[:1]
+            placed = [{"partition_index": index, "broker_ids": it} for index, it in enumerate((ids, second))]
             topic |= {"num_partitions": -1, "replication_factor": -1, "assignments": placed}
         error = error_of(self.client.ask(CONTROLLER, "CreateTopics", {"topics": [topic]}))
         return 0 if error == ErrorCode.topic_already_exists and self.client.copies > 1 else error

@@ -34,6 +34,7 @@ TRANSACTIONS: Final = {
     **dict.fromkeys(("send", "offsets", "abandon", "late-send", "zombie-send"), PARTITION),
     **dict.fromkeys(("init", "commit", "abort", "zombie-commit", "zombie-init", "stale-offsets", "repeat"), NONE),
     "retry": range(1, 6),
+    "abandon-offsets": NONE,
 }
 MEMBERS: Final = dict.fromkeys(("join", "leave", "heartbeat", "commit", "stale-commit"), NONE)
 ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
@@ -41,16 +42,23 @@ ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
         "send": PARTITION,
         "compress": range(1, 5),
         "acks": range(1, 2),
-        **dict.fromkeys(("corrupt", "race", "attempt"), NONE),
+        **dict.fromkeys(("corrupt", "race", "attempt", "batch", "odd", "tombstone", "both", "versions"), NONE),
     },
-    "idempotent": {"send": PARTITION, "skip": PARTITION, "retry": range(1, 6), "attempt": NONE},
+    "idempotent": {"send": PARTITION, "skip": PARTITION, "retry": range(1, 6), "attempt": NONE, "both": NONE},
     "txn": TRANSACTIONS,
     "txn2": TRANSACTIONS | {"abort-empty": NONE},
     "classic": MEMBERS,
     "static": MEMBERS | dict.fromkeys(("restart", "restart-in-join", "restart-in-sync"), NONE),
     "consumer": MEMBERS,
-    "admin": {"commit": PARTITION, "elect": range(3), **dict.fromkeys(("trim", "compact", "expire", "recreate"), NONE)},
-    "reader": {"seek": range(1, 10), **dict.fromkeys(("read", "offsets", "lookup", "replicas", "stale-fetch"), NONE)},
+    "admin": {
+        "commit": PARTITION,
+        "elect": range(3),
+        **dict.fromkeys(("trim", "now", "compact", "expire", "recreate"), NONE),
+    },
+    "reader": {
+        "seek": range(1, 10),
+        **dict.fromkeys(("read", "reread", "offsets", "lookup", "replicas", "stale-fetch"), NONE),
+    },
 }
 """What each kind of client can do, and the numbers that each action takes."""
 STEP: Final = re.compile(r"(([a-z2]+)(?:-[ab])?) ([a-z-]+)(?: ([0-9]))?(?: @([a-z-]+))?")

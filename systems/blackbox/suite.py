@@ -26,7 +26,9 @@ SHRINK_SETTLE: Final = 0.15
 """While shrinking, a broker gets only this part of the patience for what it does late. The result gets all of it."""
 REPEATS: Final = 3
 OUT_OF_REACH: Final = {
+    "LOG-1": ("fetch sessions",),
     "LOG-4": ("power failure",),
+    "LOG-7": ("a kill after DeleteRecords", "limits of size"),
     **dict.fromkeys(("REP-1", "REP-2"), ("power failure", "races between nodes", "too few replicas in sync")),
     "REP-5": ("stale requests of nodes",),
     "REP-8": ("two nodes down",),
@@ -148,7 +150,7 @@ def shrink(
 def is_slow(played: Played) -> bool:
     """Whether a script has waited for a timer of the broker. Those are written, and short already."""
     is_waiting = played.violation is not None and played.violation.property in ("never_stable", "never_loaded")
-    return is_waiting or any(step.action in ("abandon", "compact", "expire") for step in played.cut_short)
+    return is_waiting or any(step.action.startswith(("abandon", "compact", "expire")) for step in played.cut_short)
 
 
 def fault_kinds(scripts: Iterable[Script]) -> list[str]:

@@ -36,6 +36,7 @@ PORTS: Final = {"port": 0, "peer_port": 5, "controller_port": 6}
 """The places in a block. Those after `port` are for a process with several brokers."""
 NODES_MAX: Final = 9
 STOP_SECONDS: Final = 60.0
+HAS_ENDED: Final = "has ended"
 
 
 class Link(NamedTuple):
@@ -244,7 +245,7 @@ class StartedNodes:
 
     def failure(self) -> str:
         """The first node that does not run."""
-        return next((f"{it.name} has ended; {it.log.tail()}" for it in self._services if not it.is_running), "")
+        return next((f"{it.name} {HAS_ENDED}; {it.log.tail()}" for it in self._services if not it.is_running), "")
 
     def close(self) -> None:
         """Kill the nodes."""

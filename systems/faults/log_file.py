@@ -11,6 +11,9 @@ from logproof.checkers.clock import now
 
 LOOK_SECONDS = 0.005
 TAIL_LINES = 5
+CRASH_LINES = 200
+CRASH = re.compile(r"panic:|fatal error:|thread .* panicked|Exception in thread|Caused by:")
+"""How Go, Rust and Java tell why a program has ended."""
 
 
 class LogFile:
@@ -39,8 +42,10 @@ class LogFile:
         raise TimeoutError(f"{self.path.name}: no line with {pattern!r} in {seconds:.0f} s")
 
     def tail(self) -> str:
-        """The last lines, for an error message."""
+        """The last lines, for an error message, after the line that begins their stack trace."""
         with suppress(OSError):
             lines = self.path.read_text(errors="replace").splitlines()
-            return f"{self.path} ends with:\n  " + "\n  ".join(lines[-TAIL_LINES:])
+            causes = [line for line in lines[-CRASH_LINES:-TAIL_LINES] if CRASH.match(line)][-1:]
+            shown = [*causes, *["..."] * len(causes), *lines[-TAIL_LINES:]]
+            return f"{self.path} ends with:\n  " + "\n  ".join(shown)
         return f"{self.path} can't be read"

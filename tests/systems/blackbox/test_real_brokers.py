@@ -41,11 +41,12 @@ def test_apache_kafka_shows_only_its_known_findings(tmp_path, nodes):
     assert code == 0, "\n".join(lines)
 
 
+@pytest.mark.parametrize("effort", [(), ("--quick",)], ids=["default", "quick"])
 @pytest.mark.parametrize("system", sorted({it.system for it in WITH_SCRIPTS.values()}))
-def test_a_default_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system):
+def test_a_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system, effort):
     options = or_skip(options_of, system)
     broker = "--start", options.start, *["--in-memory"] * options.in_memory
-    found = violations(logproof_json("verify", "--scripts", tmp_path, *broker)[1])
+    found = violations(logproof_json("verify", "--scripts", tmp_path, *broker, *effort)[1])
     assert {it.violates for it in WITH_SCRIPTS.values() if it.system == system} <= set(found)
     assert max(map(len, found.values())) <= 10
 

@@ -57,7 +57,7 @@ def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys):
             "TXN-1 idempotence violated retry_not_recognized",
         ]
         file = Path("logproof-scripts/TXN-1-retry_not_recognized.json")
-        assert json.loads(file.read_text())["steps"] == ["idempotent send 0"] * 5 + ["idempotent retry 5"]
+        assert json.loads(file.read_text())["steps"] == ["idempotent both"] * 2 + ["idempotent retry 4"]
         assert cluster.bootstrap_servers not in file.read_text()
         assert logproof_json("replay", file, *broker)[1]["property"] == "retry_not_recognized"
         cases = {case.get("name"): case[0].tag for case in parse("j.xml").iter("testcase")}  # noqa: S314
@@ -114,7 +114,7 @@ def test_nothing_holds_for_a_broker_that_only_tells_its_metadata(treat):
 @pytest.mark.parametrize(
     ("command", "complaint"),
     [
-        ("echo no room; exit 1", "does not start: node 0 has ended; "),
+        ("echo no room; exit 1", "does not start, or does not stay in the foreground: node 0 has ended; "),
         ("sleep 60", "has not started in 0 s: ApiVersions"),
     ],
 )

@@ -1,0 +1,106 @@
+"""The steps of `admin`, which changes the topic and commits offsets. Each returns what has happened."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from logproof.checkers.clock import epoch_ms
+from logproof.systems.blackbox.client import CONTROLLER, Stuck, error_name, error_of, first
+from logproof.systems.blackbox.oracle import Oracle, name_of
+from logproof.systems.blackbox.producers import Producer
+from logproof.systems.blackbox.readers import EARLIEST, Reader
+from logproof.systems.blackbox.stage import HOUR_MS, Skipped, Stage
+from logproof.systems.wire.codec import ErrorCode
+
+CLEANUP_PATIENCES: Final = 2.5
+"""Brokers clean logs now and then, so they get so many times the usual patience."""
+
+
+class Admin:
+    """It has no state of its own."""
+
+    def __init__(self, stage: Stage) -> None:
+        self.stage, self.reader = stage, Reader(stage)
+
+    def commit(self, partition: int) -> str:
+        """Commit an offset without being a member."""
+        return self.stage.commit(partition, {})
+
+    def elect(self, replica: int) -> str:
+        """Let a replica of t-0 lead: make it the preferred one, and ask for an election."""
+        stage, client, ids = self.stage, self.stage.client, self.stage.replicas
+        if len(ids) < 3:
+            raise Skipped("the topic has fewer than three replicas")
+        order = [{"partition_index": 0, "replicas": ids[replica:] + ids[:replica]}]
+        client.require(
+            CONTROLLER, "AlterPartitionReassignments", {"topics": [{"name": stage.topic, "partitions": order}]}
+        )
+        stage.oracle.note_fault("elect")
+        for _ in stage.cluster.attempts():
+            if first(client.describe(stage.topic)[0], "partitions")["leader_id"] == ids[replica]:
+                client.routes.clear()
+                self.reader.list_offset(0, EARLIEST)
+                return f"replica {replica} leads t-0"
+            client.ask(CONTROLLER, "ElectLeaders", {"topic_partitions": [{"topic": stage.topic, "partitions": [0]}]})
+        raise Skipped(f"replica {replica} is not elected")
+
+    def trim(self) -> str:
+        """Delete all records of t-0 but the last."""
+        stage, writes = self.stage, self.stage.oracle.writes_to(0)
+        if len(writes) < 2 or (offset := writes[-1].offset) is None or stage.oracle.transactions:
+            raise Skipped("there is nothing to delete")
+        for write in writes[:-1]:
+            write.may_be_removed = True
+        topic = {"name": stage.topic, "partitions": [{"partition_index": 0, "offset": offset}]}
+        response = stage.client.require(stage.leader(0), "DeleteRecords", {"topics": [topic], "timeout": 5000})
+        start = stage.oracle.log_starts[0] = first(response, "topics", "partitions")["low_watermark"]
+        if start <= 0:
+            raise Skipped("DeleteRecords has removed nothing")
+        return f"t-0 starts at {start}"
+
+    def now(self) -> str:
+        """End the old records of a script with a cleanup. The next one begins a segment, so that they can go."""
+        self.stage.time_ms = epoch_ms()
+        return "later records have the present time"
+
+    def compact(self) -> str:
+        """Write a record in a new segment of t-0, and wait until an old value is gone."""
+        return self._await_cleanup("compact", "compacted")
+
+    def expire(self) -> str:
+        """Write a record in a new segment of t-0, and wait until old ones are gone."""
+        for write in self.stage.oracle.writes.values():
+            write.may_be_removed |= write.record.timestamp < epoch_ms() - HOUR_MS
+        return self._await_cleanup("expire", "removed by retention")
+
+    def _await_cleanup(self, cleanup: str, done: str) -> str:
+        stage, old = self.stage, {it.name for it in self.stage.oracle.writes_to(0) if it.state == "committed"}
+        if stage.oracle.cleanup != cleanup or len(old) < 3:
+            raise Skipped(f"there is nothing to be {done}")
+        self.now()
+        producer = Producer(stage, "plain")
+        producer.deliver(None, producer.build(None, 0, ({"key": b"last"},)))
+        for _ in stage.cluster.attempts(seconds := CLEANUP_PATIENCES * stage.settle):
+            fetched = stage.eventually(partial(self.reader.look, 0))
+            if gone := old - set(map(name_of, fetched.records)):
+                stage.oracle.log_starts[0] = fetched.start
+                return f"{' '.join(sorted(gone))} {done}"
+        raise Skipped(f"nothing was {done} in {seconds:.0f} s; let the broker clean its logs more often")
+
+    def recreate(self) -> str:
+        """Delete the topic, and create one of the same name."""
+        stage, old = self.stage, self.stage.oracle
+        if old.writes or old.transactions:
+            raise Skipped("producers know the topic")
+        fields, unknown = {"topic_names": [stage.topic], "timeout": 5000}, ErrorCode.unknown_topic_or_partition
+        error = error_of(stage.client.ask(CONTROLLER, "DeleteTopics", fields, final=[unknown]))
+        if error and not (error == unknown and stage.client.copies > 1):
+            raise Stuck(f"DeleteTopics is refused with {error_name(error)}", error)
+        stage.create_topic()
+        stage.client.routes.clear()
+        stage.oracle = Oracle(is_cluster=old.is_cluster, cleanup=old.cleanup)
+        stage.oracle.faults = old.faults
+        for register in stage.oracle.registers:
+            register.rule = "offset_outlives_topic"
+        return "the topic is new"
