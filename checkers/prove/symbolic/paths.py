@@ -331,13 +331,6 @@ def place_of(error: BaseException) -> str:
     return place
 
 
-class Mergeable(Protocol):
-    """A returned value that is not a scalar, such as a record of the state."""
-
-    def merge_with(self, condition: z3.BoolRef, other: Any) -> Any:
-        """Choose the value itself where the condition holds, and the other one elsewhere."""
-
-
 def merge_returns(condition: z3.BoolRef, then: Any, otherwise: Any) -> Any:
     """One of two returned values."""
     if then is otherwise:

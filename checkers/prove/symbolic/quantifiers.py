@@ -35,6 +35,17 @@ class QuantifierRound:
     first_fault: int
     """The number of faults before this run."""
     bound: list[z3.ArithRef] = field(default_factory=list)
+    loops: list[tuple[Any, int]] = field(default_factory=list)
+    """For each loop that it has entered, a number that grows with the rounds, and how many faults there were before."""
+
+    def precedes(self, condition: z3.BoolRef, place: list[Any]) -> z3.BoolRef:
+        """That its element meets a condition, for values of its loops that come before those of a place."""
+        fresh = [(it, z3.FreshInt("any")) for it in self.bound]
+        is_before: Any = truth(value=False)
+        for (own, _), other in reversed(list(zip(self.loops, place, strict=False))):
+            mine = z3.substitute(own, *fresh) if z3.is_expr(own) else own
+            is_before = z3.Or(mine < other, z3.And(mine == other, is_before))
+        return exists([it for _, it in fresh], and_(z3.substitute(condition, *fresh), is_before))
 
 
 _rounds: list[QuantifierRound] = []
@@ -119,11 +130,13 @@ class SymbolicIterator:
     def any_element(self, current: QuantifierRound) -> Any:
         """One element. Other paths take the other elements."""
         if self.known is not None:
-            return self.known[current.paths.choose(len(self.known))]
+            current.loops.append((index := current.paths.choose(len(self.known)), len(current.paths.faults)))
+            return self.known[index]
         assert self.span is not None
         value = self.span.choose_element(current.paths) if are_bits() else SymbolicInt(current.paths.fresh())
         if not are_bits():
             current.bound.append(value.term)
+            current.loops.append((value.term, len(current.paths.faults)))
         inside = SymbolicBool(and_(bool_term(value >= self.span.start), bool_term(value < self.span.end)))
         if not inside:
             raise StopIteration
@@ -137,14 +150,14 @@ def quantify(paths: Paths, values: Any, *, every: bool) -> SymbolicBool:
         return SymbolicBool(simplify(and_(*terms) if every else or_(*terms)))
     expression = GeneratorExpression(paths, values)
     before = len(paths.faults)
-    deciding: list[tuple[int, z3.BoolRef]] = []
-    for outcome in expression.outcomes():
-        number, found = outcome.returned
-        for value in found:
-            decides = not_(bool_term(value)) if every else bool_term(value)
-            deciding.append((number, exists(expression.rounds[number].bound, and_(*outcome.condition, decides))))
-    paths.faults[before:] = expression.faults(before, deciding)
-    return SymbolicBool(simplify(and_(*(negate(d) for _, d in deciding)) if every else or_(*(d for _, d in deciding))))
+    deciding = [
+        (outcome.returned[0], and_(*outcome.condition, not_(bool_term(value)) if every else bool_term(value)))
+        for outcome in expression.outcomes()
+        for value in outcome.returned[1]
+    ]
+    paths.faults[before:] = expression.faults(deciding)
+    decides = [exists(expression.rounds[number].bound, condition) for number, condition in deciding]
+    return SymbolicBool(simplify(and_(*map(negate, decides)) if every else or_(*decides)))
 
 
 def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
@@ -201,15 +214,23 @@ class GeneratorExpression:
             raise SpecError("a generator expression changes the state; use a loop instead")
         return found
 
-    def faults(self, before: int, deciding: list[tuple[int, z3.BoolRef]]) -> list[Fault]:
-        """The faults of the runs, each under the condition that no earlier element was decisive."""
-        found = []
-        for number, one in enumerate(self.rounds):
-            after = self.rounds[number + 1].first_fault if number + 1 < len(self.rounds) else len(self.paths.faults)
-            earlier = [negate(d) for k, d in deciding if k < number and not z3.is_quantifier(d)]
-            for fault in self.paths.faults[max(before, one.first_fault) : after]:
-                condition = simplify(and_(fault.condition, *earlier))
-                found.append(Fault(condition, fault.message, (*one.bound, *fault.bound)))
+    def faults(self, deciding: list[tuple[int, z3.BoolRef]]) -> list[Fault]:
+        """The faults of the runs, each under the condition that no earlier element was decisive.
+
+        Runs without a quantifier are in the order of their elements. For the others, the loops' values tell the order.
+        """
+        found, faults, rounds = [], self.paths.faults, self.rounds
+        for number, one in enumerate(rounds):
+            after = rounds[number + 1].first_fault if number + 1 < len(rounds) else len(faults)
+            for at in range(one.first_fault, after):
+                place = [value for value, before in one.loops if before <= at]
+                earlier = (
+                    negate(rounds[k].precedes(decides, place) if rounds[k].bound else decides)
+                    for k, decides in deciding
+                    if rounds[k].bound or k < number
+                )
+                condition = simplify(and_(faults[at].condition, *earlier))
+                found.append(Fault(condition, faults[at].message, (*one.bound, *faults[at].bound)))
         return found
 
 
