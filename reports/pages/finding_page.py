@@ -65,8 +65,8 @@ def finding_page(finding: BugReport, facts: Mapping[str, str]) -> str:
     )
 
 
-def recording_of(finding: BugReport) -> Recorded:
-    """The recording of a finding, with what the checkers find in it. For another broker, it is its script."""
+def recording_of(finding: BugReport) -> Recorded | None:
+    """The recording of a finding, if it has one, with what the checkers find. For another broker, it is its script."""
     if finding.scripts:
         steps = [step.split() for step in finding.scripts["bug"].split(";")]
         rows = ((str(n), it[0], " ".join(it[1:]), n == len(steps)) for n, it in enumerate(steps, 1))
@@ -75,7 +75,8 @@ def recording_of(finding: BugReport) -> Recorded:
         )
     name = finding.name.replace("-", "_")
     index = json.loads((RECORDED / "index.json").read_text(encoding="utf-8"))
-    entry = index[f"finding_{name}"]
+    if (entry := index.get(f"finding_{name}")) is None:
+        return None
     history = read_history(RECORDED / entry["file"])
     found = check_history(history, CheckOptions(model_in(entry["settings"])))
     showing = involved(history, found)

@@ -11,6 +11,7 @@ from tests.command_line import logproof
 from tests.reports.pages.parsed_page import Page
 
 WITHOUT_SPEC = {finding.name for finding in FINDINGS if finding.spec is None}
+WITHOUT_RECORDING = {"bytewax-refused-records", "faust-refused-records", "librdkafka-reused-sequence"}
 
 
 @pytest.mark.parametrize("name", [finding.name for finding in FINDINGS])
@@ -21,9 +22,9 @@ def test_a_finding_has_a_page(name: str, tmp_path: Path) -> None:
     page = Page(file.read_text(encoding="utf-8"))
     headings = {text for tag, text in page.texts if tag == "h2"}
     assert headings == {
-        "On the unmodified system",
+        *(() if name in WITHOUT_RECORDING else ("On the unmodified system",)),
         *(() if name in WITHOUT_SPEC else ("In the spec, with Kafka's rule",)),
     }
-    assert any(attributes.get("class") == "wrong" for _, attributes in page.elements)
+    assert name in WITHOUT_RECORDING or any(attributes.get("class") == "wrong" for _, attributes in page.elements)
     assert {text for tag, text in page.texts if tag == "h3"} >= {"Cause", "Proposed change"}
     assert not any(attributes.get("href", "").endswith(".md") for _, attributes in page.elements)
