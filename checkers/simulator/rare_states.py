@@ -125,7 +125,8 @@ def states_of_group(broker: Broker, request: protocol.GroupRequest) -> Iterator[
     coordinator = broker.groups.coordinator_of(request.group_id)
     if coordinator is None or not coordinator.is_active or request.group_id not in coordinator.groups:
         return
-    if coordinator.epoch < broker.context.partitions[coordinator.log.partition_id].state.leader_epoch:
+    partition = broker.context.partitions.get(coordinator.log.partition_id)
+    if partition is None or coordinator.epoch < partition.state.leader_epoch:
         yield RareState.GROUPS_FORMER_COORDINATOR
     group = coordinator.groups[request.group_id].group
     if isinstance(request, protocol.ConsumerGroupHeartbeatRequest) and isinstance(group, ConsumerGroup):

@@ -148,6 +148,8 @@ def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
 
 def judge_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
     """Judge that a commit was accepted. Raises Refused or TooLarge."""
+    if epoch == LEAVES_FOR_A_WHILE and any((it.number, it.epoch) == (member, epoch) for it in group.members):
+        return  # to Apache Kafka, this is the epoch of a static member that is away; the spec has none for it
     states = Translation(group, Step("", (member,), owned=partitions), group)
     s, may_commit = states.state_of(group), states.instance.rebind(coordinator.may_commit)
     epoch = epoch or 1  # to the spec, 0 is no epoch; but a static member that is back has had its partitions since 0
