@@ -100,8 +100,9 @@ def test_damaged_evidence_is_refused(
 @pytest.mark.deep
 def test_a_run_with_a_complaint_of_clients_can_be_saved(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
-    mutant = "--bug", "one_batch_remembered"
-    assert logproof("simulate", "cluster", "--seeds", 60, "--events", 600, *mutant, "--save", file)[0] == 1
+    assert (
+        logproof("simulate", "groups", "--seeds", 60, "--bug", "commit_of_prefetched_records", "--save", file)[0] == 1
+    )
     assert json.loads(file.read_bytes())["judge"] == "clients"
     assert logproof("replay", file)[0] == 1
 
