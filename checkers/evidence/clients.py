@@ -9,7 +9,8 @@ from typing import Final
 from unittest.mock import patch
 
 from logproof.checkers.evidence.check import Check, Evidence
-from logproof.checkers.evidence.trial import TrialResult, bug_checks, run_seeds, trial_checks
+from logproof.checkers.evidence.runs import bug_checks, run_seeds
+from logproof.checkers.evidence.trial import TrialResult, trial_checks
 from logproof.checkers.refinement.clients.walks import ConsumerWalk, ProducerWalk, run_walks
 from logproof.checkers.refinement.idempotent_writes import walk_in_step
 from logproof.checkers.simulator.options import RunOptions

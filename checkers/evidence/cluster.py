@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
-from logproof.checkers.evidence.trial import bug_checks, run_all_steps
+from logproof.checkers.evidence.runs import bug_checks, run_all_steps
 from logproof.checkers.simulator.bugs import bug_names
 from logproof.checkers.simulator.options import RunOptions
 

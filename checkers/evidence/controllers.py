@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
-from logproof.checkers.evidence.trial import bug_checks, run_all_steps
+from logproof.checkers.evidence.runs import bug_checks, run_all_steps
 from logproof.checkers.simulator.options import RunOptions
 
 SUBJECT: Final = "controllers"

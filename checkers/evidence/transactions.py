@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.evidence.check import Check, Evidence
-from logproof.checkers.evidence.trial import bug_checks, run_seeds
+from logproof.checkers.evidence.runs import bug_checks, run_seeds
 from logproof.checkers.simulator.options import RunOptions, Size
 
 SUBJECT: Final = "processors"

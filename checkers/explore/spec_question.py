@@ -46,15 +46,20 @@ def question_of(instance: Instance) -> CacheKey:
                 "bounds": " ".join(f"{name}={value}" for name, value in sorted(instance.bounds.items())),
                 ABLATIONS: " ".join(sorted(instance.active_ablations)),
                 "state": digest_of(describe_shape(instance.struct)),
-                INITIAL: _Code(instance).digest([instance.initial.source]),
-                "actions": _Code(instance).digest(action.source for action in instance.actions),
-                "properties": _Code(instance).digest((spec.invariants, spec.step_properties, spec.reachable)),
-                "constraints": _Code(instance).digest(spec.constraints),
-                LIVENESS: _Code(instance).digest(promises),
-                "refinements": _Code(instance).digest(refinements),
+                INITIAL: code_digest(instance, [instance.initial.source]),
+                "actions": code_digest(instance, (action.source for action in instance.actions)),
+                "properties": code_digest(instance, (spec.invariants, spec.step_properties, spec.reachable)),
+                "constraints": code_digest(instance, spec.constraints),
+                LIVENESS: code_digest(instance, promises),
+                "refinements": code_digest(instance, refinements),
             }
         )
     return _questions[instance]
+
+
+def code_digest(instance: Instance, values: Iterable[object]) -> str:
+    """A digest of some functions of a spec, with all that they call and read."""
+    return digest_of(_Code(instance).describe(tuple(values)))
 
 
 def describe_shape(shape: Shape) -> Iterator[str]:
@@ -79,9 +84,6 @@ class _Code:
     def __init__(self, instance: Instance) -> None:
         self.bounds = instance.bounds
         self.numbers: dict[FunctionType, int] = {}
-
-    def digest(self, values: Iterable[object]) -> str:
-        return digest_of(self.describe(tuple(values)))
 
     def describe(self, value: object) -> Iterator[str]:
         if isinstance(value, Expression):

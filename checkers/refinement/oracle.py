@@ -15,24 +15,32 @@ Source: refinement checking by traces (Lamport; as in smart casual verification 
 from __future__ import annotations
 
 import ctypes
+import inspect
+import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from functools import cache
+from itertools import count
+from typing import Any, Final, cast
 
 import numpy as np
 
-from logproof.checkers.explore.compiler.bit_fields import offsets
+from logproof.checkers.explore.compiler.bit_fields import paths_in_memory
 from logproof.checkers.explore.compiler.compile import compiled_module
 from logproof.checkers.explore.compiler.dtypes import dtype_of
 from logproof.checkers.explore.compiler.runtime import NAMES
 from logproof.checkers.explore.compiler.successors import ablation_names
+from logproof.checkers.explore.spec_question import code_digest
+from logproof.checkers.explore.symmetry.choice import examiner_version
 from logproof.checkers.explore.translation.translate import Translator
+from logproof.checkers.machine_code.cache_folder import cached_answer
 from logproof.checkers.machine_code.intrinsics import address_of, call_at
 from logproof.checkers.machine_code.module import CompiledModule
-from logproof.specs.language import Record, Spec
+from logproof.checkers.question import CacheKey, digest_of
+from logproof.specs.language import Items, Record, Spec
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
-from logproof.specs.language.schema import Path, value_at
+from logproof.specs.language.schema import Path
 
 Array = np.ndarray[Any, np.dtype[Any]]
 NOT_ALLOWED, WRONG_RESULT, FAULT, UNTOLD_CHANGE = range(4)
@@ -64,7 +72,7 @@ class Oracle:
         bits = self.instance.storage_bits
         self.dtype = dtype_of(self.instance.struct, bits)
         self.number_dtype = np.dtype(f"i{bits // 8}")
-        self.places = {path: offset * 8 // bits for path, offset in offsets(self.instance.struct, bits)}
+        self.places = dict(zip(paths_in_memory(self.instance.struct), count()))
         """The column of each field of the state."""
         self.compared = min(
             (column for path, column in self.places.items() if path[0] in history), default=len(self.places)
@@ -74,11 +82,26 @@ class Oracle:
         self.numbers = {action.name: number for number, action in enumerate(self.instance.actions)}
         self.expected = frozenset(self.numbers)
         """The actions that enough runs of any kind must take."""
-        self.initial = self.row_of(next(iter(self.instance.initial_states())))
+        self.initial = self.row_of(self._first_state())
         self.module = self._compile()
         self.judge, self.try_steps = self.module.entry("judge", "quick"), self.module.entry("try_steps", "quick")
 
+    def _first_state(self) -> Record:
+        """That of `initial_states`, which takes long to pack and unpack a state of this size."""
+        struct = self.instance.struct
+        states = ((struct.record(struct), binding) for binding in self.instance.initial.bindings())
+        return next(state for state, binding in states if self.instance.write_initial(state, binding))
+
     def _compile(self) -> CompiledModule:
+        instance = self.instance
+        code = code_digest(instance, (action.source for action in instance.actions))
+        form = f"{instance.bounds} {ablation_names(instance.spec)} {instance.storage_bits}"
+        question = CacheKey({"actions": code, "form": form, "writer": writer_version()})
+        text = cached_answer("oracles/text", question, lambda: self._translate().encode()).decode()
+        names = {**NAMES, "address_of": address_of, "call_at": call_at}
+        return compiled_module(f"{instance.spec.name}_oracle", text, names)
+
+    def _translate(self) -> str:
         translator = Translator(self.instance.bounds, ablation_names(self.instance.spec), self.instance.storage_bits)
         lines = ["def take(s, journal, i):"]
         for number, action in enumerate(self.instance.actions):
@@ -90,9 +113,7 @@ class Oracle:
         lines += ["    return False", "", "", "def parameters(action):"]
         for number, action in enumerate(self.instance.actions):
             lines += [f"    if action == {number}:", f"        return {len(action.parameters)}"]
-        text = "\n\n".join([*translator.texts, "\n".join([*lines, "    return 0", "", JUDGE])]) + "\n"
-        names = {**NAMES, "address_of": address_of, "call_at": call_at}
-        return compiled_module(f"{self.instance.spec.name}_oracle", text, names)
+        return "\n\n".join([*translator.texts, "\n".join([*lines, "    return 0", "", JUDGE])]) + "\n"
 
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""
@@ -103,7 +124,7 @@ class Oracle:
 
     def row_of(self, state: Record) -> Array:
         """A state of the spec as a row of columns."""
-        return np.array([value_at(state, path) for path in self.places], self.number_dtype)
+        return np.array(numbers_in(state), self.number_dtype)
 
     def columns_in(self, wider: Oracle) -> list[int]:
         """The column that each field has in the same spec at larger bounds."""
@@ -121,9 +142,9 @@ class Oracle:
         while at < len(journal):
             position, action = at, self.instance.actions[journal[at]]
             at += 1 + len(action.parameters)
-            binding, count, writes = tuple(journal[position + 1 : at]), journal[at], list[tuple[int, Sequence[int]]]()
+            binding, told, writes = tuple(journal[position + 1 : at]), journal[at], list[tuple[int, Sequence[int]]]()
             at += 1
-            for _ in range(count):
+            for _ in range(told):
                 column, length = journal[at : at + 2]
                 at += 2 + max(length, 0)
                 writes.append((column, journal[at - length : at] if length > 0 else [0] * -length))
@@ -248,6 +269,23 @@ class Memory:
         """The memory holds the initial state."""
         self.columns = oracle.initial.copy()
         self.states = self.columns.view(oracle.dtype)
+
+
+@cache
+def writer_version() -> str:
+    """The version of all that writes the text of an oracle."""
+    return digest_of([examiner_version(), inspect.getsource(sys.modules[__name__])])
+
+
+def numbers_in(value: Record | Items[Any]) -> list[int]:
+    """The scalars of a record or an array, as they follow each other in memory."""
+    found = list[int]()
+    for it in value.values if isinstance(value, Items) else map(value.values.get, value.struct.by_name):
+        if isinstance(it, int):
+            found.append(it)
+        else:
+            found += numbers_in(cast("Record", it))
+    return found
 
 
 def write(state: Any, path: Path, value: int) -> None:

@@ -38,6 +38,7 @@ from logproof.specs.language.schema import (
     resolve,
     resolve_record,
     resolve_scalar,
+    scalars_in,
     show_path,
     value_at,
 )
@@ -131,7 +132,7 @@ class Instance:
     def storage_bits(self) -> int:
         """The width in bits of the integers in which the compiled code stores fields."""
         struct = resolve_record(self.spec.state, self.bounds, self.spec.name)
-        extremes = [n for _, s in struct.leaves() for n in (s.low, s.high)]
+        extremes = [n for s in scalars_in(struct) for n in (s.low, s.high)]
         return next(bits for bits in STORAGE_BITS if all(-(1 << bits - 1) <= n < 1 << bits - 1 for n in extremes))
 
     @cached_property

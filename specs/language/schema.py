@@ -524,6 +524,15 @@ def check_kinds(shapes: Iterable[tuple[str, Shape]]) -> None:
                 )
 
 
+def scalars_in(shape: Shape) -> Iterator[Scalar]:
+    """The scalars of a shape. That of an array's elements comes once."""
+    if isinstance(shape, Scalar):
+        yield shape
+    else:
+        for inner in (shape.element,) if isinstance(shape, Vector) else shape.by_name.values():
+            yield from scalars_in(inner)
+
+
 def value_at(record: Any, path: Path) -> Any:
     """The value at a path of field names and indexes."""
     for step in path:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import cache
 from typing import Final
 
 import numpy as np
@@ -50,22 +51,26 @@ def differs(formula: float, measured: float, what: str, tolerance: float = TOLER
     return f"{what}: {formula:.4g} by the formula, but {measured:.4g} in the cluster"
 
 
+@cache
+def producer_of(seed: int) -> tuple[Pipeline, Hardware, float]:
+    """Random settings, and the rate of acknowledged batches in the cluster."""
+    choices = choices_from_seed(seed)
+    hardware, replicas = draw_hardware(choices), choices.between(1, 4, "replicas")
+    acks, in_flight = choices.pick((ACKS_ALL, 1), "acks"), choices.pick((5, 1), "requests in flight")
+    settings = producer_settings(acks=acks, batch_size=choices.between(300, 4000, "batch size"), in_flight=in_flight)
+    found = measure_producer(hardware, settings, replicas, BATCHES, seed)
+    return Pipeline(found.batch_bytes, in_flight, replicas, acks_all=acks == ACKS_ALL), hardware, found.batch_rate
+
+
 def compare_producers(formula: Formula) -> TrialResult:
     """Compare the rate of acknowledged batches."""
     far_off = list[str]()
     for seed in range(PRODUCERS):
-        choices = choices_from_seed(seed)
-        hardware, replicas = draw_hardware(choices), choices.between(1, 4, "replicas")
-        acks, in_flight = choices.pick((ACKS_ALL, 1), "acks"), choices.pick((5, 1), "requests in flight")
-        settings = producer_settings(
-            acks=acks, batch_size=choices.between(300, 4000, "batch size"), in_flight=in_flight
-        )
-        found = measure_producer(hardware, settings, replicas, BATCHES, seed)
-        pipeline = Pipeline(found.batch_bytes, in_flight, replicas, acks_all=acks == ACKS_ALL)
+        pipeline, hardware, rate = producer_of(seed)
         expected, what = formula(pipeline, hardware), f"seed {seed}: batches per µs with {pipeline} and {hardware}"
-        if problem := differs(expected, found.batch_rate, what, TOLERANCE_AT_LIMITS):
+        if problem := differs(expected, rate, what, TOLERANCE_AT_LIMITS):
             return TrialResult(f"{seed + 1} producers", problem)
-        far_off += filter(None, [differs(expected, found.batch_rate, what)])
+        far_off += filter(None, [differs(expected, rate, what)])
     near = f"{PRODUCERS - len(far_off)} of {PRODUCERS} producers with random settings within {TOLERANCE:.0%}"
     problem = "; ".join(far_off) if len(far_off) * 20 > PRODUCERS else ""
     return TrialResult(f"{near}, and all within {TOLERANCE_AT_LIMITS:.0%}", problem)

@@ -9,8 +9,9 @@ Source: Intel 64 and IA-32 manual, BMI2.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import count
 from typing import Any
 
 from logproof.checkers.machine_code import ir, memory
@@ -19,7 +20,7 @@ from logproof.checkers.machine_code.instructions import Instructions
 from logproof.checkers.machine_code.ir import I64
 from logproof.checkers.machine_code.kinds import UNSIGNED, Value, tuple_of
 from logproof.specs.language.encoding import Slot
-from logproof.specs.language.schema import Path, Scalar, Shape, Vector, inner_shape
+from logproof.specs.language.schema import Path, Scalar, Shape, Vector
 
 CHUNK_BYTES = 8
 Layout = tuple[tuple[int, int, int, int, tuple[tuple[int, int, int], ...]], ...]
@@ -34,25 +35,19 @@ class Field:
     slot: Slot
 
 
-def offsets(shape: Shape, bits: int, path: Path = (), offset: int = 0) -> Iterator[tuple[Path, int]]:
-    """The paths of all scalars in memory, blank slots of bags included, with their offsets in bytes."""
+def paths_in_memory(shape: Shape) -> list[Path]:
+    """The paths of all scalars as they follow each other in memory, blank slots of bags included."""
     if isinstance(shape, Scalar):
-        yield path, offset
-        return
-    steps: Iterable[str | int] = range(shape.length) if isinstance(shape, Vector) else shape.by_name
-    for step in steps:
-        inner = inner_shape(shape, step)
-        yield from offsets(inner, bits, (*path, step), offset)
-        offset += size(inner, bits)
-
-
-def size(shape: Shape, bits: int) -> int:
-    """The bytes that a value takes in memory."""
-    if isinstance(shape, Scalar):
-        return bits // 8
+        return [()]
     if isinstance(shape, Vector):
-        return shape.length * size(shape.element, bits)
-    return sum(size(inner, bits) for _, inner in shape.fields)
+        inner = paths_in_memory(shape.element)
+        return [(index, *path) for index in range(shape.length) for path in inner]
+    return [(name, *path) for name, field in shape.fields for path in paths_in_memory(field)]
+
+
+def offsets(shape: Shape, bits: int) -> Iterator[tuple[Path, int]]:
+    """The same with their offsets in bytes."""
+    return zip(paths_in_memory(shape), count(0, bits // 8))
 
 
 def layout_of(shape: Shape, slots: Sequence[Slot], bits: int) -> Layout:

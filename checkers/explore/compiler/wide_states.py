@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.explore.compiler.bit_fields import offsets, size
+from logproof.checkers.explore.compiler.bit_fields import offsets
 from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.arithmetic import mix
 from logproof.checkers.machine_code.instructions import Instructions
@@ -46,8 +46,8 @@ def sum_of_shares(row: Any) -> np.uint64:
 
 def field_table(instance: Instance, bits: int) -> list[tuple[int, int, int, int, int]]:
     """For each number of an unpacked state, where it is packed."""
-    table = [(-1, 0, 0, 0, 0)] * (size(instance.struct, bits) * 8 // bits)
     where = dict(offsets(instance.struct, bits))
+    table = [(-1, 0, 0, 0, 0)] * len(where)
     for slot in instance.packing.slots:
         scalar = slot.scalar
         place = (slot.word, slot.shift, scalar.low, scalar.high - scalar.low, (1 << scalar.bits) - 1)

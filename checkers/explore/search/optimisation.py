@@ -24,8 +24,10 @@ Compiling takes three times as long, but most searches that get this far go much
 THOROUGH_SECONDS_PER_BYTE = 1.5e-4
 """A search whose first thread has run so long for each byte compiles it again, thoroughly.
 
-That takes about half as long, and makes the expansion about a third faster.
+That takes about as long, and makes the expansion about a third faster.
 """
+WAITING_FACTOR = 3
+"""A search with one thread stands still meanwhile. So it waits until the faster code would have saved that time."""
 
 _quick_seconds: WeakKeyDictionary[CompiledModule, float] = WeakKeyDictionary()
 """How long the searches of this process have run with the quick code of a module."""
@@ -50,7 +52,8 @@ class Optimiser:
 
     def best(self, expanded_share: Callable[[], float], helpers: Executor | None) -> Entry:
         """The code for the next round. If there are other threads, one compiles while the search goes on."""
-        if self._compiling is None and (wanted := self._affordable(expanded_share)) != self.expand.optimisation:
+        wanted = self._affordable(expanded_share, helpers) if self._compiling is None else self.expand.optimisation
+        if wanted != self.expand.optimisation:
             if helpers is None:
                 self.expand = self._compile(wanted)
             else:
@@ -59,9 +62,9 @@ class Optimiser:
             self.expand, self._compiling = self._compiling.result(), None
         return self.expand
 
-    def _affordable(self, expanded_share: Callable[[], float]) -> Optimisation:
+    def _affordable(self, expanded_share: Callable[[], float], helpers: Executor | None) -> Optimisation:
         seconds = thread_seconds() - self._started
-        if seconds >= self.seconds_before_thorough:
+        if seconds >= self.seconds_before_thorough * (1 if helpers else WAITING_FACTOR):
             return "thorough"
         if self.expand.optimisation != "quick":
             return "usual"

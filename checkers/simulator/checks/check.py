@@ -56,10 +56,11 @@ def combine(kind: type[T], observers: Sequence[T]) -> T:
     """
     combined: Any = kind()
     for name, default in hooks_of(cast("type", kind)):
-        methods = (getattr(observer, name) for observer in observers)
-        listeners = [method for method in methods if getattr(method, "__func__", None) is not default]
+        listeners = [
+            method for it in observers if getattr(method := getattr(it, name), "__func__", None) is not default
+        ]
         if name.startswith("observe_"):
-            setattr(combined, name, cache(partial(combine_parts, partial(default, combined), listeners)))
+            setattr(combined, name, partial(combine_parts, {}, partial(default, combined), listeners))
         elif listeners:
             setattr(combined, name, listeners[0] if len(listeners) == 1 else partial(tell, listeners))
     return cast("T", combined)
@@ -71,9 +72,13 @@ def hooks_of(kind: type) -> list[tuple[str, Callable[..., Any]]]:
     return [(name, hook) for name in dir(kind) if not name.startswith("_") and callable(hook := getattr(kind, name))]
 
 
-def combine_parts(default: Callable[..., T], providers: Sequence[Callable[..., T]], *names: object) -> T:
-    """The observers that several checks have for one part."""
-    return combine(type(default(*names)), [provide(*names) for provide in providers])
+def combine_parts(
+    known: dict[object, T], default: Callable[..., T], providers: Sequence[Callable[..., T]], *names: object
+) -> T:
+    """The observers that several checks have for one part. They are asked once."""
+    if names not in known:
+        known[names] = combine(type(default(*names)), [provide(*names) for provide in providers])
+    return known[names]
 
 
 def tell(listeners: Sequence[Callable[..., None]], *news: object) -> None:

@@ -16,6 +16,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Final, NamedTuple
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
@@ -214,15 +215,14 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
     """What the clients saw in a run that is over."""
     cluster, ends = simulation.deployment, simulation.check(EndReads).ends
     acknowledged = list(acknowledgements(cluster))
+    highest = list(accumulate((offset for _, offset, _ in acknowledged), max, initial=-1))
     there = {int(record.value or b"") for record in read_log(simulation.cluster.partitions[0])}
     history = Recorder((*simulation.recorder.entries, *place_ends(ends))).build()
     return Outcomes(
         side_of(cluster, ends, PRODUCERS[0], CONSUMERS[0]),
         side_of(cluster, ends, PRODUCERS[1], CONSUMERS[1]),
         lost=sum(ticket not in there for _, _, ticket in acknowledged),
-        outdated=sum(
-            any(at < end.since and offset >= end.end_offset for at, offset, _ in acknowledged) for end in ends
-        ),
+        outdated=sum(highest[bisect_left(acknowledged, (end.since,))] >= end.end_offset for end in ends),
         is_linearizable=check_history(history, CheckOptions(settings=HistorySettings(drained=True))).verdict == "holds",
     )
 

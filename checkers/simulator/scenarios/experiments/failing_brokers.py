@@ -10,7 +10,9 @@ Left out: failures while the cluster still reacts to the last one; racks; unclea
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Final
 
 import numpy as np
@@ -139,7 +141,7 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
         rates = [fail] * scheme.replicas + [repair] * len(down)
         passed = chance.exponential(1 / sum(rates))
         hours, unavailable = hours + passed, unavailable + passed * (not writes)
-        number = int(chance.choice(len(rates), p=np.array(rates) / sum(rates)))
+        number = bisect_right(list(accumulate(rates))[:-1], chance.random() * sum(rates))
         if number >= scheme.replicas:
             cluster.repair(down[number - scheme.replicas])
         else:

@@ -109,8 +109,11 @@ def measure_consumer(hardware: Hardware, producer: ProducerSettings, batches: in
     while cluster.senders[0].pending:
         simulation.run_events(1)
     assert simulation.now < PAUSE_US, "the log must be there before the consumer reads"
-    while sum(len(item.records) for item in cluster.seen if isinstance(item, Polled)) < cluster.applications.tickets:
+    left = cluster.applications.tickets - sum(len(item.records) for item in cluster.seen if isinstance(item, Polled))
+    while left > 0:
+        known = len(cluster.seen)
         simulation.run_events(10)
+        left -= sum(len(item.records) for item in cluster.seen[known:] if isinstance(item, Polled))
     times = [item.now for item in cluster.seen if isinstance(item, Polled)]
     response = (
         FETCH_BATCHES_MAX

@@ -75,8 +75,9 @@ class StateCover:
     def run(self, switches: Switches = NO_BUGS) -> CoverResult:
         """Let a new cluster take each schedule, up to the first wrong step."""
         result = CoverResult(np.zeros(self.graph.nodes, np.bool_))
+        scenario = begin(self.bounds, switches).scenario
         for schedule in self.schedules:
-            run = begin(self.bounds, switches)
+            run = Simulation(scenario)
             result.violation = self.follow(schedule, run, result) or run.violation
             if result.violation is None and run.judges[0].judgement.steps != len(schedule):
                 result.violation = replace(FOLLOWS.violated("it takes further steps"), event=len(run.events))
