@@ -149,9 +149,9 @@ class Producer:
         return self.deliver(session := self._started(), self.build(session, partition))
 
     def both(self) -> str:
-        """The same for both partitions in one request. One broker must lead both."""
-        if len({self.stage.client.locate(self.stage.leader(it)) for it in (0, 1)}) > 1:
-            raise Skipped("the partitions have different leaders")
+        """The same for both partitions, in one request if they have one leader."""
+        if not self.stage.has_one_leader():
+            return f"{self.send(0)}; {self.send(1)}"
         return self.deliver(session := self._started(), self.build(session, 0), self.build(session, 1))
 
     def batch(self) -> str:

@@ -54,7 +54,7 @@ class Reader:
                 except Violated as violated:
                     found = violated.violation
                     raise Violated(found.property, f"with Fetch {version}{how}, {found.found}", found.place) from None
-        if stage.client.locate(stage.leader(0)) == stage.client.locate(stage.leader(1)):
+        if stage.has_one_leader():
             for isolation in (UNCOMMITTED, COMMITTED):
                 stage.eventually(partial(self._read_both, isolation))
         return told

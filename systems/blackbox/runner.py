@@ -11,7 +11,7 @@ import math
 import os
 import resource
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -79,6 +79,8 @@ class Played:
     """Why it has not come to its end."""
     skipped: str = ""
     """Why the first step that has not done what it is for has not."""
+    untried: Collection[str] = ()
+    """What its steps have left out, since this broker's layout does not allow it."""
 
     @property
     def cut_short(self) -> Script:
@@ -191,6 +193,7 @@ class Performance:
 
     def __init__(self, stage: Stage, script: Script, faults: Faults) -> None:
         self.stage, self.faults, self.played, self.group = stage, faults, Played(script), Group(stage)
+        self.played.untried = stage.untried
         self._clients: dict[str, Any] = {}
         self._began = now()
 

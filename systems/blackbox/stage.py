@@ -66,6 +66,7 @@ class Stage:
         self.keys: dict[tuple[str, int], str] = {}
         self.groups: set[str] = set()
         """Gets the name of the group, so that it can be removed."""
+        self.untried: set[str] = set()
         self._offsets = count()
 
     @property
@@ -76,6 +77,13 @@ class Stage:
     def leader(self, partition: int) -> Route:
         """The route to the leader of a partition."""
         return "leader", self.topic, partition
+
+    def has_one_leader(self) -> bool:
+        """Whether a request can be for both partitions. If not, the verdict says so."""
+        if self.client.locate(self.leader(0)) == self.client.locate(self.leader(1)):
+            return True
+        self.untried.add("requests for several partitions")
+        return False
 
     def coordinator(self, client: str = "group", kind: int = GROUP) -> Route:
         """The route to the coordinator of the group or of a transactional id. Its second part is that name."""

@@ -129,7 +129,7 @@ def shrink(
 ) -> list[Failure]:
     """One failure for each violated property. A shrunk script counts only if it fails again with the full patience."""
     shortest: dict[str, Played] = {}
-    for played in sorted(results, key=size_of):
+    for played in sorted(results, key=lambda it: (is_slow(it), size_of(it))):
         if played.violation is not None:
             shortest.setdefault(played.violation.property, played)
     patience, failures = runner.cluster.patience, []
@@ -178,7 +178,7 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script], fa
     reason = quantity(len(played), "script") + (f" with {', '.join(faults)}" if faults else "")
     lacks = dict.fromkeys(text.removeprefix("the broker lacks ") for kind, text in obstacles if kind == "not supported")
     untried = [it for it in fault_kinds(it for it in scripts if not isinstance(it, Played)) if it not in faults]
-    untried += OUT_OF_REACH.get(name, ())
+    untried += (*sorted({text for it in played for text in it.untried}), *OUT_OF_REACH.get(name, ()))
     notes = (
         f"; {what}: {', '.join(names)}" for what, names in (("not tried", untried), ("not supported", lacks)) if names
     )

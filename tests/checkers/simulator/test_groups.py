@@ -18,6 +18,12 @@ GROUPS = RunOptions("groups")
 
 
 @pytest.mark.slow
+def test_a_coordinator_may_outlive_its_partition() -> None:
+    run = simulate(196, replace(GROUPS, bugs=bugs_of("unload_needs_later_epoch")))
+    assert "__consumer_offsets was deleted" in " ".join(run.result.scope.sentences())
+
+
+@pytest.mark.slow
 def test_groups_survive_faults() -> None:
     results = [simulate(seed, replace(GROUPS, events=300)) for seed in range(30)]
     assert [None] * 30 == [result.violation for result in results]

@@ -105,3 +105,14 @@ def test_a_connection_that_closes_once_costs_no_verdict(tmp_path, api, is_carrie
 
     (played,) = play(tmp_path, intercept, [parse_script(text)])
     assert (len(hit), played.violation, played.stuck, played.skipped) == (1, None, "", "")
+
+
+@pytest.mark.slow
+def test_the_verdict_says_if_the_partitions_could_not_get_one_leader(tmp_path):
+    async def intercept(call, serve):
+        for topic in call.body["topics"] if call.api == "CreateTopics" else ():
+            topic |= {"assignments": [], "num_partitions": 2, "replication_factor": 3}
+        return await serve()
+
+    (played,) = play(tmp_path, intercept, [parse_script("idempotent both; reader read")])
+    assert (played.violation, played.skipped, played.untried) == (None, "", {"requests for several partitions"})

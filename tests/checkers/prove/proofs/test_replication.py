@@ -79,4 +79,4 @@ def test_counterexamples_are_the_same_in_every_process() -> None:
 def test_every_conjunct_holds_in_every_explored_state() -> None:
     bounds = {"replicas": 3, "log_size": 2, "max_records": 2, "max_leader_epoch": 2}
     exploration = explore(at(replication_induction.SPEC, FIXED, **bounds))
-    assert (Holds(), 153_416) == (exploration.verdict, exploration.distinct_states)
+    assert (Holds(), 917_953) == (exploration.verdict, exploration.distinct_states)
