@@ -105,7 +105,7 @@ def outdated(verdict: Verdict, expected: Expected) -> list[str]:
     return [
         f"{place}: `{f'{name} {detail}'.strip()}` is out of date"
         for (name, detail), place in expected.items()
-        if name == verdict.guarantee and detail not in entries and verdict.status in VERDICTS
+        if place and name == verdict.guarantee and detail not in entries and verdict.status in VERDICTS
     ]
 
 

@@ -31,8 +31,6 @@ from logproof.checkers.machine_code.kinds import (
 )
 from logproof.checkers.machine_code.source import Source
 
-Intrinsic = Callable[..., Value]
-"""Writes instructions, given the function that is being written and the arguments as values."""
 COMPARISONS: dict[type[ast.cmpop], str] = {
     ast.Eq: "==", ast.NotEq: "!=", ast.Lt: "<", ast.LtE: "<=", ast.Gt: ">", ast.GtE: ">=",
 }  # fmt: skip

@@ -99,7 +99,7 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
         verdicts += [told.random_verdict(random)] if random else []
         if arguments.strict or (arguments.effort != "quick" and len(wanted) == len(VISIBLE)):
             tell("comparing its responses with those of Apache Kafka")
-            comparison = compare_protocol(runner)
+            comparison = compare_protocol(runner, is_strict=arguments.strict)
             verdicts.append(told.protocol_verdict(comparison, is_strict=arguments.strict))
     replays = {it.violation.property: save(it, arguments) for verdict in verdicts for it in verdict.failures}
     results = []

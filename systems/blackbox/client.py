@@ -66,6 +66,11 @@ class Cluster:
     avoided: Address | None = None
     """The broker that the last fault has hit. Its metadata may be old."""
 
+    @property
+    def response_seconds(self) -> float:
+        """How long one response may take. While a broker is gone, others may wait for it until their own timeouts."""
+        return self.patience * (1 if self.avoided is None else 2)
+
     def offers(self, api: str, version: int) -> bool:
         """Whether the brokers have this version of an API, or a later one that clients here can use."""
         offered = self.versions.get(api, range(0))
@@ -182,7 +187,7 @@ class Client:
     def _ask_with_fault(self, route: Route, request: tuple[str, int, Fields], fault: str | Strike) -> Fields | None:
         """Send a request on a connection of its own. Returns the response that the client gets, if there is one."""
         address, headers = self.locate(route), []
-        with suppress(OSError, Malformed), self.cluster.connect(address, self.cluster.patience) as connection:
+        with suppress(OSError, Malformed), self.cluster.connect(address, self.cluster.response_seconds) as connection:
             if callable(fault):
                 fault(lambda: headers.append(send(connection, *request)))
                 return receive(connection, headers[0]) if headers else None
@@ -199,7 +204,7 @@ class Client:
     def connection(self, address: Address) -> socket.socket:
         """That to a broker. Raises OSError."""
         if address not in self._connections:
-            self._connections[address] = self.cluster.connect(address, self.cluster.patience)
+            self._connections[address] = self.cluster.connect(address, self.cluster.response_seconds)
         return self._connections[address]
 
     def has_response(self) -> bool:
@@ -211,12 +216,13 @@ class Client:
 
     def _await(self, route: Route, address: Address, api: str) -> socket.socket:
         """Wait for a response. A broker that is cut off is given up when another one has taken its place."""
-        connection, end, poll = self._connections[address], now() + self.cluster.patience, select.poll()
+        connection, seconds, poll = self._connections[address], self.cluster.response_seconds, select.poll()
+        end = now() + seconds
         poll.register(connection, select.POLLIN)
         while not poll.poll(1000 * min(BACKOFF_SECONDS_MAX, self.cluster.patience)):
             if now() > min(end, self.cluster.deadline):
                 self.close()
-                raise Stuck(f"{api} gets no response in {self.cluster.patience:.0f} s" if now() > end else TIME_IS_UP)
+                raise Stuck(f"{api} gets no response in {seconds:.0f} s" if now() > end else TIME_IS_UP)
             if address == self.cluster.avoided and route[0] in ("leader", "coordinator"):
                 del self.routes[route]
                 if self.locate(route) != address:

@@ -53,6 +53,8 @@ LATE_PATIENCE: Final = 0.03
 """A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
 CHANGE_PATIENCE: Final = 0.3
 """The same after a request to the controller, until the sequence has its first difference."""
+Compared = list[tuple[str, list[str]]]
+"""For each response that is compared, its API and its differences."""
 
 
 class Difference(NamedTuple):
@@ -84,8 +86,7 @@ class Replay:
         )
         self.problem, self._may_lag, self._differs = "", False, False
 
-    def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> list[tuple[str, list[str]]]:
-        """For each response that is compared, its API and its differences."""
+    def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> Compared:
         found, joined = list[tuple[str, list[str]]](), math.inf
         try:
             player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
@@ -216,19 +217,26 @@ class Replay:
         self.client.close()
 
 
-def compare_protocol(runner: Runner) -> Comparison:
-    """Play all sequences."""
+def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
+    """Play all sequences. If differences count, one that differs gets a second try: a slow broker's timers may fire."""
     sequences, found = recorded_sequences(), dict[tuple[str, str], Difference]()
     stored = sum(len(responses) for _, responses in sequences)
     if problem := runner.make_ready():
         return Comparison(stored, 0, [], problem)
-    replays = [Replay(runner) for _ in sequences]
-    runs = runner.at_once([partial(it.play, *sequence) for it, sequence in zip(replays, sequences, strict=True)])
+
+    def play(sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> tuple[str, Compared]:
+        for _ in range(1 + is_strict):
+            run = (replay := Replay(runner)).play(sequence, responses)
+            if not any(lines for _, lines in run):
+                break
+        return replay.problem, run
+
+    problems, runs = zip(*runner.at_once([partial(play, *it) for it in sequences]), strict=True)
     compared = [step for run in runs for step in run]
     for api, lines in compared:
         named = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
         for name, line in named.items():
             old = found.get((api, name), Difference(api, name, line.partition(": ")[2], 0))
             found[api, name] = old._replace(responses=old.responses + 1)
-    problem = runner.target.failure() or next((it.problem for it in replays if it.problem), "")
+    problem = runner.target.failure() or next(filter(None, problems), "")
     return Comparison(stored, len(compared), sorted(found.values()), problem)

@@ -31,6 +31,7 @@ from logproof.systems.findings import (
     reused_topic_name,
     rewound_offsets,
     share_group_start,
+    skipped_marker,
     unloadable_offsets,
 )
 from logproof.systems.findings.clients import overlooked_truncation, overtaken_batches, suspended_producer
@@ -54,6 +55,7 @@ REPRODUCTIONS: Mapping[str, Reproduction] = {
     "suspended-producer": suspended_producer.REPRODUCTION,
     "replaced-coordinator": replaced_coordinator.REPRODUCTION,
     "delayed-marker": delayed_marker.REPRODUCTION,
+    "skipped-marker": skipped_marker.REPRODUCTION,
     "forgotten-offsets": forgotten_offsets.REPRODUCTION,
     "unloadable-offsets": unloadable_offsets.REPRODUCTION,
     "rewound-offsets": rewound_offsets.REPRODUCTION,

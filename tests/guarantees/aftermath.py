@@ -59,10 +59,13 @@ def find_refused(simulation):
     return None
 
 
+NONE_TO_SPARE = ()
+
+
 def lose_a_broker(seed, profile):
     """A short run without faults, after which one broker is gone for good. Returns what is wrong.
 
-    That is the leader of a partition, if all partitions can commit without one.
+    That is the leader of a partition. If no partition could commit without its leader, it returns `NONE_TO_SPARE`.
     """
     scenario = draw_scenario(seed, RunOptions(profile, events=300))
     sends = tuple(it for it in scenario.workload if isinstance(it, SendAction))
@@ -72,7 +75,7 @@ def lose_a_broker(seed, profile):
         return simulation.violation
     spare = [it.leader for it in states if all(len(each.isr - {it.leader}) >= each.min_isr for each in states)]
     if not spare:
-        return None
+        return NONE_TO_SPARE
     gone = spare[seed % len(spare)]
     run.cut(both_ways((gone, other) for other in (*run.nodes(), *run.deployment.clients) if other != gone))
     found = wait_for(simulation, lambda: convergence.find_pending(run, (gone,)))

@@ -14,7 +14,7 @@ from logproof.checkers.simulator.profiles import draw_scenario, simulate
 from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.result import Result
 from logproof.model.group.assignors.catalogue import CATALOGUE
-from tests.guarantees.aftermath import find_refused, lose_a_broker
+from tests.guarantees.aftermath import NONE_TO_SPARE, find_refused, lose_a_broker
 from tests.guarantees.crowd import Crowd
 from tests.guarantees.plugin import BROKEN, MISSED, SUPPORTS, seeds_of
 from tests.guarantees.stranger import FORMS, Eavesdropper, Stranger
@@ -120,8 +120,11 @@ def test_coordinators_serve_a_crowd(profile, first, request):
 
 @pytest.mark.parametrize(("profile", "first"), cases_of(WITHOUT_A_BROKER))
 def test_clients_go_on_without_a_broker(profile, first, request):
-    for seed in seeds_of(request.config, first, RUNS_OF_A_TEST):
-        fail_if(lose_a_broker(seed, profile), request, f"lose_a_broker({seed}, {profile!r})")
+    found = {seed: lose_a_broker(seed, profile) for seed in seeds_of(request.config, first, RUNS_OF_A_TEST)}
+    for seed, violation in found.items():
+        fail_if(violation or None, request, f"lose_a_broker({seed}, {profile!r})")
+    if all(it is NONE_TO_SPARE for it in found.values()):
+        pytest.skip("these clusters need all their brokers")
     request.node.user_properties.append((SUPPORTS, True))
 
 

@@ -70,7 +70,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "Java's idempotent producer with several requests in flight": (
         Usage.has_java_producer, ("suspended-producer", "overtaken-batches"),
     ),
-    "transactions": (Usage.has_transactions, ("missed-marker",)),
+    "transactions": (Usage.has_transactions, ("missed-marker", "skipped-marker")),
     "transactions of version 1": (
         Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker", "fenced-successor"),
     ),

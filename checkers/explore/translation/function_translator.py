@@ -56,7 +56,6 @@ CHECKED: dict[type[ast.operator], str] = {
 checks them."""
 PREFIX = "spec_"
 """The prefix of the names of translated functions."""
-FOLDS = frozenset({"max", "min", "sum"})
 RESULT, DEFAULT, VALUE, FOUND = "_result", "_default", "_value", "_found"
 """The locals of a function that computes a sum, a minimum or a maximum."""
 BETTER = {"max": ">", "min": "<"}

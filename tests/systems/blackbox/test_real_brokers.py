@@ -11,8 +11,14 @@ from logproof.systems.brokers.kafka_install import installed_jars, java
 from tests.command_line import logproof, logproof_json
 
 pytestmark = pytest.mark.real
-OF_APACHE_KAFKA = "TXN-1 retry_not_recognized\nTXN-2 successor_fenced\n"
-"""The findings suspended-producer and fenced-successor."""
+OF_APACHE_KAFKA = """
+TXN-1 retry_not_recognized            # suspended-producer
+TXN-2 successor_fenced                # fenced-successor
+"""
+OF_ONE_NODE = """
+TXN-5 hanging_transaction sometimes   # skipped-marker
+TXN-3 not checked sometimes           # its script ends there
+"""
 AS_RECORDED = "group.consumer.assignment.interval.ms=0 group.consumer.assignor.offload.enable=false"
 WITH_SCRIPTS = {finding.name: finding for finding in FINDINGS if finding.scripts}
 
@@ -35,7 +41,7 @@ def test_apache_kafka_shows_only_its_known_findings(tmp_path, nodes):
     or_skip(java)
     places = "{node} {port} {directory} {peer_port} {controller_port} {hosts}"
     command = f"{Path(__file__).with_name('kafka.sh')} {jars} {places} {voters} {AS_RECORDED}"
-    (known := tmp_path / "known").write_text(OF_APACHE_KAFKA)
+    (known := tmp_path / "known").write_text(OF_APACHE_KAFKA + OF_ONE_NODE * (nodes == 1))
     options = "--start", command, "--nodes", nodes, "--strict", "--expected-failures", known
     code, lines = logproof("verify", "--scripts", tmp_path, *options)
     assert code == 0, "\n".join(lines)

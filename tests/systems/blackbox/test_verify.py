@@ -63,7 +63,7 @@ def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys):
         cases = {case.get("name"): case[0].tag for case in parse("j.xml").iter("testcase")}  # noqa: S314
         assert cases == {"LOG-4 crash recovery": "skipped", "TXN-1 idempotence": "failure"}
         assert "retry_not_recognized" in Path("page.html").read_text(encoding="utf-8")
-        Path("expected").write_text("TXN-1 retry_not_recognized\n")
+        Path("expected").write_text("TXN-1 retry_not_recognized\nTXN-1 duplicate sometimes\n")
         code, found = logproof_json("verify", "TXN-1", *broker, "--expected-failures", "expected")
         assert (code, found["guarantees"][0]["evidence"][0]["checks"][0]["is_expected"]) == (0, True)
     with serving() as cluster:
@@ -71,6 +71,8 @@ def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys):
         assert logproof("replay", file, *broker)[0] == 0
         code, lines = logproof("verify", "TXN-1", *broker, "--expected-failures", "expected")
         assert (code, lines[-2]) == (1, "expected, line 1: `TXN-1 retry_not_recognized` is out of date")
+        Path("expected").write_text("TXN-1 retry_not_recognized sometimes\n")
+        assert logproof("verify", "TXN-1", *broker, "--expected-failures", "expected")[0] == 0
         assert logproof("verify", "LOG-4", *broker)[0] == 2, "nothing was checked"
 
 
