@@ -52,7 +52,7 @@ def test_messages_that_a_leader_alone_has_acknowledged_can_be_gone(tmp_path: Pat
         (("--bug", "one_batch_remembered", "--set", "members=3"), "for a group, choose from "),
         (("--bug", "one_batch_remembered", "--recipe", "acks-1"), "without a recipe"),
         (("--operations", 0), "--operations 0: must be 1 or more"),
-        (("--plan",), "--plan and --client: the simulated cluster has neither"),
+        (("--plan",), "--plan is for real systems, not the simulated cluster"),
     ],
 )
 def test_what_the_simulated_cluster_does_not_have_is_refused(
