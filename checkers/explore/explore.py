@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -26,11 +27,13 @@ from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes
 from logproof.checkers.explore.search.properties import Properties, choose_properties
 from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
-from logproof.checkers.explore.sharded.search import Found, ShardedSearch
 from logproof.checkers.explore.symmetry.choice import decide_symmetry
 from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Holds, Unknown, UserError, Verdict
 from logproof.specs.language.instance import Instance
+
+if TYPE_CHECKING:
+    from logproof.checkers.explore.sharded.search import Found, ShardedSearch
 
 
 def explore(instance: Instance, options: SearchOptions | None = None) -> Exploration:
@@ -54,7 +57,7 @@ def run_search(instance: Instance, options: SearchOptions) -> tuple[Search, Expl
     if checkpoint is not None:
         checkpoint.attach()
         notes += checkpoint.notes
-    sharded = ShardedSearch(search) if options.spill is not None or options.executor is not None else None
+    sharded = sharded_search(search) if options.spill is not None or options.executor is not None else None
     so_far = partial(exploration_of, search, notes, now(), compile_seconds)
     if options.on_start is not None:
         options.on_start(so_far)
@@ -63,6 +66,12 @@ def run_search(instance: Instance, options: SearchOptions) -> tuple[Search, Expl
         checkpoint.validate()
     result = so_far(verdict)
     return search, replace(result, notes=(*result.notes, *(sharded.notes if sharded else ())))
+
+
+def sharded_search(search: Search) -> ShardedSearch:
+    from logproof.checkers.explore.sharded.search import ShardedSearch  # noqa: PLC0415 - for a quick start
+
+    return ShardedSearch(search)
 
 
 def refuse_conflicts(options: SearchOptions) -> None:

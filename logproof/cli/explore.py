@@ -15,7 +15,6 @@ from typing import Any
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.explore import explore
-from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.breadth_first import CHUNKS_PER_ROUND
 from logproof.checkers.explore.search.memory import peak_rss_bytes
@@ -154,6 +153,8 @@ def run_search(arguments: Namespace, instance: Instance, options: SearchOptions)
     """Run the search, and also check liveness if this is requested."""
     if not arguments.liveness:
         return explore(instance, options)
+    from logproof.checkers.explore.liveness.liveness import check_liveness  # noqa: PLC0415 - for a quick start
+
     named = tuple(name for name in arguments.liveness if name != "*")
     result = check_liveness(instance, named or None, options)
     return replace(

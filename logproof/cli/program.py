@@ -6,6 +6,7 @@ Its exit code is 1 only if something is violated. So nothing else of logproof is
 from __future__ import annotations
 
 import codecs
+import gc
 import io
 import sys
 from collections.abc import Callable, Sequence
@@ -14,10 +15,13 @@ END_THEIR_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
 """The commands that handle Ctrl-C themselves, because they must stop the systems that they started."""
 LOOK_ALIKES = str.maketrans("│─┼└┌", "|-+++")
 """What stands for the lines of drawings where they can't be printed."""
+NEW_OBJECTS_MAX = 50_000
+"""Python looks for garbage after so many. With its own 700, it would do that hundreds of times during the imports."""
 
 
 def main() -> int:
     """Run the command that the arguments name, and return its exit code."""
+    gc.set_threshold(NEW_OBJECTS_MAX)
     codecs.register_error("look-alikes", print_look_alikes)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
@@ -34,6 +38,8 @@ def main() -> int:
     except Exception as error:  # noqa: BLE001 - Python would end with 1, which means "violated"
         print(f"logproof: can't run, no verdict: {type(error).__name__}: {error}", file=sys.stderr)
         return 2
+    finally:
+        gc.freeze()  # at the end of the process, there is no use in looking for garbage
 
 
 def load_program() -> Callable[[Sequence[str]], int]:

@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -34,6 +35,8 @@ PAN = {"commit": ("-w25", "-m100"), "wide": ("-w21", "-m100"), "mail": ("-w24", 
 """The size of SPIN's hash table and of its stack."""
 SECONDS_MAX = int(os.environ.get("PEER_SECONDS_MAX", "300"))
 """A tool that takes longer is stopped, and its figures are lower bounds."""
+TURNS = 5
+"""The gain from threads is the median of so many turns, since a shared host changes its speed within seconds."""
 RELEASE = "5e26a40"
 PROGRAM = (sys.executable, "-m", "logproof.cli.program", "explore")
 DISTINCT = r"([\d,]+) distinct states"
@@ -175,25 +178,45 @@ def test_beside_a_peer(benchmark, folder, shape, peer):
 
 
 SERIAL = """
-import sys, time
+import gc, sys, time
+from logproof.cli.program import NEW_OBJECTS_MAX
+gc.set_threshold(NEW_OBJECTS_MAX)
+from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.state_store import Partition
 from logproof.checkers.machine_code.entry import Call
 from logproof.cli.main import main
 
-shared = 0
+seconds = {"shared": 0, "search": 0}
 
-def timed(function):
+def timed(function, part):
     def call(*arguments):
-        global shared
         started, result = time.thread_time(), function(*arguments)
-        shared += time.thread_time() - started
+        seconds[part] += time.thread_time() - started
         return result
     return call
 
-Call.__call__, Partition.grow = timed(Call.__call__), timed(Partition.grow)
+Call.__call__, Partition.grow = timed(Call.__call__, "shared"), timed(Partition.grow, "shared")
+Search.run = timed(Search.run, "search")
 main(sys.argv[1:])
-print(f"{1 - shared / time.thread_time():.0%} is serial")
+shared, search = seconds.values()
+print(f"{1 - shared / time.thread_time():.0%} is serial, {1 - shared / search:.0%} without the start")
 """
+
+
+def gains(shape, folder):
+    """How many times as much work is done as by one thread: by two, by two in the search itself, by two searches."""
+    command, runs, searches = explorer_command(shape, folder, "--workers", "1"), [], []
+    for one in command, explorer_command(shape, folder):
+        runs.append(measure(one, DISTINCT, folder))
+        searches.append(float(re.findall(r"([\d.]+) s, [\d,]+ states/s", (folder / "output").read_text())[-1]))
+    places = [folder / f"{shape}-{number}" for number in range(2)]
+    for place in places:
+        place.mkdir(exist_ok=True)
+    with ThreadPoolExecutor(2) as pool:
+        both = list(pool.map(lambda place: measure(command, DISTINCT, place), places))
+    assert {run.states for run in (*runs, *both)} == {STATES[shape]}
+    alone, ours = runs
+    return alone.wall / ours.wall, searches[0] / searches[1], 2 * alone.wall / max(run.wall for run in both)
 
 
 @pytest.mark.parametrize("shape", SPECS)
@@ -204,16 +227,10 @@ def test_two_threads_beside_two_searches(benchmark, folder, shape):
     """
     command = explorer_command(shape, folder, "--workers", "1")
     alone = measure([sys.executable, "-c", SERIAL, *command[len(PROGRAM) - 1 :]], DISTINCT, folder)
-    (serial,) = re.findall(r"\d+% is serial", (folder / "output").read_text())
-    places = [folder / f"{shape}-{number}" for number in range(2)]
-    for place in places:
-        place.mkdir()
-    with ThreadPoolExecutor(2) as pool:
-        both = list(pool.map(lambda place: measure(command, DISTINCT, place), places))
-    ours = benchmark.pedantic(explorer, (shape, folder))
-    assert {run.states for run in (alone, ours, *both)} == {STATES[shape]}
-    gain, most = alone.wall / ours.wall, 2 * alone.wall / max(run.wall for run in both)
-    figures = f"one thread {alone}, {serial}; two {ours}; {gain:.2f} times as fast, two searches {most:.2f} times"
+    (serial,) = re.findall(r"\d+% is serial.*", (folder / "output").read_text())
+    turns = benchmark.pedantic(lambda: [gains(shape, folder) for _ in range(TURNS)])
+    whole, search, most = (f"{median(it):.2f} ({min(it):.2f} to {max(it):.2f})" for it in zip(*turns, strict=True))
+    figures = f"one thread {alone}, {serial}; two threads {whole}, without the start {search}; two searches {most}"
     benchmark.extra_info["figures"] = figures
     print(f"\n{shape}: {figures}")
 

@@ -15,7 +15,7 @@ from logproof.checkers.explore.compiler.collapse import NO_POOL, Pool, collapsed
 from logproof.checkers.explore.compiler.compile import Program
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.search import hash_table
-from logproof.checkers.explore.search.memory import aligned_copy, bytes_of
+from logproof.checkers.explore.search.memory import aligned_copy, bytes_of, reserve_array
 from logproof.checkers.explore.search.state_store import NO_PARENT, Array
 from logproof.checkers.machine_code.entry import Call, Entry, data_address
 from logproof.specs.language.encoding import Words
@@ -38,16 +38,21 @@ Chunk = tuple[int, int, int]
 """A partition, and the first and one past the last of the states to expand."""
 
 
+def buffer_rows(program: Program, *, is_collapsed: bool) -> int:
+    """How many successors a task can hold for one partition."""
+    size_bytes = COLLAPSED_BYTES_MAX if is_collapsed else BUFFER_BYTES_MAX
+    return min(CHUNK_SIZE, size_bytes // (8 * (program.words + 2))) + program.successors_max
+
+
 class Buffers:
     """The memory of several tasks, in arrays whose first index is the task."""
 
     def __init__(self, program: Program, count: int, *, is_collapsed: bool = False) -> None:
         width = (collapsed_words(program.words) if is_collapsed else program.words) + 2
-        size_bytes = COLLAPSED_BYTES_MAX if is_collapsed else BUFFER_BYTES_MAX
-        rows = min(CHUNK_SIZE, size_bytes // (8 * (program.words + 2))) + program.successors_max
+        rows = buffer_rows(program, is_collapsed=is_collapsed)
         self.states_max = count * (PARTITIONS * (rows - program.successors_max) + program.successors_max)
         """How many successors they get at most. A task stops when one more state might overfill a buffer."""
-        self.out = np.zeros((count, PARTITIONS, rows, width), np.uint64)
+        self.out = reserve_array((count, PARTITIONS, rows, width), np.uint64, 0)
         self.filled = np.zeros((count, PARTITIONS + PADDING), np.int64)
         self.reports = np.zeros((count, successors.COUNTS + program.actions + 1 + PADDING), np.int64)
         self.tasks = [Task(program, *own) for own in zip(self.out, self.filled, self.reports, strict=True)]

@@ -6,7 +6,7 @@ buffers, in order. The workers share the chunks and partitions, but the result d
 what. So counts and counterexamples are the same for any number of workers.
 
 With several workers, the chunks of the next round are expanded into a second set of buffers while the partitions are
-filled. So the workers wait for each other once in a round, and have twice as many jobs to share.
+filled. So the workers wait for each other once in a round, and have more jobs to share.
 
 The partitions take turns with their chunks. So a round has states that were found at about the same time. Many of their
 successors are the same, and are looked up while they are in the processor's cache.
@@ -25,18 +25,18 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import count, islice, zip_longest
+from itertools import count, islice
 from typing import Any
 
 import numpy as np
 
 from logproof.checkers.clock import now
 from logproof.checkers.explore.compiler import successors
-from logproof.checkers.explore.compiler.compile import CompiledSpec
+from logproof.checkers.explore.compiler.compile import CompiledSpec, Program
 from logproof.checkers.explore.compiler.renaming import symmetry_of
 from logproof.checkers.explore.compiler.successors import PARTITIONS
 from logproof.checkers.explore.options import Progress, SearchOptions
-from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, Chunk, Task
+from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, Chunk, Task, buffer_rows
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.optimisation import Optimiser
@@ -47,9 +47,12 @@ from logproof.checkers.quantity import quantity
 from logproof.checkers.verdict import Unknown
 from logproof.specs.language.encoding import Words
 
-CHUNKS_PER_ROUND = 8
-"""How many chunks a round expands."""
-ROUNDS_PER_REPORT = 16
+CHUNKS_PER_ROUND = 32
+"""How many chunks a round expands at most. The more it has, the less often the workers wait for each other."""
+ROUND_BYTES_MAX = 16 << 20
+ROUND_SHARE = 64
+"""A round has fewer chunks where their buffers would take more than that, or than this share of a memory limit."""
+ROUNDS_PER_REPORT = 4
 """The progress is reported after so many rounds and after each level. Meanwhile, the other workers wait."""
 SPARE_SHARE = 16
 """A search has no second set of buffers unless it may use so many times their memory."""
@@ -113,7 +116,8 @@ class Search:
         self.instance, self.properties, self.options = properties.instance, properties, options
         self.compiled = compiled
         words, hash_words = compiled.program.words, options.hash_bits // 64
-        new_buffers = partial(Buffers, compiled.program, CHUNKS_PER_ROUND, is_collapsed=collapses(words, hash_words))
+        chunks = chunks_per_round(compiled.program, options)
+        new_buffers = partial(Buffers, compiled.program, chunks, is_collapsed=collapses(words, hash_words))
         self.buffers = new_buffers()
         self.limit_bytes = limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
         self.works_ahead = options.workers > 1 and not options.coverage and self.buffers.bytes * SPARE_SHARE <= limit
@@ -219,7 +223,7 @@ class Search:
         """Insert the initial states, up to the limit of states. They are level 0."""
         size = self.tasks[0].rows_max
         pieces = (rows[k : k + size] for rows in initial_rows(self.instance) for k in range(0, len(rows), size))
-        while not self.is_full() and (some := list(islice(pieces, CHUNKS_PER_ROUND))):
+        while not self.is_full() and (some := list(islice(pieces, len(self.tasks)))):
             tasks, pool = self.tasks[: len(some)], self.store.pool_for_round()
             self.run_parallel([partial(t.canonicalise, rows, pool) for t, rows in zip(tasks, some, strict=True)])
             self.insert(tasks)
@@ -230,7 +234,7 @@ class Search:
         """Expand some chunks and insert the new states."""
         if not self.is_ahead:
             self.run_parallel(self.expansions(self.buffers))
-        tasks = self.tasks[: min(CHUNKS_PER_ROUND, len(self.chunks))]
+        tasks = self.tasks[: len(self.chunks)]
         for _ in tasks:
             self.chunks.popleft()
         broken = self.collect_results(tasks)
@@ -318,7 +322,7 @@ class Search:
         self.store.make_room(incoming)
         jobs = [partial(self.store.insert, k, (out, filled, len(tasks), k), n) for k, n in enumerate(incoming) if n]
         ahead = self.expansions(self.spare) if self.works_ahead else []
-        self.run_parallel([job for pair in zip_longest(ahead, jobs) for job in pair if job is not None])
+        self.run_parallel([*jobs, *ahead])  # the short jobs last, so that the workers end together
         self.is_ahead = bool(ahead)
         if self.is_ahead:
             self.buffers, self.spare = self.spare, self.buffers
@@ -357,6 +361,14 @@ class Search:
             f"out of memory at {quantity(self.store.count, 'state')}{waiting}: "
             f"more than {self.limit_bytes >> 20} MiB would be needed; try {', '.join(hints)}"
         )
+
+
+def chunks_per_round(program: Program, options: SearchOptions) -> int:
+    """It depends neither on the workers nor on the machine, since it may decide between shortest counterexamples."""
+    rows = buffer_rows(program, is_collapsed=collapses(program.words, options.hash_bits // 64))
+    room = ROUND_BYTES_MAX if options.memory_bytes is None else options.memory_bytes // ROUND_SHARE
+    fitting = min(room, ROUND_BYTES_MAX) // (PARTITIONS * rows * 8 * (program.words + 2))
+    return min(max(fitting, PARTITIONS), CHUNKS_PER_ROUND)
 
 
 def check_no_steps(control: Any) -> None:
