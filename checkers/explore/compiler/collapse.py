@@ -17,11 +17,16 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES, blocks_differ, scramble
+from logproof.checkers.explore.compiler.wide_states import (
+    BLOCK_WORDS,
+    are_different,
+    block_count,
+    block_start,
+    scramble,
+)
 from logproof.checkers.machine_code.intrinsics import add_shared, copy_array, int64, load_shared, set_if_zero, uint64
 from logproof.checkers.machine_code.kernel import machine_code
 
-BLOCK_WORDS = BLOCK_BYTES // 8
 WHOLE_WORDS_MAX = 2 * BLOCK_WORDS
 """An exact search in memory collapses wider states."""
 Pool = tuple[Any, Any, Any]
@@ -35,36 +40,30 @@ def collapsed_words(words: int) -> int:
 
 
 @machine_code
-def block_count(state: Any) -> int:
-    """How many blocks a packed state has."""
-    return int(state.shape[0] + BLOCK_WORDS - 1) // BLOCK_WORDS
-
-
-@machine_code
 def block_in(state: Any, k: int) -> Any:
     """A block of a packed state."""
-    return state[min(k * BLOCK_WORDS, state.shape[0] - BLOCK_WORDS) :][:BLOCK_WORDS]
+    return state[block_start(state, k) :][:BLOCK_WORDS]
 
 
 @machine_code
-def are_different(one: Any, other: Any) -> bool:
-    """Whether two blocks differ."""
-    return bool(blocks_differ(one, other, 0))  # type: ignore[call-arg, arg-type]
+def number_in(numbers: Any, k: int) -> int:
+    """The number of a block of a collapsed state."""
+    return int64(numbers[k >> 1] >> uint64(32 * (k & 1)) & uint64(0xFFFFFFFF))
 
 
 @machine_code
-def restore_state(numbers: Any, blocks: Any, state: Any) -> None:
-    """Write the packed state for which some numbers stand."""
+def restore_state(rows: Any, n: int, first: int, blocks: Any, state: Any) -> None:
+    """Write the packed state for which the row `n` stands. Unless it is the first, `state` has the one before it."""
     for k in range(block_count(state)):
-        number = int64(numbers[k >> 1] >> uint64(32 * (k & 1)) & uint64(0xFFFFFFFF))
-        copy_array(block_in(state, k), blocks[number][:BLOCK_WORDS])
+        if n == first or number_in(rows[n], k) != number_in(rows[n - 1], k):
+            copy_array(block_in(state, k), blocks[number_in(rows[n], k)][:BLOCK_WORDS])
 
 
 @machine_code
 def restore_states(numbers: Any, blocks: Any, states: Any) -> None:
-    """The same for several."""
+    """Write the packed states for which some rows stand."""
     for n in range(states.shape[0]):
-        restore_state(numbers[n], blocks, states[n])
+        restore_state(numbers, n, n, blocks, states[n])
 
 
 @machine_code
@@ -76,9 +75,11 @@ def collapse_state(state: Any, numbers: Any, pool: Pool) -> None:
 
 
 @machine_code
-def collapse_changes(state: Any, before: Any, numbers: Any, pool: Pool) -> None:
-    """Turn the numbers of the packed state `before` into those of another one."""
-    for k in range(block_count(state)):
+def collapse_changes(state: Any, before: Any, changed: Any, numbers: Any, pool: Pool) -> None:
+    """Turn the numbers of the packed state `before` into those of another, which differs only in a range of words."""
+    low, high = changed
+    end = block_count(state) if high > state.shape[0] - BLOCK_WORDS else (high + BLOCK_WORDS - 1) // BLOCK_WORDS
+    for k in range(low // BLOCK_WORDS, end):
         if are_different(block_in(state, k), block_in(before, k)):
             put_number(numbers, k, number_of(block_in(state, k), pool))
 

@@ -39,6 +39,7 @@ NAMES: Mapping[str, object] = {
     "copy_array": copy_array,
     "numbers_of": wide_states.numbers_of,
     "repack": wide_states.repack,
+    "unpack_changes": wide_states.unpack_changes,
     "restore_state": collapse.restore_state,
     "collapse_state": collapse.collapse_state,
     "collapse_changes": collapse.collapse_changes,

@@ -15,7 +15,7 @@ from logproof.checkers.explore.compiler.canonical_form import CanonicalSource
 from logproof.checkers.explore.compiler.collapse import WHOLE_WORDS_MAX, collapsed_words
 from logproof.checkers.explore.compiler.encoding import PackSource
 from logproof.checkers.explore.compiler.renaming import NO_SYMMETRY, Symmetry
-from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, field_table
+from logproof.checkers.explore.compiler.wide_states import CHAINED_WORDS_MAX, field_table, word_table
 from logproof.checkers.explore.translation.bindings import binding_count, binding_loops, refuse_too_many_steps
 from logproof.checkers.explore.translation.covered_lines import CoveredLines
 from logproof.checkers.explore.translation.language_check import check_language
@@ -75,7 +75,7 @@ class Generator:
         self.is_wide = instance.packing.words > CHAINED_WORDS_MAX
         self.may_collapse = instance.packing.words > WHOLE_WORDS_MAX
         self.repacks = self.is_wide and not instance.packing.bags and not options.symmetry.kinds
-        """Whether successors are packed by their changes."""
+        """Whether states are packed and unpacked by their changes."""
         self.uppers = [UpperSource(self, k, *pair) for k, pair in enumerate(zip(refinements, uppers, strict=True))]
 
     def source(self) -> str:
@@ -84,7 +84,9 @@ class Generator:
         uppers = [text for u in self.uppers for text in u.functions()]
         body = [*self.pack.functions(), *uppers, self.canonicalise(), self.expand()]
         tables = [text for pack in (self.pack, *(u.pack for u in self.uppers)) for text in pack.tables()]
-        tables += [f"fields = table({field_table(self.instance, self.storage_bits)})"] if self.repacks else []
+        if self.repacks:
+            fields = field_table(self.instance, self.storage_bits)
+            tables += [f"fields = table({fields})", f"words = table({word_table(fields, self.pack.packing.words)})"]
         return "\n\n".join([*tables, *self.translator.texts, *body]) + "\n"
 
     def scratch_size(self) -> int:
@@ -116,7 +118,9 @@ class Generator:
         if self.repacks:
             before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
             yield from ["make_blank(t)"] if self.pack.packing.needs_tidying else []
-            yield f"added, is_changed = repack({before}, {after}, fields, source[row], scratch)"
+            changed = f"0, {self.pack.packing.words}" if self.uppers else "low, high"  # they use `scratch`, too
+            yield f"added, low, high = repack({before}, {after}, fields, (source[row], scratch), ({changed}))"
+            yield "is_changed = low < high"
             yield "hashed = mix(shares + added, uint64(0))"
             return
         yield from self.pack_state("t")
@@ -172,7 +176,7 @@ class Generator:
         Stops early where `out` may not hold the successors of one more state (FULL), or at a broken property. State `i`
         is known as `i * stride + offset`. The successors of a state are all computed before the first is packed: a
         field that was just written can't be read as part of a longer chunk without a stall. With a pool, the rows of
-        `rows` and `out` are collapsed, and `whole` has room for one state.
+        `rows` and `out` are collapsed. `whole` has room for two packed states.
         """
         states, rest = "states, uppers" if self.uppers else "states", "scratch, control, report, whole, pool"
         return "\n".join(
@@ -188,6 +192,7 @@ class Generator:
                 *self.buffer_sizes(),
                 f"    room = capacity - {self.successors_max()}",
                 "    slack = -1",
+                *["    shares = uint64(0)"] * self.repacks,
                 "    for i in range(lo, hi):",
                 f"        report[{POSITION}] = i",
                 "        if slack < 0:",
@@ -217,17 +222,25 @@ class Generator:
         yield "        source, row = rows, i"
         if self.may_collapse:
             yield "        if is_collapsed:"
-            yield f"            restore_state(rows[i], pool[1], whole[0][:{self.pack.packing.words}])"
+            yield f"            restore_state(rows, i, lo, pool[1], whole[0][:{self.pack.packing.words}])"
             yield "            source, row = whole, 0"
-        yield f"        states[{CURRENT}] = states[{BLANK}]"
-        yield "        unpack(source, row, s)"
+        anew = [f"states[{CURRENT}] = states[{BLANK}]", "unpack(source, row, s)"]
+        if not self.repacks:
+            yield from (f"        {line}" for line in anew)
+            return
+        changes = f"unpack_changes(source[row], whole[1], numbers_of(s, {self.storage_bits}), fields, words)"
+        yield f"        added, is_near = {changes}"
+        yield "        shares += added"
+        yield "        if i == lo or not is_near:"
+        anew += ["copy_array(whole[1], source[row])", "shares = sum_of_shares(source[row])"]
+        yield from (f"            {line}" for line in anew)
 
     def emit_successors(self) -> Iterator[str]:
         """Pack and emit the first `n` states of `after`, and check the steps to them."""
         words = self.pack.packing.words
         copy = f"copy_array(out[at:], rows[i][:{collapsed_words(words)}])"
-        change = f"collapse_changes(scratch[:{words}], whole[0][:{words}], out[at:], pool)"
-        yield from ["        shares = sum_of_shares(source[row])"] if self.repacks else []
+        change = f"collapse_changes(scratch[:{words}], whole[0][:{words}], (low, high), out[at:], pool)"
+        yield from [f"        low, high = 0, {words}"] if self.is_wide else []
         yield "        parent = uint64(i * stride + offset)"
         yield "        for j in range(n):"
         yield "            t = after[j]"

@@ -1,13 +1,15 @@
-"""Packs the successor of a wide state by changing only what the step has written.
+"""Packs and unpacks wide states by their changes.
 
-The two records are compared in blocks of a cache line. Each field that differs is put into a copy of the packed state
-before the step, and the hash is corrected for the word that has changed: see `scramble`.
+A successor is compared with the state before the step, in blocks of a cache line. Each field that differs is put into a
+copy of the packed state, and the hash is corrected for the word that has changed: see `scramble`. In the same way, a
+state is unpacked over the one that was expanded before it, which mostly is a near relative.
 
 Left out: states with bags or under symmetry, where one field can move all others. They are packed as a whole.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -16,7 +18,7 @@ from logproof.checkers.explore.compiler.bit_fields import offsets
 from logproof.checkers.machine_code import ir, memory
 from logproof.checkers.machine_code.arithmetic import mix
 from logproof.checkers.machine_code.instructions import Instructions
-from logproof.checkers.machine_code.intrinsics import copy_array, uint64
+from logproof.checkers.machine_code.intrinsics import copy_array, int64, uint64
 from logproof.checkers.machine_code.ir import I64
 from logproof.checkers.machine_code.kernel import machine_code
 from logproof.checkers.machine_code.kinds import ArrayOf, RecordOf, Value
@@ -25,6 +27,9 @@ from logproof.specs.language.instance import Instance
 CHAINED_WORDS_MAX = 8
 """Up to this width, the words of a state are mixed into its hash one after the other. Wider states are wide."""
 BLOCK_BYTES = 64
+BLOCK_WORDS = BLOCK_BYTES // 8
+CHANGED_SHARE = 8
+"""A state is unpacked as a whole if more than this share of its words differ from those of the one before."""
 WORD, SHIFT, LOW, SPAN, MASK = range(5)
 """The columns of a table of fields. The word is -1 for a field that is not packed, such as a blank slot."""
 
@@ -55,6 +60,13 @@ def field_table(instance: Instance, bits: int) -> list[tuple[int, int, int, int,
     return table
 
 
+def word_table(fields: Sequence[tuple[int, ...]], words: int) -> list[tuple[int, int]]:
+    """For each packed word, its first row in a table of fields, and one past its last."""
+    first = {field[WORD]: k for k, field in reversed(list(enumerate(fields)))}
+    end = {field[WORD]: k + 1 for k, field in enumerate(fields)}
+    return [(first.get(word, 0), end.get(word, 0)) for word in range(words)]
+
+
 def numbers_of(code: Instructions, record: Value, bits: Value) -> Value:
     """An intrinsic: a record as an array of numbers of a constant number of bits."""
     del code
@@ -65,33 +77,77 @@ def numbers_of(code: Instructions, record: Value, bits: Value) -> Value:
 
 def blocks_differ(code: Instructions, left: Value, right: Value, block: Value) -> Value:
     """An intrinsic: whether two arrays differ in a block."""
-    builder, kind = code.builder, ir.vector(I64, BLOCK_BYTES // 8)
+    builder, kind = code.builder, ir.vector(I64, BLOCK_WORDS)
     distance = builder.mul(block.only, I64(BLOCK_BYTES))
     a, b = (builder.load(memory.offset(builder, one.only, distance), typ=kind, align=1) for one in (left, right))
-    lanes = builder.bitcast(builder.icmp_unsigned("!=", a, b), ir.integer(BLOCK_BYTES // 8))
+    lanes = builder.bitcast(builder.icmp_unsigned("!=", a, b), ir.integer(BLOCK_WORDS))
     return code.number(builder.icmp_unsigned("!=", lanes, lanes.type(0)))
 
 
 @machine_code
-def repack(before: Any, after: Any, fields: Any, packed: Any, row: Any) -> tuple[np.uint64, int]:
-    """Write the packed form of `after` into `row`, given that of `before`. Raises OverflowError for a field's range.
+def block_count(state: Any) -> int:
+    """How many blocks a packed state has."""
+    return int(state.shape[0] + BLOCK_WORDS - 1) // BLOCK_WORDS
 
-    Each of the two states is a pair of arrays, which have its memory as words and as numbers. Returns what is added to
-    the sum of shares, and whether the state has changed.
+
+@machine_code
+def block_start(state: Any, k: int) -> int:
+    """The first word of a block of a packed state. The last block overlaps the one before it."""
+    return int(min(k * BLOCK_WORDS, state.shape[0] - BLOCK_WORDS))
+
+
+@machine_code
+def are_different(one: Any, other: Any) -> bool:
+    """Whether the first blocks of two arrays differ."""
+    return bool(blocks_differ(one, other, 0))  # type: ignore[call-arg, arg-type]
+
+
+@machine_code
+def unpack_changes(packed: Any, last: Any, numbers: Any, fields: Any, words: Any) -> tuple[np.uint64, int]:
+    """Turn the packed state `last`, and its unpacked `numbers`, into another state.
+
+    Returns what is added to the sum of shares, and 1; or 0 if it has given up halfway, because too much differs.
     """
-    copy_array(row, packed)
-    added, is_changed = uint64(0), 0
+    added, left = uint64(0), packed.shape[0] // CHANGED_SHARE
+    for block in range(block_count(packed)):
+        at = block_start(packed, block)
+        if are_different(packed[at:], last[at:]):
+            for word in range(at, at + BLOCK_WORDS):
+                if packed[word] != last[word]:
+                    if left == 0:
+                        return added, 0
+                    added += scramble(packed[word], word) - scramble(last[word], word)
+                    last[word], left = packed[word], left - 1
+                    for k in range(words[word, 0], words[word, 1]):
+                        if fields[k, WORD] == word:
+                            coded = packed[word] >> uint64(fields[k, SHIFT]) & uint64(fields[k, MASK])
+                            numbers[k] = int64(coded) + fields[k, LOW]
+    return added, 1
+
+
+@machine_code
+def repack(before: Any, after: Any, fields: Any, rows: Any, changed: Any) -> tuple[np.uint64, int, int]:
+    """Write the packed form of `after`, given that of `before`. Raises OverflowError for a field's range.
+
+    Each of the two states is a pair of arrays, which have its memory as words and as numbers. `rows` has the packed
+    state and the row to write, which differ only in the range of words `changed`. Returns what is added to the sum of
+    shares, and the range in which they differ then. It is empty if the state has not changed.
+    """
+    packed, row = rows
+    if changed[0] < changed[1]:
+        copy_array(row[changed[0] :], packed[changed[0] : changed[1]])
+    added, low, high = uint64(0), packed.shape[0], 0
     in_word = before[1].shape[0] // before[0].shape[0]
     block = next_difference(before[0], after[0], 0)
     while block >= 0:
-        for word in range(block * BLOCK_BYTES // 8, (block + 1) * BLOCK_BYTES // 8):
+        for word in range(block * BLOCK_WORDS, (block + 1) * BLOCK_WORDS):
             if before[0][word] != after[0][word]:
                 for k in range(word * in_word, min((word + 1) * in_word, fields.shape[0])):
                     if before[1][k] != after[1][k] and fields[k, WORD] >= 0:
                         added += put_field(row, fields[k], after[1][k])
-                        is_changed = 1
+                        low, high = min(low, fields[k, WORD]), max(high, fields[k, WORD] + 1)
         block = next_difference(before[0], after[0], block + 1)
-    return added, is_changed
+    return added, low, high
 
 
 @machine_code

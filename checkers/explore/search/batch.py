@@ -66,7 +66,7 @@ class Task:
     def __init__(self, program: Program, out: Array, filled: Array, report: Array) -> None:
         self.program, self.workspace = program, aligned_copy(program.workspace)
         self.out, self.filled, self.report = out, filled[:PARTITIONS], report[:-PADDING]
-        self.whole = aligned_copy(np.zeros((1, program.words), np.uint64))
+        self.whole = aligned_copy(np.zeros((2, program.words), np.uint64))
         self.stopped = 0
         self.chunk: Chunk = (0, 0, 0)
         self.expand: Entry = program.module.expand

@@ -18,9 +18,9 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.explore.compiler import collapse
-from logproof.checkers.explore.compiler.collapse import BLOCK_WORDS, NO_POOL, Pool
+from logproof.checkers.explore.compiler.collapse import NO_POOL, Pool
 from logproof.checkers.explore.compiler.successors import PARTITIONS
-from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES
+from logproof.checkers.explore.compiler.wide_states import BLOCK_BYTES, BLOCK_WORDS
 from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.hash_table import BUCKET
 from logproof.checkers.explore.search.memory import reserve_array, unused_bytes_max

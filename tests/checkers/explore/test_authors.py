@@ -178,10 +178,13 @@ SPEC = Spec("wide", "Wide.", State, lambda s: None, (up, note, too_far))
 """
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.deep) for seed in range(1, 16))])
+@pytest.mark.parametrize(
+    "seed", [0, 12, *(pytest.param(seed, marks=pytest.mark.deep) for seed in range(1, 24) if seed != 12)]
+)
 def test_wide_states_are_packed_as_plain_python_packs_them(tmp_path, seed):
     chance = np.random.default_rng(seed)
     low, high, length = [(-(1 << 40), 1 << 40, 6), (-5, 100, 45), (3, 1000, 31), (-1, 1 << 20, 14)][seed % 4]
+    length *= 1 if seed < 12 else 3  # these are collapsed, and more of them are unpacked by their changes
     a, b, mark = chance.integers(length), chance.integers(length), chance.integers(7)
     bag = "net = Bag(type('Letter', (Record,), {'n': Bool()}), 1)" if seed % 5 == 4 else ""
     values = {"low": low, "high": high, "length": length, "a": a, "b": b, "mark": mark, "bag": bag}

@@ -16,8 +16,8 @@ from logproof.checkers.machine_code.entry import data_address
 from logproof.specs.language.instance import at
 from tests.checkers.explore.searches import counterexample, figures, search
 
-TOP, PLACES = 4, (0, 7, 8, 19)
-"""The places are in the first block, in the second, and in the last, which overlaps it."""
+TOP, PLACES = 4, (7, 8, 12, 19)
+"""The places are in the first block, in the second, where the last one overlaps it, and in the last."""
 STATES = (TOP + 1) ** len(PLACES)
 
 
