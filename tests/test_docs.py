@@ -130,7 +130,7 @@ def test_the_manual_uses_the_usual_words():
         r"|(?:went|gone|goes) past|(?:an|the|its|no) answers?|(?:a|no|other) judges?|mutants?|ablations?|variants?)\b"
     )
     of_the_language = {"ablation", "ablations", "variant", "variants"}
-    allowed = {"api.md": of_the_language, "testing.md": {"mutant", "mutants"}, "brokers.md": {"excused"}}
+    allowed = {"api.md": of_the_language, "testing.md": {"mutant", "mutants"}}
     found = []
     for page in (DOCS.parent / "README.md", *DOCS.rglob("*.md")):
         prose = re.sub(r"(?ms)```.*?```|`[^`]*`|^ {4}[^\n]*", "", page.read_text(encoding="utf-8"))
