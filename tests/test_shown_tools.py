@@ -108,6 +108,7 @@ def test_pytest_accepts_each_command_and_selects_tests(tmp_path, monkeypatch):
     """They run in one other process, which imports each file once. The last two are controls."""
     wrong = ["tests/cli/test_help.py -k REP-3", "tests/cli/test_help.py --gone"]
     monkeypatch.setenv("JAVA_HOME", str(tmp_path))  # so that no file starts Java to learn its version
+    monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)  # or pytest-benchmark turns itself off
     monkeypatch.chdir(tmp_path)
     assert logproof("init")[0] == 0
     (tmp_path / "pytest.ini").touch()  # or pytest lists all folders above it
