@@ -191,8 +191,10 @@ class SymbolicInt:
             return int(simple.as_long())
         if isinstance(simple, z3.BitVecNumRef):
             return int(simple.as_signed_long())
+        divisor = self.term.arg(1) if z3.is_mod(self.term) else None
+        last = divisor.as_long() - 1 if isinstance(divisor, z3.IntNumRef) else None  # Z3 may give up on seeing that
         for value in range(INDEX_MAX):
-            if decide((self == value).term):
+            if value == last or decide((self == value).term):
                 return value
         raise SpecError(f"{self.term} is used as an index or a length, so it must be from 0 to {INDEX_MAX - 1}")
 

@@ -54,3 +54,13 @@ def test_what_decides_for_its_caller_is_repeated():
     paths, p, q = Paths([]), SymbolicBool(z3.Bool("p")), SymbolicBool(z3.Bool("q"))
     outcomes = paths.outcomes(lambda: (paths.once(lambda: bool(p)), bool(q)))
     assert [it.returned for it in outcomes] == [(True, True), (True, False), (False, True), (False, False)]
+
+
+def test_a_remainder_is_an_index_even_if_z3_gives_up_on_every_path(monkeypatch):
+    monkeypatch.setattr(Paths, "_possible", lambda *_: True)
+    x = SymbolicInt(z3.Int("x"))
+    outcomes = Paths(()).outcomes(lambda: "abc"[x % 3])
+    for value in range(-3, 3):
+        given = x.term, z3.IntVal(value)
+        taken = [it for it in outcomes if z3.is_true(z3.simplify(z3.substitute(z3.And(*it.condition), given)))]
+        assert [it.returned for it in taken] == ["abc"[value % 3]]
