@@ -2,11 +2,12 @@
 
 A micro-operation is a message that is sent or a record that is polled. Making the history and reading it are not timed.
 The limits are those that the project promises: 1 million in 10 s, 10 million in 2 minutes and 8 GiB. The memory is the
-peak of the process while it judges, with the history and what cases before it left.
+peak of the process while it judges, with the history.
 """
 
 from __future__ import annotations
 
+import gc
 import resource
 from pathlib import Path
 from typing import Any
@@ -42,6 +43,7 @@ def planted(history: History, count: int, seed: int) -> History:
 @pytest.mark.parametrize("ww_deps", [False, True])
 def test_anomalies(size: str, mistakes: int, ww_deps: bool, benchmark: Any) -> None:  # noqa: FBT001 - of pytest
     rounds, seconds_max = SIZES[size]
+    gc.collect()  # an analysis has cycles, and too few objects to make Python look for them
     history = planted(generate_history(Shape(rounds), 1), mistakes, 2)
 
     Path("/proc/self/clear_refs").write_text("5", encoding="ascii")  # the peak starts anew: proc(5)

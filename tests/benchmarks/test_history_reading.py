@@ -5,6 +5,7 @@ A history is written to a file and read by a process of its own, whose highest m
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -12,6 +13,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+
+from logproof.checkers.clock import thread_seconds
 
 PROCESSES, KEYS = 20, 100
 READ = """
@@ -79,9 +82,16 @@ HISTORIES: dict[str, tuple[Callable[[int], Iterator[str]], int, int]] = {
     "edn": (edn, 500_000, 500_000),
 }
 """The lines, the events and the rows that they have."""
-SECONDS_MAX = 60
-"""Of the processor: what else the machine does is not counted."""
+LINES_MAX = 30_000_000
+"""A history may take as much CPU time as `json.loads` takes for so many sends."""
 MEBIBYTES_MAX = 2048
+
+
+def seconds_for_a_line() -> float:
+    lines, started = list(sends(500_000)), thread_seconds()
+    for line in lines:
+        json.loads(line)
+    return (thread_seconds() - started) / len(lines)
 
 
 @pytest.mark.deep
@@ -109,5 +119,5 @@ def test_a_history_is_read(
     }
     path.unlink()
     assert (events, rows) == (int(found), int(found_rows))
-    assert float(seconds) <= SECONDS_MAX
+    assert float(seconds) <= LINES_MAX * seconds_for_a_line()
     assert int(kibibytes) >> 10 <= MEBIBYTES_MAX
