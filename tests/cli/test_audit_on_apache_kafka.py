@@ -157,9 +157,9 @@ def test_a_refusal_has_its_reason(audit, listener, text, message):
 
 
 def test_what_acls_forbid_is_unknown(audit, broker):
-    def unknown(user, *more):
+    def unknown(user, *more, matters=True):
         code, found = audit("sasl", login(user) + TRUST, "--fail-on", "repeated", *more)
-        assert code == (2 if found["unknown"] else 0)
+        assert code == (2 if found["unknown"] and matters else 0)
         return [(it["topics"], it["reason"].partition(":")[0]) for it in found["unknown"]]
 
     hidden = [], "the topics that ACLs may hide from this user"
@@ -168,7 +168,8 @@ def test_what_acls_forbid_is_unknown(audit, broker):
     assert unknown("reader", "--topic", "closed") == [
         (["closed"], "there is no such topic, or it may not be described")
     ]
-    assert unknown("lister") == [(["closed", "open"], "the settings can't be read")]
+    unread = ["closed", "open"], "the settings can't be read"
+    assert unknown("lister", matters=False) == [unread]  # the settings of a topic decide only about losses
     allow(broker[2], "lister ALLOW DESCRIBE_CONFIGS TOPIC *")
     assert unknown("lister") == []
     allow(broker[2], "lister DENY DESCRIBE TOPIC closed")
