@@ -10,7 +10,7 @@ import numpy as np
 from logproof.checkers.audit.disks.copies import REMOTE_SNAPSHOT, Copy
 from logproof.checkers.audit.disks.directories import HIGH_WATERMARK, META, read_checkpoint
 from logproof.checkers.audit.disks.findings import DiskFinding, Findings
-from logproof.checkers.audit.disks.indexes import Indexes
+from logproof.checkers.audit.disks.indexes import Indexes, SearchEnd
 from logproof.checkers.audit.disks.producers import Producers
 from logproof.checkers.audit.disks.segments import (
     BASE,
@@ -38,6 +38,7 @@ class CopyAudit:
         """`may_be_tiered` says that the cluster has tiered storage."""
         self.may_be_tiered = may_be_tiered
         self.copy, self.findings, self.segments = copy, copy.findings, copy.segments
+        self.search_end: SearchEnd | None = None
         self.producers = Producers(copy)
         self.start = self.end = self.segments[0] if self.segments else 0
         """The first offset that the copy is for, and the one after the last batch that was read."""
@@ -87,7 +88,7 @@ class CopyAudit:
         """The same for a segment. Raises OSError."""
         path, is_sound = self.copy.file(base_offset), True
         is_open = base_offset == self.segments[-1] and not self.copy.directory.is_clean
-        indexes = Indexes(self.copy, base_offset, is_open=is_open)
+        indexes = Indexes(self.copy, base_offset, self.search_end, is_open=is_open)
         with open_regular(path) as file:
             self.written_ms = self.producers.written_ms[base_offset] = path.stat().st_mtime * 1000
             for part in reader.read(file, path.stat().st_size, base_offset):
@@ -103,7 +104,8 @@ class CopyAudit:
                     indexes.compare(rising, self.producers.follow(rising))
                     yield rising
         if is_sound:  # or else the damage explains why the indexes don't fit
-            indexes.finish(self.end)
+            indexes.finish(self.end, None if base_offset == self.segments[-1] else self.after(base_offset))
+            self.search_end = indexes.search_end
         if base_offset == self.segments[-1] and base_offset > self.end:
             self.note_gap(path, 0, self.end, base_offset)
             self.end = base_offset

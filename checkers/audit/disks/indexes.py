@@ -1,15 +1,15 @@
 """Compares the indexes of a segment with its batches.
 
 An index may have fewer entries than another broker would write, and may be missing: a broker rebuilds it. It is wrong
-if an entry says what the batches don't, or if an aborted transaction is not in it.
+if an entry says what the batches don't, or if a fetch can miss an aborted transaction in it.
 
-Source: Apache Kafka's OffsetIndex, TimeIndex, TransactionIndex and LogSegment.append.
+Source: Apache Kafka's OffsetIndex, TimeIndex, TransactionIndex, LogSegment.append and fetchUpperBoundOffset.
 """
 
 from __future__ import annotations
 
 import os
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -23,7 +23,7 @@ ENTRIES: Final = {
     OFFSET_INDEX: np.dtype([("offset", ">i4"), ("position", ">i4")]),
     TIME_INDEX: np.dtype([("time", ">i8"), ("offset", ">i4")]),
     TRANSACTION_INDEX: np.dtype(
-        [("version", ">i2"), *((name, ">i8") for name in ("producer", "first", "offset", "_"))]
+        [("version", ">i2"), *((name, ">i8") for name in ("producer", "first", "offset", "stable"))]
     ),
 }
 BYTES_MAX: Final = 1 << 30
@@ -59,6 +59,10 @@ class Index:
         """Say what is wrong with an entry."""
         self.findings.add(DiskFinding("wrong index", self.path, text, slot * self.size, offset), more)
 
+    def report_stable(self, slot: int, says: str) -> None:
+        """Say what is wrong with the last stable offset in an entry of a transaction index."""
+        self.report(slot, f"its last stable offset {self.entries['stable'][slot]} {says}", int(self.offsets[slot]))
+
     def within(self, table: Table, lasts: Table) -> tuple[slice, Table]:
         """The entries for the offsets of some batches, and the row of the batch of each. `lasts` is their column."""
         first, end = np.searchsorted(self.offsets, (table[0, BASE], table[-1, LAST] + 1))
@@ -80,19 +84,31 @@ def without_zeros(data: bytes, entry_bytes: int) -> bytes:
     return data[: -(-used // entry_bytes) * entry_bytes]
 
 
+class SearchEnd(NamedTuple):
+    """An entry of a transaction index, at which the search for aborts ends for all fetches up to `offset`."""
+
+    offset: int
+    aborted: Index
+    slot: int
+
+
 class Indexes:
     """The three indexes of a segment."""
 
-    def __init__(self, copy: Copy, base_offset: int, *, is_open: bool) -> None:
+    def __init__(self, copy: Copy, base_offset: int, search_end: SearchEnd | None, *, is_open: bool) -> None:
         self.is_open = is_open
+        self.search_end = search_end
+        """The highest one so far, in this segment or an earlier one."""
+        self.hidden: list[tuple[SearchEnd, int]] = []
+        """The first offsets of aborted transactions that the search does not always reach, and where it ends."""
         self.by_offset, self.by_time, self.aborted = (Index(copy, base_offset, k, is_open=is_open) for k in ENTRIES)
         self.positions = self.by_offset.entries["position"].astype(np.int64)
         self.is_start = np.zeros(len(self.positions), np.bool_)
         self.unlisted: list[tuple[int, int]] = []
         """The offsets of the abort markers that are not in the index, each with the first offset of its transaction."""
 
-    def compare(self, table: Table, transaction_starts: Any) -> None:
-        """Confirm the entries of some batches. `transaction_starts` has the first offset that a marker ends, or -1."""
+    def compare(self, table: Table, transactions: Any) -> None:
+        """Confirm the entries of some batches. `transactions` is what `Producers.follow` returns for them."""
         first, end = np.searchsorted(self.positions, (table[0, POSITION], table[-1, POSITION] + 1))
         rows = table[np.minimum(np.searchsorted(table[:, POSITION], self.positions[first:end]), len(table) - 1)]
         # A follower appends several batches at once, and notes the start of the first with the offset of the last.
@@ -108,19 +124,49 @@ class Indexes:
         self.by_offset.is_right[some] = self.is_start[some] & ((rows[:, LAST] == offsets) | is_within | is_first)
         some, rows = self.by_time.within(table, lasts)
         self.by_time.is_right[some] = rows[:, TIME] == self.by_time.entries["time"][some]
+        self.compare_aborts(table, lasts, transactions)
+
+    def compare_aborts(self, table: Table, lasts: Table, transactions: Any) -> None:
+        """The same for the transaction index. The log may have lost the first batches of a transaction."""
         some, rows = self.aborted.within(table, lasts)
-        entries = self.aborted.entries[some]
-        starts = transaction_starts[np.minimum(np.searchsorted(lasts, entries["offset"]), len(table) - 1)]
+        entries, transaction_starts = self.aborted.entries[some], transactions[0]
+        starts, before = transactions[:, np.minimum(np.searchsorted(lasts, entries["offset"]), len(table) - 1)]
         is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
-        self.aborted.is_right[some] = (
-            is_marker & (entries["version"] == 0) & ((starts < 0) | (entries["first"] <= starts))
-        )
+        begins_right = (before < entries["first"]) & (entries["first"] <= np.where(starts < 0, rows[:, BASE], starts))
+        self.aborted.is_right[some] = is_marker & (entries["version"] == 0) & begins_right
+        self.follow_search(some, rows, starts)
         aborts = np.flatnonzero(transaction_starts >= 0)
         aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
         unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])][:1] if len(aborts) else aborts
         self.unlisted += [(int(table[k, BASE]), int(transaction_starts[k])) for k in unlisted]
 
-    def finish(self, next_offset: int) -> None:
+    def follow_search(self, some: slice, markers: Table, starts: Any) -> None:
+        """Note which transactions of these entries are hidden by an earlier entry.
+
+        A broker takes the end of a fetch from the offset index. It searches for aborts until the last stable offset of
+        an entry has reached that end. Before 4.0, a follower has one entry of the offset index for all batches that it
+        appends at once, so no fetch ends among them.
+        """
+        if not len(starts):
+            return
+        offsets, positions = np.append(self.by_offset.offsets, -1), np.append(self.positions, -1)
+        slots = np.searchsorted(offsets[:-1], self.aborted.entries["stable"][some], "right") - 1
+        slots -= (offsets[slots] > markers[:, LAST]) & (positions[slots] <= markers[:, POSITION])
+        ends = offsets[slots]
+        known = -1 if self.search_end is None else self.search_end.offset
+        highest = np.maximum.accumulate(np.append(known, ends))
+
+        def search_end(before: int) -> SearchEnd | None:
+            if highest[before] == known:
+                return self.search_end
+            return SearchEnd(int(highest[before]), self.aborted, int(some.start + ends[:before].argmax()))
+
+        for k in np.flatnonzero((starts >= 0) & (starts < highest[:-1]))[:1].tolist():
+            if (found := search_end(k)) is not None:
+                self.hidden.append((found, int(starts[k])))
+        self.search_end = search_end(len(starts))
+
+    def finish(self, next_offset: int, next_segment: int | None) -> None:
         """Report what is wrong. The indexes of an open segment may be ahead of its batches, or behind them."""
         end = next_offset if self.is_open else None
         self.by_offset.finish(
@@ -128,6 +174,12 @@ class Indexes:
         )
         self.by_time.finish(end, "it says that the batch of this offset has the timestamp {time}")
         self.aborted.finish(end, "it says that producer {producer} aborts a transaction from offset {first} here")
+        beyond = np.flatnonzero(self.aborted.entries["stable"] > max(next_offset, next_segment or 0))
+        if len(beyond) and not self.is_open:
+            self.aborted.report_stable(int(beyond[0]), "is beyond the segment")
+        for found, first in self.hidden if self.by_offset.is_sorted else ():
+            says = f"hides the aborted transaction from offset {first}, so consumers can get its records"
+            found.aborted.report_stable(found.slot, f"{says} (see logproof findings hidden-abort)")
         listed = int(self.aborted.offsets.max(initial=-1))
         for marker, first in self.unlisted if self.aborted.is_read else ():
             if marker < listed or not self.is_open:

@@ -31,10 +31,11 @@ from logproof.checkers.machine_code.kernel import machine_code
 from logproof.model.log.records.header import APPEND_TIME_BIT, CONTROL_BIT, TRANSACTIONAL_BIT
 from logproof.model.log.records.varint import INT32_MAX
 
-EPOCH_NOW, LAST_SEQUENCE, LAST_TIME, OPEN_OFFSET, OPEN_SEGMENT, OPEN_POSITION, OPEN_TIME, OPEN_BY = range(8)
+EPOCH_NOW, LAST_SEQUENCE, LAST_TIME, LAST_MARKER = range(4)
+OPEN_OFFSET, OPEN_SEGMENT, OPEN_POSITION, OPEN_TIME, OPEN_BY = range(4, 9)
 """What is known of a producer. OPEN_OFFSET is -1 without an open transaction. OPEN_TIME is the log's highest timestamp
 when it began, and OPEN_BY the first time that a broker has written into the log since then, or -1."""
-STATE_COLUMNS: Final = 8
+STATE_COLUMNS: Final = 9
 LATEST, LATEST_PRODUCER, LATEST_OF_OTHERS = range(3)
 """What is known of the log: its highest timestamp, the producer of that, and the highest one of all other producers."""
 PRODUCERS_MAX: Final = 1 << 16
@@ -52,8 +53,11 @@ class Producers:
         """When each segment was last written or copied."""
 
     def follow(self, table: Table) -> Any:
-        """Take in some batches. Returns for each marker the first offset of the transaction that it ends, or -1."""
-        numbers, starts = self.numbers_of(table[:, PRODUCER]), np.full(len(table), -1, np.int64)
+        """Take in some batches. Returns two rows, which have -1 where there is no such offset.
+
+        For each marker, they have the first offset of the transaction that it ends, and its producer's marker before.
+        """
+        numbers, starts = self.numbers_of(table[:, PRODUCER]), np.full((2, len(table)), -1, np.int64)
         repeats = np.zeros(len(table), np.bool_)
         follow_batches(table, numbers, (self.states, self.clock), starts, repeats)
         self.note_times_of_brokers(table)
@@ -132,7 +136,9 @@ def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: A
         if row[PRODUCER] < 0:
             continue
         if row[ATTRIBUTES] & CONTROL_BIT:
-            starts[n], state[OPEN_OFFSET] = state[OPEN_OFFSET] if row[MARKER] >= 0 else -1, -1
+            if row[MARKER] >= 0:
+                starts[0, n], starts[1, n], state[LAST_MARKER] = state[OPEN_OFFSET], state[LAST_MARKER], row[BASE]
+            state[OPEN_OFFSET] = -1
             continue
         repeats[n] = goes_back(row, state)
         state[EPOCH_NOW], state[LAST_TIME] = row[PRODUCER_EPOCH], row[TIME]

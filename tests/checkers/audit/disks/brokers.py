@@ -75,7 +75,8 @@ def write_partition(folder, batches, firsts=(0,)):
             if batch.is_control:
                 began = opened.pop(batch.producer.id, None)
                 if batch.records[0].key[-1] == ControlType.ABORT and began is not None:
-                    files["txnindex"] += struct.pack(">hqqqq", 0, batch.producer.id, began, batch.base_offset, began)
+                    stable = min(opened.values(), default=batch.base_offset + 1)
+                    files["txnindex"] += struct.pack(">hqqqq", 0, batch.producer.id, began, batch.base_offset, stable)
             elif batch.is_transactional:
                 opened.setdefault(batch.producer.id, batch.base_offset)
             files["log"] += encode(batch)

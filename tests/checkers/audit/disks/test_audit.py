@@ -96,6 +96,8 @@ DAMAGE = {
     "an abort is not in the index": (lambda b: b.remove(0, "txnindex"), "wrong index", 0, 8),
     "an abort of another producer": (lambda b: b.patch(2, number(7, 8), "txnindex"), "wrong index", 0, 8),
     "an abort begins too late": (lambda b: b.patch(10, number(6, 8), "txnindex"), "wrong index", 0, 8),
+    "an abort begins before the log": (lambda b: b.patch(10, number(-1, 8), "txnindex"), "wrong index", 0, 8),
+    "a last stable offset beyond the segment": (lambda b: b.patch(26, number(12, 8), "txnindex"), "wrong index", 0, 8),
     "a commit is in the index": (
         lambda b: b.patch(None, struct.pack(">hqqqq", 0, 8, 11, 13, 11), "txnindex", LAST), "wrong index", 0, 13),
     "a snapshot": (lambda b: b.file("snapshot", 9).write_bytes(SNAPSHOT[:-1] + b"\1"), "damaged file", 0, 9),

@@ -1,0 +1,97 @@
+"""A transaction index is wrong exactly if some fetch would give a consumer other records than the committed ones."""
+
+import struct
+from itertools import product
+
+import numpy as np
+import pytest
+
+from logproof.checkers.audit.disks import segments
+from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks
+from logproof.model.log.records.batch import encode
+from logproof.model.log.records.control import ControlType
+from tests.checkers.audit.disks.brokers import data, last_offset, marker, write_partition
+
+ENTRY = struct.Struct(">hqqqq")
+
+
+def log_of(steps):
+    """The batches for pairs of a producer and what it does: "write", "commit" or "abort"."""
+    batches, offset, sequences = [], 0, dict.fromkeys(range(3), 0)
+    for producer, step in steps:
+        if step == "write":
+            batches.append(data(offset, 0, (producer, 0, sequences[producer]), transactional=True))
+            sequences[producer] += 2
+        else:
+            batches.append(marker(offset, 0, producer, ControlType[step.upper()]))
+        offset = last_offset(batches[-1]) + 1
+    return batches
+
+
+def entries_of(folder):
+    return [
+        (path, slot, list(entry))
+        for path in sorted(folder.glob("*.txnindex"))
+        for slot, entry in enumerate(ENTRY.iter_unpack(path.read_bytes()))
+    ]
+
+
+def write_entry(path, slot, entry):
+    content = bytearray(path.read_bytes())
+    ENTRY.pack_into(content, slot * ENTRY.size, *entry)
+    path.write_bytes(content)
+
+
+def some_fetch_misses_an_abort(folder):
+    """Search as a broker does, for each end of a fetch that the offset index has."""
+    for index in folder.glob("*.index"):
+        base = int(index.stem)
+        entries = [entry for path, _, entry in entries_of(folder) if int(path.stem) >= base]
+        for relative, _ in struct.iter_unpack(">ii", index.read_bytes()):
+            last = next((slot for slot, entry in enumerate(entries) if entry[4] >= base + relative), len(entries))
+            if any(first < base + relative for _, _, first, _, _ in entries[last + 1 :]):
+                return True
+    return False
+
+
+def wrong_indexes(folder):
+    (partition,) = audit_disks([folder], AuditOptions()).partitions
+    return [it for it in partition.audits[0].findings.shown if it.kind == "wrong index"]
+
+
+def test_random_last_stable_offsets_are_reported_if_they_hide_an_abort(tmp_path, monkeypatch):
+    folder, seen = tmp_path / "orders-0", []
+    choices = list(product(range(3), ("write", "write", "commit", "abort", "abort")))
+    for seed in range(150):
+        chance = np.random.default_rng(seed)
+        monkeypatch.setattr(segments, "TABLE_ROWS", int(chance.integers(1, 30)))
+        batches = log_of(choices[k] for k in chance.integers(len(choices), size=24))
+        second = int(chance.integers(1, 24))
+        write_partition(folder, batches, (0, second))
+        for path, slot, entry in entries_of(folder):
+            end = batches[second].base_offset if int(path.stem) == 0 else last_offset(batches[-1]) + 1
+            write_entry(path, slot, [*entry[:4], int(chance.integers(int(path.stem), end))])
+        seen.append(some_fetch_misses_an_abort(folder))
+        assert bool(wrong_indexes(folder)) == seen[-1], seed
+    assert 30 < sum(seen) < 120
+
+
+@pytest.mark.parametrize("is_dense", [True, False])
+def test_what_a_follower_of_apache_kafka_writes_is_harmful_only_with_a_dense_offset_index(tmp_path, is_dense):
+    batches = log_of([(0, "write"), (0, "abort"), (0, "write"), (0, "abort"), (1, "write")])
+    write_partition(folder := tmp_path / "orders-0", batches)
+    for path, slot, entry in entries_of(folder):
+        write_entry(path, slot, [*entry[:4], 7])
+    if not is_dense:
+        (folder / f"{0:020}.index").write_bytes(struct.pack(">ii", 7, len(encode(batches[0]))))
+    assert [(it.offset, "hides the aborted transaction from offset 3" in it.text) for it in wrong_indexes(folder)] == (
+        [(2, True)] if is_dense else []
+    )
+
+
+@pytest.mark.parametrize(("first", "is_wrong"), [(0, True), (2, True), (3, False), (4, True)])
+def test_an_entry_must_not_reach_into_a_committed_transaction(tmp_path, first, is_wrong):
+    write_partition(folder := tmp_path / "orders-0", log_of([(0, "write"), (0, "commit"), (0, "write"), (0, "abort")]))
+    ((path, slot, entry),) = entries_of(folder)
+    write_entry(path, slot, [0, 0, first, *entry[3:]])
+    assert bool(wrong_indexes(folder)) == is_wrong
