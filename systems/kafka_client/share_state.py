@@ -15,6 +15,7 @@ from typing import Any
 from uuid import UUID
 
 from logproof.checkers.clock import now
+from logproof.model.group.coordinator.encoding.names import id_text
 from logproof.systems.kafka_client.library import Endpoint, admin_client, library
 from logproof.systems.kafka_client.requests import ask, require_success
 
@@ -31,7 +32,8 @@ def topic_id(at: Endpoint, topic: str) -> str:
     while now() < end:
         described = admin.describe_topics(library().TopicCollection([topic]))
         with suppress(library().KafkaException):
-            return str(described[topic].result(KNOWN_SECONDS).topic_id)
+            # librdkafka writes it with + and /, where Kafka has - and _.
+            return id_text(UUID(bytes=base64.b64decode(f"{described[topic].result(KNOWN_SECONDS).topic_id}==")))
     raise TimeoutError(f"no broker knows topic {topic}")
 
 
