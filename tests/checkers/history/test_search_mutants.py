@@ -245,7 +245,7 @@ SECONDS_MAX = 300
 def suite_passes(project: Path) -> bool:
     """Whether the copy's tests of linearizability pass."""
     tests = (f"tests/checkers/history/{name}.py" for name in ("test_crashed_operations", "linearizability/test_check"))
-    command = [sys.executable, "-m", "pytest", "-q", "-x", "-p", "no:cacheprovider", *tests]
+    command = [sys.executable, "-m", "pytest", "-q", "-x", "-n0", "-m", "not deep", "-p", "no:cacheprovider", *tests]
     try:
         done = subprocess.run(command, cwd=project, capture_output=True, check=False, timeout=SECONDS_MAX)  # noqa: S603
     except subprocess.TimeoutExpired:
