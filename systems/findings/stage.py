@@ -146,14 +146,16 @@ class Stage:
             raise NoVerdict("the topic was deleted only after an election")
         self.tell("the topic is deleted")
 
-    def client(self, settings: ClientSettings = CLIENT, *avoided: Broker) -> RecordedClient:
+    def client(
+        self, settings: ClientSettings = CLIENT, *avoided: Broker, library_settings: Mapping[str, str] | None = None
+    ) -> RecordedClient:
         """Create a client, whose operations are recorded as those of a new process.
 
-        It doesn't connect to the avoided brokers first.
+        It doesn't connect to the avoided brokers first. `library_settings` are further settings of librdkafka.
         """
         number = len(self._clients)
         named = replace(settings, name=f"client-{number}")
-        endpoint = self.cluster.endpoint_without(*avoided)
+        endpoint = replace(self.cluster.endpoint_without(*avoided), settings=library_settings or {})
         client = RecordedClient(number, named, lambda own: connect(endpoint, own), self.recorder)
         self._clients.append(client)
         return client

@@ -144,8 +144,8 @@ class Indexes:
         """Note which transactions of these entries are hidden by an earlier entry.
 
         A broker takes the end of a fetch from the offset index. It searches for aborts until the last stable offset of
-        an entry has reached that end. Before 4.0, a follower has one entry of the offset index for all batches that it
-        appends at once, so no fetch ends among them.
+        an entry has reached that end. Before KAFKA-806, a follower has one entry of the offset index for all batches
+        that it appends at once, so no fetch ends among them.
         """
         if not len(starts):
             return

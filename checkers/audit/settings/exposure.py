@@ -71,6 +71,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
         Usage.has_java_producer, ("suspended-producer", "overtaken-batches"),
     ),
     "transactions": (Usage.has_transactions, ("missed-marker", "skipped-marker")),
+    "transactions in replicated topics": (lambda it: it.has_transactions() and it.is_replicated(), ("hidden-abort",)),
     "transactions of version 1": (
         Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker", "fenced-successor"),
     ),

@@ -174,10 +174,12 @@ def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(name: str) -> No
     except UserError as error:
         pytest.skip(str(error))
     heard: list[str] = []
-    found = reproduce(REPRODUCTIONS[name], Request(VERSION, 3), heard.append)
-    assert [True] * 3 == [each.was_seen for each in found], heard
-    controls = list(reproduce(REPRODUCTIONS[name], Request(VERSION, 1, "control"), heard.append))
-    assert [True] == [each.is_clean for each in controls], heard
+
+    def outcomes(rounds, case):
+        for each in reproduce(REPRODUCTIONS[name], Request(VERSION, rounds, case), heard.append):
+            yield each.problem or ("seen" if each.was_seen else "clean" if each.is_clean else each.result.forbidden)
+
+    assert list(outcomes(3, "bug")) == ["seen"] * 3, heard
+    assert list(outcomes(1, "control")) == ["clean"], heard
     if REPRODUCTIONS[name].remedy_leaves is not None:
-        remedied = reproduce(REPRODUCTIONS[name], Request(VERSION, 1, "remedy"), heard.append)
-        assert [True] == [each.is_clean for each in remedied], heard
+        assert list(outcomes(1, "remedy")) == ["clean"], heard
