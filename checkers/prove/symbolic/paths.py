@@ -21,7 +21,7 @@ import z3
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, message_of
 from logproof.checkers.prove.symbolic.forks import using_forks
 from logproof.checkers.prove.symbolic.merging import if_then_else
-from logproof.checkers.prove.symbolic.terms import add, and_, identity, is_refuted, known_truth, not_, or_, simplify
+from logproof.checkers.prove.symbolic.terms import add, and_, check, identity, known_truth, not_, or_, simplify
 from logproof.specs.language import SpecError
 
 T = TypeVar("T")
@@ -31,6 +31,8 @@ PATHS_MAX = 1 << 16
 """The maximum number of paths of one run of a function."""
 PENDING_MAX = 1024
 """The maximum number of queued paths. An endless loop queues one in each round."""
+CONDITIONS_MAX = 4096
+"""The maximum number of conditions on one path, for an endless loop that does not fork."""
 OURS = tuple(
     f"logproof.checkers.prove.symbolic.{n}"
     for n in [
@@ -122,6 +124,8 @@ class Paths:
         self._known: dict[int, bool] = {}
         self._asked: dict[tuple[int, ...], tuple[bool, object]] = {}
         """Whether conditions are possible together. The terms are kept, so that no others get their ids."""
+        self._has_given_up = False
+        """Whether Z3 has left a path undecided. Such a path may prove impossible later, and a loop on it never end."""
         self._forks: dict[int, Fork] = {}
         """The conditions that were decided, by their identity."""
         self._script: list[Any] = []
@@ -193,7 +197,11 @@ class Paths:
         return self._next_entry()
 
     def _choose_answer(self, fork: Fork) -> bool:
+        if len(self._condition) >= CONDITIONS_MAX:
+            raise TooManyPaths(self._function_name)
         if not self._possible(fork.yes):
+            if self._has_given_up and not self._possible(fork.no):
+                raise Infeasible
             return False
         if self._possible(fork.no):
             self._enqueue([[*self._script, 0]])
@@ -210,7 +218,9 @@ class Paths:
     def _possible(self, condition: z3.BoolRef) -> bool:
         terms = *self._condition, condition
         if (ids := tuple(map(identity, terms))) not in self._asked:
-            self._asked[ids] = not is_refuted(self._solver, terms), terms
+            said = check(self._solver, terms)
+            self._has_given_up |= said is None
+            self._asked[ids] = said is not False, terms
         return self._asked[ids][0]
 
     def _assume(self, condition: z3.BoolRef) -> None:

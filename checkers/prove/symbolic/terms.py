@@ -93,6 +93,7 @@ def add(solver: z3.Solver, conditions: Iterable[z3.BoolRef]) -> None:
         z3.Z3_solver_assert(solver.ctx.ref(), solver.solver, condition.ast)
 
 
-def is_refuted(solver: z3.Solver, conditions: Sequence[z3.BoolRef]) -> bool:
-    """Whether `solver.check` says unsat for some conditions."""
-    return bool(z3.Z3_solver_check_assumptions(solver.ctx.ref(), solver.solver, *_array(conditions)) == z3.Z3_L_FALSE)
+def check(solver: z3.Solver, conditions: Sequence[z3.BoolRef]) -> bool | None:
+    """Whether `solver.check` says sat for some conditions, or None if it gives up."""
+    said = z3.Z3_solver_check_assumptions(solver.ctx.ref(), solver.solver, *_array(conditions))
+    return None if said == z3.Z3_L_UNDEF else bool(said == z3.Z3_L_TRUE)

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 import z3
 
-from logproof.checkers.prove.symbolic import terms
+from logproof.checkers.prove.symbolic import paths, terms
 from logproof.checkers.prove.symbolic.cells import Cell
 from logproof.checkers.prove.symbolic.paths import Paths
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt
@@ -64,3 +64,24 @@ def test_a_remainder_is_an_index_even_if_z3_gives_up_on_every_path(monkeypatch):
         given = x.term, z3.IntVal(value)
         taken = [it for it in outcomes if z3.is_true(z3.simplify(z3.substitute(z3.And(*it.condition), given)))]
         assert [it.returned for it in taken] == ["abc"[value % 3]]
+
+
+def count_up_to(limit):
+    count = 0
+    while count != limit:
+        count += 1
+    return count
+
+
+def test_a_path_that_z3_has_let_pass_ends_when_it_proves_impossible(monkeypatch):
+    x, right = SymbolicInt(z3.Int("x")), paths.check
+    monkeypatch.setattr(paths, "check", lambda solver, terms: None if len(terms) == 1 else right(solver, terms))
+    outcomes = Paths((), [x.term == 1]).outcomes(lambda: count_up_to(x) if x > 5 else "small")
+    assert [it.returned for it in outcomes] == ["small"]
+
+
+def test_an_endless_loop_without_forks_is_given_up(monkeypatch):
+    monkeypatch.setattr(paths, "CONDITIONS_MAX", 20)
+    x = SymbolicInt(z3.Int("x"))
+    with pytest.raises(paths.TooManyPaths):
+        Paths((), [x.term < 0]).outcomes(count_up_to, x)
