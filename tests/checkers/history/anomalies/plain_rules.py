@@ -68,6 +68,13 @@ class PlainRules:
                         self.log.setdefault(key, {}).setdefault(offset, []).append(value)
         self.order = {key: [log[offset][-1] for offset in sorted(log)] for key, log in self.log.items()}
 
+    def named_values(self, key: str) -> list[Any]:
+        """The value that evidence names for each offset. Of several, it is one that was read, or else acknowledged."""
+        acknowledged = (row for _, event in self.completions if event["type"] == "ok" for row in sends(event))
+        read = (row for _, event in self.completions for row in reads(event))
+        named = {offset: value for other, offset, value in (*acknowledged, *read) if other == key}
+        return [named.get(offset, values[-1]) for offset, values in sorted(self.log[key].items())]
+
     def must_have_committed(self, event: Event) -> bool:
         """Whether the sends of a completion are proved to be visible."""
         if event["type"] == "info":
@@ -91,7 +98,7 @@ class PlainRules:
         if delta > 1:
             first = self.place(key, values[0])
             assert first is not None
-            return "skip", told | {"skipped": self.order[key][first + 1 : first + delta]}
+            return "skip", told | {"skipped": self.named_values(key)[first + 1 : first + delta]}
         return None if delta == 1 else ("nonmonotonic", told)
 
     def found(self) -> Found:
