@@ -20,8 +20,10 @@ from logproof.systems.brokers.kafka_install import installed_jars, java
 from tests.model.log.logs import DIRECTORY, batch, content, marker
 
 pytestmark = pytest.mark.real
+VERSION = "4.1.0"
+"""In 4.4.0, the tool is no longer among the jars of a broker."""
 try:
-    TOOL = [java(), "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{installed_jars()}/*"]
+    TOOL = [java(), "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{installed_jars(VERSION)}/*"]
 except UserError as error:
     pytest.skip(str(error), allow_module_level=True)
 KINDS = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
