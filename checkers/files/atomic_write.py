@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -56,8 +57,12 @@ def explained_errors(path: Path) -> Iterator[None]:
 
 
 def is_replaceable(path: Path) -> bool:
-    """Whether a path can be replaced by another file. A pipe or a device can't."""
-    return not path.is_relative_to(DEVICES) and (path.is_file() or not path.exists())
+    """Whether a path can be replaced by another file. A pipe or a device can't. Raises OSError for a bad name."""
+    try:
+        is_file = stat.S_ISREG(path.stat().st_mode)  # since Python 3.14, Path.is_file hides all errors
+    except FileNotFoundError:
+        is_file = True
+    return is_file and not path.is_relative_to(DEVICES)
 
 
 def temporary_beside(path: Path) -> Path:

@@ -296,7 +296,7 @@ def test_input_that_cannot_be_used_exits_with_2_and_a_line_that_says_why(
         (("improve",), "invalid choice: 'improve'"),
         (("explore",), "the following arguments are required: SPEC"),
         (("explore", "replication", "--jobs", "two"), "argument --jobs: invalid int value: 'two'"),
-        (("explore", "replication", "--compact", "32"), "argument --compact: invalid choice: 32"),
+        (("explore", "replication", "--compact", "32"), "argument --compact: invalid choice: "),
         (("explore", "replication", "--fast"), "unrecognized arguments: --fast"),
     ],
 )

@@ -16,6 +16,7 @@ from logproof.specs.language.instance import Instance, Step
 from logproof.specs.replication import protocol as replication
 from tests.checkers import toys
 from tests.checkers.traces import REPLICATION_BOUNDS, faulty_trace, replication_violation, trace_of
+from tests.checkers.zero_division import DIVIDED
 
 # ---------------------------------------------------------------------------------------------- a real counterexample
 
@@ -243,9 +244,9 @@ CLAIMS = {
      "step 1: no property meets assertion"),
     "fault of a property": Claim(FRAGILE, "assertion", trace_of(FRAGILE, "tick", "tick")),
     "fault of a property, of the other sort": Claim(FRAGILE, "range", trace_of(FRAGILE, "tick", "tick"),
-     "step 2: fragile meets assertion here: integer division or modulo by zero"),
+     f"step 2: fragile meets assertion here: {DIVIDED}"),
     "fault of a property met before": Claim(FRAGILE, "assertion", trace_of(FRAGILE, *UP3),
-     "step 2: fragile meets assertion here: integer division or modulo by zero"),
+     f"step 2: fragile meets assertion here: {DIVIDED}"),
     "loop that a weakly fair action allows": Claim(SWING, "ends", trace_of(SWING, "forth", "back", loop=0)),
     "loop entered later": Claim(SWING, "ends", trace_of(SWING, "forth", "back", "forth", loop=1)),
     "loop that starves a strongly fair action": Claim(SWING, "ends_strongly", trace_of(SWING, "forth", "back", loop=0),

@@ -9,6 +9,7 @@ from logproof.checkers.load_spec import instantiate
 from logproof.checkers.verdict import Violated
 from tests.checkers.explore.planted import GAUGE, POST
 from tests.checkers.explore.searches import search
+from tests.checkers.zero_division import DIVIDED, MODULO
 
 FINDINGS = {
     "plus_100": ("range", "misbehave(): level = 103 leaves its range 0..6"),
@@ -19,8 +20,8 @@ FINDINGS = {
     "index": ("range", "misbehave(): index 3 is outside 0..2"),
     "loops": ("range", "misbehave(): index 3 is outside 0..2"),
     "none_index": ("range", "misbehave(): index -1 is outside 0..2"),
-    "divides": ("assertion", "misbehave(): integer division or modulo by zero"),
-    "modulo": ("assertion", "misbehave(): integer modulo by zero"),
+    "divides": ("assertion", f"misbehave(): {DIVIDED}"),
+    "modulo": ("assertion", f"misbehave(): {MODULO}"),
 }
 
 
@@ -41,7 +42,7 @@ def test_a_fault_of_an_invariant_is_found_in_the_state() -> None:
     verdict = search(instance, properties=("finite",))[1].verdict
     assert isinstance(verdict, Violated), verdict
     assert (verdict.broken, verdict.trace.depth) == ("assertion", 2)
-    assert verdict.detail == "finite: integer division or modulo by zero"
+    assert verdict.detail == f"finite: {DIVIDED}"
     assert isinstance(replay_violation(instance, verdict), Replayed)
 
 

@@ -35,7 +35,7 @@ def test_a_full_disk_loses_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         ("no/such/directory/a.json", "No such file or directory"),
         ("file/a.json", "Not a directory"),
         (".", "it is a directory"),
-        ("a\0b", "embedded null byte"),
+        ("a\0b", "embedded null"),
         ("n" * 300, "File name too long"),
     ],
 )

@@ -166,7 +166,7 @@ REFUSED = [
     ('{"a": 1e999}', "is not JSON: Number out of range - at `$[...]`"),
     ('{"a": "\\ud800"}', "is not JSON: Input data was truncated"),
     ('{"a": 1, "b": {"c": 1, "d": 2, "c": 3}}', '"c": appears twice in one object'),
-    ("[" * 2000, "is nested more than 64 deep"),
+    ("[" * 500_000, "is nested more than 64 deep"),
     ('{"a":' + "[" * 64 + "]" * 64 + "}", "is nested more than 64 deep"),
     ("{}", 'lacks the field "type"'),
     ('{"type": "ok"}', 'lacks the field "f"'),

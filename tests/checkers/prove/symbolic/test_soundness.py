@@ -215,7 +215,7 @@ def test_a_generator_expression_that_changes_the_state_is_refused() -> None:
 
 
 def test_what_a_claim_can_not_ask_is_refused_with_its_place() -> None:
-    with pytest.raises(SpecError, match=r"test_soundness\.py:\d+: <lambda>: unhashable type: 'SymbolicInt'"):
+    with pytest.raises(SpecError, match=r"test_soundness\.py:\d+: <lambda>: .*unhashable type: 'SymbolicInt'"):
         check_claim(Claim("x", lambda: X in {0, 1}))
 
 
@@ -306,7 +306,7 @@ def test_assumptions_that_are_not_shown_to_be_possible_prove_nothing() -> None:
 
 
 @pytest.mark.parametrize(
-    "check", [lambda: (X == 1,), lambda: test_no_claims_prove_nothing, lambda: ~True, lambda: all_of([X])]
+    "check", [lambda: (X == 1,), lambda: test_no_claims_prove_nothing, lambda: -2, lambda: all_of([X])]
 )
 def test_a_claim_that_returns_no_bool_is_refused(check: Callable[[], object]) -> None:
     with pytest.raises(SpecError, match="a claim must return a bool"):
