@@ -101,10 +101,9 @@ def stops_of(polls: Polls) -> dict[int, float]:
 
 
 def test_an_eager_group_gives_up_more_than_what_moves(groups: dict[str, Polls]) -> None:
-    """The last consumer that hears of the new one may have its partitions again before its poll returns."""
-    stops = stops_of(groups["quick-eager"])
-    assert len(stops) >= PARTITIONS * 2 // 3
-    assert max(stops.values()) < HEARTBEAT_S["eager"] + LATE_S
+    """Consumers that wait for nobody may have their partitions again before their poll returns, so no poll shows it."""
+    assert len(stops_of(groups["slow-eager"])) >= PARTITIONS * 2 // 3
+    assert max(stops_of(groups["quick-eager"]).values()) < HEARTBEAT_S["eager"] + LATE_S
 
 
 @pytest.mark.parametrize("protocol", ["cooperative", "consumer"])
