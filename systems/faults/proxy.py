@@ -121,7 +121,8 @@ class Proxy:
     def _connect(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = self._loop.create_task(self._relay(reader, writer))
         self._senders[task] = writer
-        task.add_done_callback(lambda done: self._senders.pop(done).transport.abort())
+        task.add_done_callback(lambda _: writer.transport.abort())
+        task.add_done_callback(self._senders.pop)
 
     async def _relay(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
         await self._is_whole.wait()
