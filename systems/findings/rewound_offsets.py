@@ -96,9 +96,8 @@ def play(stage: Stage) -> None:
     stage.cluster.wait_for_isr((stage.topic, 1), 3, two)
     coordinators.retry(lambda: requests.find_coordinator(one.port, group))
     stage.cluster.move_leadership((OFFSETS, 0), (1, 0, 2), two)
-    producer = stage.client()
     for partition in (0, 1):
-        producer.send(format_key(stage.topic, partition), range(RECORDS))
+        stage.fill(stage.topic, RECORDS, partition=partition)
     coordinators.retry(lambda: requests.commit_offsets(one.port, group, stage.topic, [COMMITTED]))
     coordinators.retry(lambda: requests.commit_offsets(one.port, group, stage.topic, [COMMITTED], partition=1))
 
