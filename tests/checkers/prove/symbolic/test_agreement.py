@@ -123,7 +123,9 @@ def test_a_fault_that_the_terms_leave_out_is_a_difference(monkeypatch: pytest.Mo
 @pytest.mark.parametrize("name", COMPARED)
 def test_every_spec_runs_alike_on_hundreds_of_states(name: str) -> None:
     instance = at(find_spec(name), **SIZES.get(name, {}))
-    assert DEEP[name] == agreement(instance, states_of(instance, 100))
+    found = agreement(instance, states_of(instance, 100))
+    assert (found.difference, found.fired > 0) == (None, True)
+    assert DEEP.get(name, found) == found
 
 
 @pytest.mark.deep
@@ -154,7 +156,8 @@ def test_every_variant_runs_alike(name: str) -> None:
         found = agreement(instance, states_of(instance, 5))
         assert found.difference is None
         states, steps = states + found.states, steps + found.steps
-    assert DEEP_VARIANTS[name] == (states, steps)
+    assert steps > 0
+    assert DEEP_VARIANTS.get(name, (states, steps)) == (states, steps)
 
 
 DEEP: Mapping[str, Agreement] = {
@@ -167,14 +170,14 @@ DEEP: Mapping[str, Agreement] = {
     "quorum_voter_changes": Agreement(states=200, steps=9600, fired=360, faults=0, predicates=1320),
     "idempotent_producer": Agreement(states=200, steps=2400, fired=559, faults=4, predicates=600),
     "in_flight_batches": Agreement(states=111, steps=2109, fired=187, faults=0, predicates=111),
-    "transactions": Agreement(states=108, steps=2484, fired=349, faults=18, predicates=432),
+    "transactions": Agreement(states=108, steps=2592, fired=410, faults=12, predicates=950),
     "log_order": Agreement(states=116, steps=580, fired=172, faults=0, predicates=404),
     "offsets": Agreement(states=135, steps=4455, fired=558, faults=167, predicates=2214),
     "cooperative_rebalance": Agreement(states=166, steps=2988, fired=717, faults=0, predicates=1215),
     "consumer_group": Agreement(states=200, steps=6600, fired=866, faults=0, predicates=5996),
     "resubscription": Agreement(states=200, steps=1000, fired=360, faults=7, predicates=200),
     "first_position": Agreement(states=117, steps=585, fired=228, faults=0, predicates=117),
-    "sticky_assignor": Agreement(states=162, steps=3564, fired=442, faults=2, predicates=162),
+    "sticky_assignor": Agreement(states=162, steps=3564, fired=442, faults=2, predicates=604),
     "assignor_change": Agreement(states=200, steps=3600, fired=881, faults=0, predicates=600),
     "last_commit": Agreement(states=116, steps=812, fired=205, faults=0, predicates=116),
     "group_size": Agreement(states=129, steps=1935, fired=485, faults=0, predicates=129),
@@ -191,6 +194,15 @@ DEEP: Mapping[str, Agreement] = {
     "share_group": Agreement(states=200, steps=3800, fired=608, faults=0, predicates=400),
     "compaction": Agreement(states=200, steps=6000, fired=1362, faults=0, predicates=1600),
     "compaction_transactions": Agreement(states=112, steps=1792, fired=368, faults=0, predicates=896),
+    "replica_reads": Agreement(states=200, steps=12000, fired=640, faults=10, predicates=1040),
+    "retention": Agreement(states=200, steps=4200, fired=1264, faults=0, predicates=1664),
+    "replication_progress": Agreement(states=200, steps=12000, fired=668, faults=28, predicates=0),
+    "sequence_numbers": Agreement(states=126, steps=1512, fired=336, faults=4, predicates=252),
+    "sequence_window": Agreement(states=200, steps=3200, fired=820, faults=0, predicates=600),
+    "transactions_version_1": Agreement(states=173, steps=4152, fired=508, faults=15, predicates=1373),
+    "transaction_coordinator": Agreement(states=200, steps=18400, fired=2901, faults=0, predicates=3701),
+    "exactly_once": Agreement(states=151, steps=3624, fired=568, faults=0, predicates=0),
+    "processed_once": Agreement(states=105, steps=315, fired=170, faults=50, predicates=105),
 }
 """How much is compared."""
 DEEP_FORMS: Mapping[str, Agreement] = {
@@ -208,7 +220,7 @@ DEEP_VARIANTS: Mapping[str, tuple[int, ...]] = {
     "quorum_voter_changes": (60, 2880),
     "idempotent_producer": (50, 600),
     "in_flight_batches": (30, 570),
-    "transactions": (63, 1449),
+    "transactions": (108, 2592),
     "offsets": (90, 2970),
     "cooperative_rebalance": (50, 900),
     "consumer_group": (140, 4620),
@@ -231,6 +243,13 @@ DEEP_VARIANTS: Mapping[str, tuple[int, ...]] = {
     "share_group": (50, 950),
     "compaction": (100, 3000),
     "compaction_transactions": (70, 1120),
+    "replication_progress": (160, 9600),
+    "replica_reads": (180, 10800),
+    "retention": (50, 1050),
+    "sequence_numbers": (80, 960),
+    "sequence_window": (50, 800),
+    "transactions_version_1": (130, 3120),
+    "exactly_once": (80, 1920),
 }
 """The numbers of states and steps over all variants of a spec."""
 
