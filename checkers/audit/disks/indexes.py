@@ -96,7 +96,7 @@ class Indexes:
     """The three indexes of a segment."""
 
     def __init__(self, copy: Copy, base_offset: int, search_end: SearchEnd | None, *, is_open: bool) -> None:
-        self.is_open = is_open
+        self.base_offset, self.is_open = base_offset, is_open
         self.search_end = search_end
         """The highest one so far, in this segment or an earlier one."""
         self.hidden: list[tuple[SearchEnd, int]] = []
@@ -104,6 +104,8 @@ class Indexes:
         self.by_offset, self.by_time, self.aborted = (Index(copy, base_offset, k, is_open=is_open) for k in ENTRIES)
         self.positions = self.by_offset.entries["position"].astype(np.int64)
         self.is_start = np.zeros(len(self.positions), np.bool_)
+        self.transaction_starts = np.full(len(self.aborted.entries), -1, np.int64)
+        """For each entry of the transaction index, the first offset of its transaction in the log, or -1."""
         self.unlisted: list[tuple[int, int]] = []
         """The offsets of the abort markers that are not in the index, each with the first offset of its transaction."""
 
@@ -134,6 +136,7 @@ class Indexes:
         is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
         begins_right = (before < entries["first"]) & (entries["first"] <= np.where(starts < 0, rows[:, BASE], starts))
         self.aborted.is_right[some] = is_marker & (entries["version"] == 0) & begins_right
+        self.transaction_starts[some] = starts
         self.follow_search(some, rows, starts)
         aborts = np.flatnonzero(transaction_starts >= 0)
         aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
@@ -145,14 +148,16 @@ class Indexes:
 
         A broker takes the end of a fetch from the offset index. It searches for aborts until the last stable offset of
         an entry has reached that end. Before KAFKA-806, a follower has one entry of the offset index for all batches
-        that it appends at once, so no fetch ends among them.
+        that it appends at once, so no fetch ends among them. The search also comes from fetches in earlier segments,
+        which are taken to end anywhere.
         """
         if not len(starts):
             return
         offsets, positions = np.append(self.by_offset.offsets, -1), np.append(self.positions, -1)
-        slots = np.searchsorted(offsets[:-1], self.aborted.entries["stable"][some], "right") - 1
+        stable = self.aborted.entries["stable"][some]
+        slots = np.searchsorted(offsets[:-1], stable, "right") - 1
         slots -= (offsets[slots] > markers[:, LAST]) & (positions[slots] <= markers[:, POSITION])
-        ends = offsets[slots]
+        ends = np.maximum(offsets[slots], np.minimum(stable, self.base_offset))
         known = -1 if self.search_end is None else self.search_end.offset
         highest = np.maximum.accumulate(np.append(known, ends))
 
@@ -166,6 +171,18 @@ class Indexes:
                 self.hidden.append((found, int(starts[k])))
         self.search_end = search_end(len(starts))
 
+    def follow_search_to_end(self, end: int) -> None:
+        """The same for a fetch beyond the last entry of the offset index, which ends where the segment does."""
+        reaching = np.flatnonzero((self.aborted.entries["stable"] >= end) & self.aborted.is_right)
+        if not len(reaching):
+            return
+        self.search_end = found = SearchEnd(end, self.aborted, int(reaching[0]))
+        later = self.transaction_starts[found.slot + 1 :]
+        if (later >= 0).any() and not any(
+            it.aborted is self.aborted and it.slot == found.slot for it, _ in self.hidden
+        ):
+            self.hidden.append((found, int(later[later >= 0][0])))
+
     def finish(self, next_offset: int, next_segment: int | None) -> None:
         """Report what is wrong. The indexes of an open segment may be ahead of its batches, or behind them."""
         end = next_offset if self.is_open else None
@@ -174,7 +191,9 @@ class Indexes:
         )
         self.by_time.finish(end, "it says that the batch of this offset has the timestamp {time}")
         self.aborted.finish(end, "it says that producer {producer} aborts a transaction from offset {first} here")
-        beyond = np.flatnonzero(self.aborted.entries["stable"] > max(next_offset, next_segment or 0))
+        segment_end = max(next_offset, next_segment or 0)
+        self.follow_search_to_end(segment_end)
+        beyond = np.flatnonzero(self.aborted.entries["stable"] > segment_end)
         if len(beyond) and not self.is_open:
             self.aborted.report_stable(int(beyond[0]), "is beyond the segment")
         for found, first in self.hidden if self.by_offset.is_sorted else ():

@@ -42,14 +42,14 @@ def write_entry(path, slot, entry):
     path.write_bytes(content)
 
 
-def some_fetch_misses_an_abort(folder):
-    """Search as a broker does, for each end of a fetch that the offset index has."""
-    for index in folder.glob("*.index"):
-        base = int(index.stem)
+def some_fetch_misses_an_abort(folder, segment_ends):
+    """Search as a broker does, for each end of a fetch: an entry of the offset index, or the end of the segment."""
+    for base, segment_end in segment_ends.items():
         entries = [entry for path, _, entry in entries_of(folder) if int(path.stem) >= base]
-        for relative, _ in struct.iter_unpack(">ii", index.read_bytes()):
-            last = next((slot for slot, entry in enumerate(entries) if entry[4] >= base + relative), len(entries))
-            if any(first < base + relative for _, _, first, _, _ in entries[last + 1 :]):
+        index = struct.iter_unpack(">ii", (folder / f"{base:020}.index").read_bytes())
+        for end in [*(base + relative for relative, _ in index), segment_end]:
+            last = next((slot for slot, entry in enumerate(entries) if entry[4] >= end), len(entries))
+            if any(first < end for _, _, first, _, _ in entries[last + 1 :]):
                 return True
     return False
 
@@ -59,7 +59,8 @@ def wrong_indexes(folder):
     return [it for it in partition.audits[0].findings.shown if it.kind == "wrong index"]
 
 
-def test_random_last_stable_offsets_are_reported_if_they_hide_an_abort(tmp_path, monkeypatch):
+@pytest.mark.parametrize("has_offset_index", [True, False])
+def test_random_last_stable_offsets_are_reported_if_they_hide_an_abort(tmp_path, monkeypatch, has_offset_index):
     folder, seen = tmp_path / "orders-0", []
     choices = list(product(range(3), ("write", "write", "commit", "abort", "abort")))
     for seed in range(150):
@@ -68,10 +69,14 @@ def test_random_last_stable_offsets_are_reported_if_they_hide_an_abort(tmp_path,
         batches = log_of(choices[k] for k in chance.integers(len(choices), size=24))
         second = int(chance.integers(1, 24))
         write_partition(folder, batches, (0, second))
+        ends = {0: batches[second].base_offset, batches[second].base_offset: last_offset(batches[-1]) + 1}
         for path, slot, entry in entries_of(folder):
-            end = batches[second].base_offset if int(path.stem) == 0 else last_offset(batches[-1]) + 1
-            write_entry(path, slot, [*entry[:4], int(chance.integers(int(path.stem), end))])
-        seen.append(some_fetch_misses_an_abort(folder))
+            base = int(path.stem)
+            is_end = not has_offset_index and chance.random() < 0.3
+            write_entry(path, slot, [*entry[:4], ends[base] if is_end else int(chance.integers(base, ends[base] + 1))])
+        for path in () if has_offset_index else folder.glob("*.index"):
+            path.write_bytes(b"")
+        seen.append(some_fetch_misses_an_abort(folder, ends))
         assert bool(wrong_indexes(folder)) == seen[-1], seed
     assert 30 < sum(seen) < 120
 
@@ -87,6 +92,29 @@ def test_what_a_follower_of_apache_kafka_writes_is_harmful_only_with_a_dense_off
     assert [(it.offset, "hides the aborted transaction from offset 3" in it.text) for it in wrong_indexes(folder)] == (
         [(2, True)] if is_dense else []
     )
+
+
+@pytest.mark.parametrize(
+    ("slot", "stable", "is_wrong"), [(0, 7, False), (0, 8, True), (0, 999, True), (1, 8, False), (1, 999, False)]
+)
+def test_an_entry_that_reaches_the_end_of_an_open_segment_hides_the_later_aborts(tmp_path, slot, stable, is_wrong):
+    batches = log_of([(0, "write"), (0, "abort"), (0, "write"), (0, "abort"), (1, "write")])
+    write_partition(folder := tmp_path / "orders-0", batches)
+    (folder / f"{0:020}.index").write_bytes(b"")
+    path, _, entry = entries_of(folder)[slot]
+    write_entry(path, slot, [*entry[:4], stable])
+    assert ["hides the aborted transaction from offset 3" in it.text for it in wrong_indexes(folder)] == [
+        True
+    ] * is_wrong
+
+
+@pytest.mark.parametrize(("stable", "is_wrong"), [(0, False), (2, True), (4, True)])
+def test_an_entry_can_hide_an_abort_from_the_fetches_of_an_earlier_segment(tmp_path, stable, is_wrong):
+    batches = log_of([(0, "write"), (1, "write"), (1, "abort"), (0, "abort")])
+    write_partition(folder := tmp_path / "orders-0", batches, (0, 2))
+    path, slot, entry = entries_of(folder)[0]
+    write_entry(path, slot, [*entry[:4], stable])
+    assert bool(wrong_indexes(folder)) == is_wrong
 
 
 @pytest.mark.parametrize(("first", "is_wrong"), [(0, True), (2, True), (3, False), (4, True)])
