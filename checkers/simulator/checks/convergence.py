@@ -92,7 +92,8 @@ def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
     """The partitions that can't get a leader and need not, each with the faults that explain this.
 
     With eligible leader replicas, min.insync.replicas brokers have all that is committed (KIP-966). So at least as many
-    replicas must have lost data, or be missing.
+    replicas must have lost data, or be missing. But a partition that is created while brokers are fenced begins with a
+    smaller ISR. Until it grows, these few are the only ones that can be elected.
     """
     stalled = dict[int, str]()
     for number, state in run.cluster.metadata.partitions.items():
@@ -104,8 +105,11 @@ def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
             is_unclean = isinstance(event, FailDisk) or (isinstance(event, Restart) and event.loss is not None)
             if is_unclean or (isinstance(event, Readd) and event.partition == number):
                 hit.add(event.broker)  # type: ignore[attr-defined]
-        if len(hit.intersection(run.cluster.partitions[number].replicas)) >= state.min_isr:
+        partition = run.cluster.partitions[number]
+        if len(hit.intersection(partition.replicas)) >= state.min_isr:
             stalled[number] = "min.insync.replicas of its replicas were killed, lost data or were moved"
+        elif hit.issuperset(broker for it in partition.states for broker in it.isr):
+            stalled[number] = "it began with a small ISR, all of whose members were killed, lost data or were moved"
     return stalled
 
 

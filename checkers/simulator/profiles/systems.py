@@ -42,6 +42,8 @@ MANY: Final = 60
 SEQUENCES: Final = 1 << 31
 RESETS: Final[tuple[Literal["earliest", "latest"], ...]] = "earliest", "earliest", "earliest", "latest"
 ISOLATION_LEVELS: Final = "read_uncommitted", "read_committed"
+FETCH_MARGIN_MS: Final = 10
+"""More than a request and its response take in a network without faults."""
 
 
 def names_of(count: int, first: str = "t") -> list[str]:
@@ -163,7 +165,18 @@ def draw_clients(choices: Choices, cluster: Settings, bugs: Bugs, acks: int | No
         )
         for number in range(choices.between(1, 2, "consumers"))
     ]
-    return System(cluster, (producer,) * choices.between(2, 5, "producers"), tuple(consumers))
+    return System(cluster, (producer,) * choices.between(2, 5, "producers"), tuple(map(without_starvation, consumers)))
+
+
+def without_starvation(consumer: ConsumerSettings) -> ConsumerSettings:
+    """The consumer must remember the replica that a leader names for longer than a fetch takes.
+
+    Otherwise an empty fetch of another partition can keep that broker busy until it is forgotten, again and again.
+    """
+    if consumer.client_rack is None:
+        return consumer
+    least_ms = consumer.fetch_max_wait_ms + FETCH_MARGIN_MS
+    return replace(consumer, metadata_max_age_ms=max(consumer.metadata_max_age_ms, least_ms))
 
 
 def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: Bugs) -> GroupSettings:

@@ -7,11 +7,13 @@ import pytest
 import logproof
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario, simulate
+from logproof.checkers.simulator.profiles.systems import without_starvation
 from logproof.checkers.simulator.result import Result
 from logproof.model.cluster.controller import Controller
 from logproof.simulator import (
     At,
     Every,
+    GrowTopic,
     Isolate,
     Kill,
     Leader,
@@ -92,6 +94,31 @@ def test_a_partition_may_stay_offline_if_its_complete_replicas_were_killed():
     simulation.heal()
     assert (simulation.violation, list(simulation.state.excuses)) == (None, ["the convergence of orders-0"])
     assert simulation.verdict == "unknown"
+
+
+@pytest.mark.parametrize(("has_grown", "stalls"), [(False, ["the convergence of orders-1"]), (True, [])])
+def test_a_partition_that_began_with_one_replica_in_sync_may_stay_offline_if_that_is_killed(has_grown, stalls):
+    simulation = begin(topics=[Topic("orders", 1, 3, 2)])
+    simulation.apply(Stop((0, 1), 2000))
+    simulation.run_for(1000)
+    simulation.apply(GrowTopic("orders"))
+    simulation.run_for(3000 if has_grown else 300)
+    assert simulation.cluster.partitions[1].states[0].isr == {2}
+    simulation.apply(Kill(2))
+    simulation.run_for(1000)
+    simulation.heal()
+    assert (simulation.violation, list(simulation.state.excuses)) == (None, stalls)
+
+
+@pytest.mark.parametrize(("adjust", "found"), [(replace, "it does not reach the end"), (without_starvation, None)])
+def test_a_consumer_starves_if_it_forgets_its_follower_during_a_fetch(adjust, found):
+    """Broker 0 leads the empty topic, and follows in the other."""
+    system = cluster_with(Topic("busy", 1, 2, 1, replicas=(1, 0)), Topic("empty", 1, 1, 1, replicas=(0,)))
+    consumer = replace(system.consumers[0], client_rack=0, fetch_max_wait_ms=100, metadata_max_age_ms=98)
+    simulation = Simulation(Scenario(replace(system, consumers=(adjust(consumer),)), [Send("busy", when=At(300))]))
+    simulation.run_for(400)
+    simulation.heal(events_max=2000)
+    assert (simulation.violation and simulation.violation.found) == found
 
 
 def test_the_other_partitions_must_converge_all_the_same(monkeypatch):
