@@ -44,14 +44,17 @@ def summary(anomalies, history):
     } | {"lost_write": Counter((each["key"], each["value"]) for each in anomalies.get("lost_write", ()))}
 
 
-@pytest.mark.parametrize("seeds", [range(31, 34), *deep_blocks(400)], ids=str)
+@pytest.mark.parametrize("seeds", [(31, 32, 33, 341), *deep_blocks(400)], ids=str)
 def test_a_history_that_is_split_by_process_keeps_jepsens_answers(tmp_path, seeds):
     seen = set()
     for seed in seeds:
         text = json.dumps(Chaos(seed).history(12 + seed % 40))
         history = json.loads(text.replace('"x"', '"t-0"').replace('"y"', '"t-1"').replace('"z"', '"t-2"'))
-        files = write(tmp_path, *([e for e in history if e["process"] == p] for p in (0, 1, 2, "another")), UNRELATED)
-        found, expected = logproof.check_history(files), summary(PlainRules(history).found(), history)
+        parts = [[e for e in history if e["process"] == p] for p in (0, 1, 2, "another")]
+        files, expected = write(tmp_path, *parts, UNRELATED), summary(PlainRules(history).found(), history)
+        if "inconsistent_offsets" in expected:  # of two payloads at an offset, that of the later file counts
+            expected = summary(PlainRules([event for part in parts for event in part]).found(), history)
+        found = logproof.check_history(files)
         assert summary(found.anomalies, history) == expected, seed
         other = logproof.check_history(files[-2::-1])
         assert (summary(other.anomalies, history), other.account.gone) == (expected, found.account.gone), seed
