@@ -45,6 +45,16 @@ def confirms(stored: TransactionMetadata, request: TransactionRequest, response:
     return stored.state is State.ONGOING and stored.producer == request.producer and bool(is_added)
 
 
+def has_record_of(request: TransactionRequest, batch: EncodedBatch) -> bool:
+    """Whether a batch may be what a request writes. In the same step, a coordinator may also act on a timeout.
+
+    Then it removes an id that has expired, or aborts the open transaction to which the request has added nothing.
+    """
+    stored = dict(decode_records(batch.data)).get(request.transactional_id, DEAD)
+    may_abort = isinstance(request, protocol.EndTxnRequest | protocol.InitTransactionsRequest)
+    return stored.state is not State.DEAD and (may_abort or stored.state is not State.PREPARE_ABORT)
+
+
 class TransactionRules:
     """Follows the requests for transaction coordinators, and their markers."""
 
@@ -78,9 +88,7 @@ class TransactionRules:
         log, request = call.log, call.request
         if log is None or response.error:
             return
-        own = (
-            it.header.next_offset for it in call.written if request.transactional_id in dict(decode_records(it.data))
-        )
+        own = (it.header.next_offset for it in call.written if has_record_of(request, it))
         states = self.transactions.committed_since(log, next(own, log.replica.epoch_start_offset))
         if not any(confirms(it.get(request.transactional_id, DEAD), request, response) for it in states):
             problem = f"a coordinator confirms a {type(request).__name__} that its log has not committed"

@@ -17,6 +17,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import replace
 from typing import Final
 
+from logproof.checkers.simulator.ledger import OF_COORDINATORS_AND_PROCESSORS
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.violation import Place, Property, Violation
 from logproof.model.client.applications import Consumer
@@ -63,11 +64,20 @@ def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[in
     for partition in partitions:
         if partition.state.leader is None or partition.state.leader in missing:
             return LEADER.violated("there is no leader", places[partition.id])
-    return next(filter(None, (pending_in(it, missing, places[it.id]) for it in partitions)), None)
+    is_blocked = bool(stalled) or any(len(it.state.isr) < it.state.min_isr for it in partitions)
+    is_retrying = is_blocked and run.system.cluster.transactions is not None
+    endless = OF_COORDINATORS_AND_PROCESSORS if is_retrying else (OFFSETS_TOPIC,)
+    return next(filter(None, (pending_in(it, missing, places[it.id], endless) for it in partitions)), None)
 
 
-def pending_in(partition: Partition, missing: Collection[int], place: Place) -> Violation | None:
-    """What the replicas of a partition with a leader would still have to do."""
+def pending_in(
+    partition: Partition, missing: Collection[int], place: Place, endless: Collection[str]
+) -> Violation | None:
+    """What the replicas of a partition with a leader would still have to do.
+
+    The writes to the `endless` topics never stop, so their followers may always be a little behind. Groups go on
+    committing offsets. Processors that can't write to one partition go on aborting transactions in the others.
+    """
     state = partition.state
     assert state.leader is not None
     replicas, log = (
@@ -78,7 +88,7 @@ def pending_in(partition: Partition, missing: Collection[int], place: Place) -> 
         return ISR.violated(f"the ISR stays {sorted(state.isr)}", place)
     if (state.adding or state.removing) and not missing:
         return MOVES.violated(f"it stays on the brokers {list(state.replicas)}", place)
-    if state.topic.name == OFFSETS_TOPIC:  # groups never stop writing
+    if state.topic.name in endless:
         return None
     for it in replicas:
         if it.log.end_offset != log.end_offset or not (state.topic.removes_records or it.log.batches == log.batches):

@@ -1,6 +1,8 @@
 """Runs with transactions: both versions hold, and do enough to mean something."""
 
 from collections import Counter
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -42,6 +44,32 @@ def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
         for replica in partition.replicas.values():
             replica.start_at(0)
     assert list(run.check(Transactions).finish(is_drained=False)) == []
+
+
+def test_a_timeout_in_the_step_of_a_request_is_not_taken_for_its_record():
+    """The coordinator confirms a partition that the transaction has already, and then aborts it."""
+    _, lines = logproof("replay", Path(__file__).with_name("timeout_during_request.json"))
+    assert lines[-1].endswith("the run does not violate responses_follow_commits")
+
+
+def test_processors_that_can_not_write_to_one_partition_keep_the_others_busy():
+    """Followers hear of the high watermark so late that the next transaction has begun by then."""
+    system = cluster_with(transactions=2)
+    cluster, output = system.cluster, replace(system.cluster.transactions.output_topic, partitions=2)
+    cluster = replace(
+        cluster,
+        topics=tuple(output if it.name == output.name else it for it in cluster.topics),
+        transactions=replace(cluster.transactions, output_topic=output),
+        replica_fetch_wait_max_ms=1500,
+    )
+    simulation = Simulation(Scenario(replace(system, cluster=cluster), [Send(records=3, when=s.At(1000))]))
+    simulation.run_for(100)
+    simulation.apply(s.MoveReplicas(s.Leader("out", 1), (0, 2)))
+    simulation.run_for(100)
+    simulation.apply(s.Stop(0, 3000))
+    simulation.run_for(900)
+    simulation.heal((0,), events_max=5000)
+    assert (simulation.violation, simulation.verdict) == (None, "holds")
 
 
 def test_the_command_says_which_version_it_has_run():
