@@ -207,11 +207,15 @@ class Deadlines(Check):
                 self.run.report(TIMEOUT.violated(found, Place(member=f"transactional id {name}")))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """The time of an event is known only after it."""
+        """The time of an event is known only after it.
+
+        If a clock is set back, a later request renews the session until an earlier time. So the earliest time counts.
+        """
         del is_drained
         events = self.run.events
         for name, group in self.groups.items():
             for member, heard, removed, timeout_ms in group.removals:
-                if (silent_ms := events[removed][1] - events[heard][1]) < timeout_ms:
+                heard_ms = min(time_ms for _, time_ms in events[heard : removed + 1])
+                if (silent_ms := events[removed][1] - heard_ms) < timeout_ms:
                     found = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
                     yield SESSION.violated(found, Place(group=name, member=f"member {member}"))

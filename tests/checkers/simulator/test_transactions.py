@@ -46,10 +46,16 @@ def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
     assert list(run.check(Transactions).finish(is_drained=False)) == []
 
 
-def test_a_timeout_in_the_step_of_a_request_is_not_taken_for_its_record():
-    """The coordinator confirms a partition that the transaction has already, and then aborts it."""
-    _, lines = logproof("replay", Path(__file__).with_name("timeout_during_request.json"))
-    assert lines[-1].endswith("the run does not violate responses_follow_commits")
+@pytest.mark.parametrize(
+    ("name", "rule"),
+    [
+        ("timeout_in_the_step_of_a_request", "responses_follow_commits"),
+        ("heartbeat_after_the_clock_is_set_back", "members_keep_their_sessions"),
+    ],
+)
+def test_a_rare_order_of_events_raises_no_alarm(name, rule):
+    _, lines = logproof("replay", Path(__file__).with_name("right_runs") / f"{name}.json")
+    assert lines[-1].endswith(f"the run does not violate {rule}")
 
 
 def test_processors_that_can_not_write_to_one_partition_keep_the_others_busy():
