@@ -223,7 +223,7 @@ DEEP_VARIANTS: Mapping[str, tuple[int, ...]] = {
     "transactions": (108, 2592),
     "offsets": (90, 2970),
     "cooperative_rebalance": (50, 900),
-    "consumer_group": (140, 4620),
+    "consumer_group": (150, 4950),
     "resubscription": (20, 100),
     "first_position": (30, 150),
     "sticky_assignor": (20, 440),
