@@ -1,9 +1,10 @@
-"""`logproof simulate counterexamples` tells which judge finds which bug."""
+"""`logproof simulate counterexamples` and `simulate bugs cluster` tell which judge finds which bug."""
 
 from __future__ import annotations
 
 import pytest
 
+from logproof.cli.simulate import bugs
 from tests.command_line import logproof, logproof_json
 
 COMMAND = "simulate", "counterexamples", "--bug"
@@ -29,3 +30,12 @@ def test_a_bug_that_both_judges_find() -> None:
 def test_a_bug_without_a_counterexample_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof(*COMMAND, "high_watermark_is_furthest") == (2, [])
     assert "--bug high_watermark_is_furthest: the spec has no counterexample of it" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_a_bug_that_random_runs_miss_is_shown_by_its_saved_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    row = {"mutant": "deposed_controller_refuses", "spec": "isr_grows_back (saved run)", "clients": "nothing"}
+    monkeypatch.setattr(bugs, "bug_names", lambda _: (row["mutant"],))
+    assert logproof_json("simulate", "bugs", "cluster") == (0, [row])
+    monkeypatch.setattr(bugs, "known_run", lambda _: None)
+    assert logproof_json("simulate", "bugs", "cluster") == (1, [row | {"spec": "nothing"}])

@@ -2,6 +2,7 @@
 
 For groups and controllers, the table has the number of runs until one shows the bug, and its events after shrinking.
 For the cluster, it compares the spec with what clients see. Where random runs show them nothing, a counterexample may.
+A bug that neither shows is looked for in its saved run.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from logproof.checkers.quantity import quantity
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
+from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenarios.schedules.judges import compare_judges
 from logproof.checkers.simulator.shrink import shrink
 from logproof.cli.injected_bugs import descriptions
@@ -116,6 +118,8 @@ def judge_mutant(mutant: str, seeds: Sequence[int]) -> tuple[str, str, str]:
     if clients == NOTHING:
         complaints = [row.complaint for row in judge_counterexamples(mutant) if row.complaint]
         clients = f"{', '.join(complaints[0].anomalies)} (counterexample)" if complaints else NOTHING
+    if spec == clients == NOTHING and (saved := known_run(mutant)) and (failure := saved.replay()):
+        spec = f"{failure.violation.property} (saved run)"
     return mutant, spec, clients
 
 
