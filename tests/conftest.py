@@ -63,7 +63,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Of a test that repeats one kind of case, one case runs by default."""
+    """Of a test that repeats one kind of case, one case runs by default. Installs take longest, and come first."""
+    items.sort(key=lambda it: not (it.path.name == "test_installed.py" and it.get_closest_marker("release")))
     chosen = set()
     for item in items:
         if marker := item.get_closest_marker("one_by_default"):

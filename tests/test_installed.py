@@ -174,6 +174,27 @@ OLD_PROGRAM = "from model.log.batch import Batch; from specs.language import Spe
 
 
 @pytest.mark.release
+def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> None:
+    """The longest test of CI comes first, so that the other process has work until it ends."""
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    tools = (it for it in declared["optional-dependencies"]["test"] if not it.startswith("logproof["))
+    needed = [*declared["dependencies"], *tools]
+    assert all(">=" in requirement for requirement in needed)
+    lowest = [requirement.replace(">=", "==") for requirement in needed]
+    python = create_environment(project.parent, *KINDS["wheel"](sources), *lowest)
+    use(python, project)
+    commands = {
+        "explore replication": 0,
+        "prove replication": 0,
+        "record cluster --recipe acks-1 --out lost.jsonl.zst": 0,
+        "check lost.jsonl.zst --html lost.html": 1,
+    }
+    for command, code in commands.items():
+        run(project, python.with_name("logproof"), *command.split(), code=code)
+    run(sources / "clone", python, "-m", "pytest", "-q", *TESTS_OF_LIBRARIES)
+
+
+@pytest.mark.release
 @pytest.mark.parametrize("kind", KINDS)
 def test_an_install_works_in_another_folder(sources: Path, python: Path, project: Path, kind: str) -> None:
     run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
@@ -225,26 +246,6 @@ def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
     paths = [path for path in paths if path.parts[0] in PACKAGES or path.is_relative_to("docs/findings")]
     wanted = {f"logproof/{path.as_posix().removeprefix('logproof/')}" for path in paths}
     assert names == wanted | {"logproof_old_names.pth"}
-
-
-@pytest.mark.release
-def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> None:
-    declared = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    tools = (it for it in declared["optional-dependencies"]["test"] if not it.startswith("logproof["))
-    needed = [*declared["dependencies"], *tools]
-    assert all(">=" in requirement for requirement in needed)
-    lowest = [requirement.replace(">=", "==") for requirement in needed]
-    python = create_environment(project.parent, *KINDS["wheel"](sources), *lowest)
-    use(python, project)
-    commands = {
-        "explore replication": 0,
-        "prove replication": 0,
-        "record cluster --recipe acks-1 --out lost.jsonl.zst": 0,
-        "check lost.jsonl.zst --html lost.html": 1,
-    }
-    for command, code in commands.items():
-        run(project, python.with_name("logproof"), *command.split(), code=code)
-    run(sources / "clone", python, "-m", "pytest", "-q", *TESTS_OF_LIBRARIES)
 
 
 @pytest.mark.release
