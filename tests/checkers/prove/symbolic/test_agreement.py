@@ -33,6 +33,7 @@ SIZES: Mapping[str, Mapping[str, int]] = {
     "group_log_replay": {"log_size": 3},
     "protocol_upgrade": {"members": 2},
     "removed_markers": {"replicas": 2, "log_size": 4},
+    "read_committed": {"log_size": 3},
     "transactional_offsets": {"log_size": 3, "offsets": 1},
     "idempotent_producer": {"replicas": 2, "max_records": 2, "max_producer_epoch": 1, "log_size": 2},
     "transactions": {"max_producer_epoch": 3, "log_size": 2},
