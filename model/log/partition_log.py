@@ -26,7 +26,7 @@ from logproof.model.log.fail_stop import FailStop, LogStopped
 from logproof.model.log.indexes.time_index import TimestampOffset
 from logproof.model.log.indexes.transaction_index import AbortedTransaction
 from logproof.model.log.leader_epochs import EpochEnd
-from logproof.model.log.local_log import Appended
+from logproof.model.log.local_log import Appended, floor
 from logproof.model.log.producers.snapshot import (
     reload_producers,
     remove_all_snapshots,
@@ -276,11 +276,17 @@ class PartitionLog:
             self._start_at(offset, offset, now)
 
     def _start_at(self, offset: int, log_start_offset: int, now: int) -> None:
-        """Replace the log by an empty one that ends at `offset` and is readable from `log_start_offset` on."""
+        """Replace the log by an empty one that ends at `offset` and is readable from `log_start_offset` on.
+
+        Segments before the log start offset go first. If a crash left only them, the log would continue after a hole,
+        with producers whose later batches and markers are missing.
+        """
         self._checkpoints.truncate_to(0)
         self.epochs.clear()
         self.producers = ProducerStates()
         remove_all_snapshots(self._disk, self.directory)
+        if unreadable := floor(self._local.segments, self._log_start_offset):
+            self._local.remove_first(unreadable)
         if offset < self._log_start_offset:
             self._set_log_start(offset)
         self._local.start_at(offset, now)

@@ -331,6 +331,11 @@ def test_also_if_power_fails_again_in_the_recovery() -> None:
     assert (56, 191) == counts(CrashBounds(1, medium=LARGE_SECTORS, afterwards=CrashBounds(0)))[:2]
 
 
+@pytest.mark.parametrize("begun", [(APPEND, ROLL, APPEND), (SEND, ROLL, ABORT)], ids=["batches", "a transaction"])
+def test_a_crash_in_a_full_truncation_leaves_no_hole_before_the_log_start(begun: Program) -> None:
+    assert counts(CrashBounds(1, (TRUNCATE_FULLY,), LARGE_SECTORS, (*begun, DELETE_ALL)))[0] > 0
+
+
 def test_more_outcomes_than_are_tried_leave_it_unknown() -> None:
     found = crash_points(CrashBounds(1, medium=LARGE_SECTORS, outcomes_max=5))
     assert ("unknown", "a crash of open has more than 5 outcomes") == (found.verdict, found.reason)
