@@ -9,6 +9,7 @@ worker that imported logproof for other work, before its first task from here, m
 
 from __future__ import annotations
 
+import operator
 from asyncio import CancelledError
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import Executor, Future, InvalidStateError
@@ -32,6 +33,7 @@ CODE: Final = Code()
 
 P = ParamSpec("P")
 T = TypeVar("T")
+Call = Callable[[Callable[[], Any]], Any]
 
 
 class WorkerLost(Exception):
@@ -41,8 +43,9 @@ class WorkerLost(Exception):
 class DaskWorkers(Executor):
     """The futures raise UserError if a worker has other code, or if no worker is left."""
 
-    def __init__(self, address: str) -> None:
-        """Connect to the scheduler at dask://HOST:PORT. Raises UserError."""
+    def __init__(self, address: str, call: Call = operator.call) -> None:
+        """Connect to the scheduler at dask://HOST:PORT. Workers do submitted tasks through `call`. Raises UserError."""
+        self._run_task = partial(run_task, call=call)
         self._address, self._client = address, connect(address)
         self._tasks = self._client.get_executor(pure=False)
         self._code = Code()
@@ -56,7 +59,7 @@ class DaskWorkers(Executor):
         future = Future[T]()
         self._waiting.add(future)
         future.add_done_callback(self._waiting.discard)
-        task = self._tasks.submit(run_task, partial(function, *args, **kwargs))
+        task = self._tasks.submit(self._run_task, partial(function, *args, **kwargs))
         task.add_done_callback(partial(self._finish, future))
         return future
 
@@ -167,8 +170,12 @@ def import_by_name(module: str) -> None:
     import_module(module)
 
 
-def run_task(task: Callable[[], T]) -> tuple[T, CacheKey]:
+def run_task(task: Callable[[], T], call: Call = operator.call) -> tuple[T, CacheKey]:
     """On a worker: do a task, and say with which code. The version of a module whose file has changed is not known."""
-    result = task()
-    modules = imported_modules()
+    result, modules = call(partial(with_modules, task))
     return result, CODE.question(modules) | dict.fromkeys(CODE.changed(modules), "not known")
+
+
+def with_modules(task: Callable[[], T]) -> tuple[T, list[str]]:
+    """The result of a task, and the modules that its process has imported by then."""
+    return task(), imported_modules()

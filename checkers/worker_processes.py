@@ -144,13 +144,20 @@ def send_result(task: Callable[[], object], sender: Connection) -> None:
         sender.send((None, error))
 
 
-def open_executor(address: str | None, processes: int) -> Executor:
-    """A process for each task, or the workers of the Dask cluster at an address. Leaving its `with` ends all tasks.
+def call_in_fresh_process(task: Callable[[], T]) -> T:
+    """The result of a task. Raises ProcessDied."""
+    with FreshProcesses(1) as process:
+        return process.submit(task).result()
 
-    Raises UserError if there is no such cluster.
+
+def open_executor(address: str | None, processes: int) -> Executor:
+    """A process for each task, here or on the workers of the Dask cluster at an address. Raises UserError.
+
+    A Dask worker must not call Z3 itself: its other threads also collect garbage, and would free terms while Z3 works.
+    Leaving the `with` of the executor ends all tasks, except those that a Dask worker has started.
     """
     if address is None:
         return FreshProcesses(processes)
     from logproof.checkers.dask_workers import DaskWorkers  # noqa: PLC0415 - it looks at all files of logproof
 
-    return DaskWorkers(address)
+    return DaskWorkers(address, call_in_fresh_process)

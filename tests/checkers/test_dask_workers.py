@@ -13,7 +13,7 @@ import pytest
 from logproof.checkers import dask_workers
 from logproof.checkers.question.code import folders
 from logproof.checkers.verdict import UserError
-from logproof.checkers.worker_processes import open_executor, process_pool
+from logproof.checkers.worker_processes import ProcessDied, open_executor, process_pool
 from logproof.cli.main import main
 
 
@@ -47,6 +47,11 @@ def test_a_result_of_the_same_code_is_accepted_and_one_of_other_code_is_not(monk
             executor.submit(int, "1").result()
 
 
+def test_a_task_does_not_run_among_the_threads_of_the_worker(monkeypatch):
+    with executor_of(monkeypatch, lambda future, *answer: future.set_result(answer)) as executor:
+        assert executor.submit(os.getpid).result() != os.getpid()
+
+
 def test_tasks_do_not_wait_for_ever_without_a_worker(monkeypatch):
     monkeypatch.setattr(dask_workers, "SECONDS_WITHOUT_WORKERS_MAX", 0)
     with executor_of(monkeypatch, lambda *_: None, workers=()) as executor:
@@ -78,6 +83,7 @@ def test_dask_runs_tasks_that_start_processes_themselves():
         wait(tasks)
         assert [task.result() for task in tasks] == [2, 2, 2]
         assert isinstance(executor.submit(int, "x").exception(), ValueError)
+        assert isinstance(executor.submit(os.abort).exception(), ProcessDied)
     with pytest.raises(UserError, match=r"no Dask scheduler answers there$"):
         open_executor(address, 1)
 

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from argparse import Namespace
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Executor
+from contextlib import AbstractContextManager
 from typing import TypeVar
 
-from logproof.checkers.worker_processes import open_executor, process_pool
+from logproof.checkers.worker_processes import process_pool
 
 S = TypeVar("S")
 T = TypeVar("T")
@@ -19,8 +21,16 @@ def share_out(run_one: Callable[[S], T], tasks: Sequence[S], arguments: Namespac
     if arguments.executor is None and (arguments.jobs == 1 or len(tasks) == 1):
         yield from map(run_one, tasks)
         return
-    local = arguments.executor is None
-    with process_pool(arguments.jobs) if local else open_executor(arguments.executor, arguments.jobs) as pool:
+    with open_pool(arguments) as pool:
         for start in range(0, len(tasks), TASKS_AT_ONCE * arguments.jobs):
             at_once = tasks[start : start + TASKS_AT_ONCE * arguments.jobs]
             yield from pool.map(run_one, at_once, chunksize=TASKS_AT_ONCE // 4)
+
+
+def open_pool(arguments: Namespace) -> AbstractContextManager[Executor]:
+    """Processes that do many tasks each, since a run is short."""
+    if arguments.executor is None:
+        return process_pool(arguments.jobs)
+    from logproof.checkers.dask_workers import DaskWorkers  # noqa: PLC0415 - it looks at all files of logproof
+
+    return DaskWorkers(arguments.executor)
