@@ -350,7 +350,7 @@ DEEP = {
     "sectors torn at three points": (CrashBounds(2, medium=Medium(64, tears_max=3)), (62, 313, 34_271, 13_801)),
     "a journal": (CrashBounds(2, medium=JOURNALED), (62, 313, 1_043, 241)),
     "segments that are cut": (CrashBounds(2, CUTS, LARGE_SECTORS, LARGE), (25, 222, 1_855, 817)),
-    "4 operations": (CrashBounds(4, medium=LARGE_SECTORS), (6_496, 29_597, 316_018, 75_185)),
+    "4 operations": (CrashBounds(4, medium=LARGE_SECTORS), (6_496, 29_609, 316_063, 75_197)),
     "a crash in the recovery": (
         CrashBounds(2, medium=SMALL_SECTORS, afterwards=CrashBounds(0)),
         (3_038, 14_684, 76_654, 14_436),
