@@ -1,4 +1,4 @@
-"""The simulator of the reference cluster, for tests of your own. docs/simulator.md explains it.
+"""The simulator of the reference cluster, for tests of your own. docs/guides/simulator.md explains it.
 
 simulation = Simulation(Scenario(cluster_with("orders"), workload=[Send(when=Every(10))]))
 simulation.run_for(500)

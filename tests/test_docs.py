@@ -25,7 +25,7 @@ PAGES_WITH_DRAWINGS = sorted(page for page in DOCS.rglob("*.md") if DRAWING.sear
 
 
 def test_the_example_holds_and_shows_its_bug(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (DOCS / "specs.md").read_text(encoding="utf-8")
+    text = (DOCS / "guides/specs.md").read_text(encoding="utf-8")
     (example,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     monkeypatch.chdir(tmp_path)
     Path("lease.py").write_text(example, encoding="utf-8")
@@ -41,7 +41,9 @@ def test_the_example_holds_and_shows_its_bug(tmp_path: Path, monkeypatch: pytest
 @pytest.mark.parametrize(("fairness", "code"), [("strong=True", 0), ("strong=False", 1)])
 @pytest.mark.slow
 def test_the_example_of_the_language_needs_strong_fairness(tmp_path, fairness, code):
-    (example,) = re.findall(r"```python\n(.*?)```", (DOCS / "spec-language.md").read_text(encoding="utf-8"), re.DOTALL)
+    (example,) = re.findall(
+        r"```python\n(.*?)```", (DOCS / "reference/spec-language.md").read_text(encoding="utf-8"), re.DOTALL
+    )
     (tmp_path / "register.py").write_text(example.replace("strong=True", fairness), encoding="utf-8")
     assert logproof("explore", f"{tmp_path / 'register.py'}:SPEC", "--liveness")[0] == code
 
@@ -70,7 +72,7 @@ def table_of(name: str) -> str:
 
 
 def test_the_history_that_lost_a_message_is_judged_as_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (DOCS / "histories.md").read_text(encoding="utf-8")
+    text = (DOCS / "guides/histories.md").read_text(encoding="utf-8")
     events = re.findall(r"^ {4}(\{\"process\": .*\})$", text, re.MULTILINE)
     monkeypatch.chdir(tmp_path)
     Path("history.jsonl").write_text("".join(f"{event}\n" for event in events), encoding="utf-8")
@@ -89,8 +91,16 @@ def test_links_and_paths_lead_somewhere():
     assert wrong == []
 
 
+def test_the_index_names_every_page():
+    index = (DOCS / "README.md").read_text(encoding="utf-8")
+    pages = [page.relative_to(DOCS) for page in DOCS.rglob("*.md") if page.parent.name not in {"findings", "learn"}]
+    assert [str(page) for page in pages if f"({page})" not in index] == ["README.md"]
+
+
 def test_the_example_of_the_simulator_passes_and_needs_its_acks(tmp_path):
-    (example,) = re.findall(r"```python\n(.*?)```", (DOCS / "simulator.md").read_text(encoding="utf-8"), re.DOTALL)
+    (example,) = re.findall(
+        r"```python\n(.*?)```", (DOCS / "guides/simulator.md").read_text(encoding="utf-8"), re.DOTALL
+    )
     path, name = tmp_path / "example.py", "test_no_acknowledged_record_is_lost"
     path.write_text(example, encoding="utf-8")
     runpy.run_path(str(path))[name]()
@@ -100,7 +110,7 @@ def test_the_example_of_the_simulator_passes_and_needs_its_acks(tmp_path):
 
 
 def test_the_manual_of_the_simulator_names_every_action():
-    text = (DOCS / "simulator.md").read_text(encoding="utf-8")
+    text = (DOCS / "guides/simulator.md").read_text(encoding="utf-8")
     kinds = [it for it in vars(simulator).values() if isinstance(it, type) and simulator.Action in it.__bases__]
     assert len(kinds) > 20
     assert [kind.__name__ for kind in kinds if not re.search(rf"`{kind.__name__}[`(]", text)] == []
@@ -118,14 +128,16 @@ def test_links_to_sections_lead_to_headings():
 
 
 def test_the_example_of_the_history_format_holds(tmp_path):
-    (example,) = re.findall(r"(?s)```json\n(.*?)```", (DOCS / "history-format.md").read_text(encoding="utf-8"))
+    (example,) = re.findall(
+        r"(?s)```json\n(.*?)```", (DOCS / "reference/history-format.md").read_text(encoding="utf-8")
+    )
     (tmp_path / "history.jsonl").write_text(example, encoding="utf-8")
     code, lines = logproof("check", tmp_path / "history.jsonl")
     assert (code, any("billing" in line for line in lines)) == (0, True)
 
 
 def test_the_manual_uses_the_usual_words():
-    """docs/commands.md has all help texts. The names in code spans and code blocks are released, and stay."""
+    """docs/reference/commands.md has all help texts. The names in code spans and code blocks are released, and stay."""
     replaced = (
         r"\b(?:excus\w+|cures?|plant(?:s|ed)?|doors?|twins?|switch(?:es)?(?! \w+ off| the heartbeats)|draw\w*|drew"
         r"|(?:went|gone|goes) past|(?:an|the|its|no) answers?|(?:a|no|other) judges?|mutants?|ablations?|variants?)\b"
@@ -137,4 +149,4 @@ def test_the_manual_uses_the_usual_words():
         prose = re.sub(r"(?ms)```.*?```|`[^`]*`|^ {4}[^\n]*", "", page.read_text(encoding="utf-8"))
         words = set(re.findall(replaced, " ".join(prose.lower().split()))) - allowed.get(page.name, set())
         found += [f"{page.name}: {word}" for word in sorted(words)]
-    assert found == [], "docs/glossary.md has the usual words"
+    assert found == [], "docs/reference/glossary.md has the usual words"

@@ -177,12 +177,12 @@ def describe_proofs():
 
 
 PAGES = {
-    "proofs": describe_proofs,
-    "guarantees": describe_guarantees,
-    "fuzzers": describe_fuzzers,
-    "commands": describe_commands,
-    "api": describe_api,
-    "anomalies": describe_anomalies,
+    "guides/proofs": describe_proofs,
+    "reference/guarantees": describe_guarantees,
+    "internals/fuzzers": describe_fuzzers,
+    "reference/commands": describe_commands,
+    "reference/api": describe_api,
+    "reference/anomalies": describe_anomalies,
 }
 
 
@@ -202,7 +202,7 @@ def test_the_reference_is_up_to_date(name, describe, request):
     [
         # CI runs `verify`, which fails if a guarantee lacks evidence.
         ("README.md", r"(?<=evidence they need \| )\d+ of \d+", f"{len(GUARANTEES)} of {len(GUARANTEES)}"),
-        ("docs/served-cluster.md", r"\d+(?= APIs)", str(len(APIS))),
+        ("docs/reference/served-cluster.md", r"\d+(?= APIs)", str(len(APIS))),
     ],
     ids=["guarantees", "apis"],
 )

@@ -25,7 +25,7 @@ PROGRAMS = "pip ", "pytest", "python -m tests.mutation", "python tools/write_gal
 RUN_ELSEWHERE = {"pytest", "python -m build"}
 """By .ci/run, and by tests/test_installed.py."""
 NOT_RUN = r"kafka-[\w.-]+ |kcat |dask |go install |pytest -n$"
-"""The tools of other projects, of which docs/testing.md says so, and the name of an option."""
+"""The tools of other projects, of which docs/internals/testing.md says so, and the name of an option."""
 INSTALLS = {
     ".": "clone without links",
     "path/to/logproof": "clone without links",

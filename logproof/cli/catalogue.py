@@ -1,4 +1,4 @@
-"""The commands, their examples and their exit codes. Both --help and docs/commands.md are made from these tables."""
+"""The commands, their examples and their exit codes. --help and docs/reference/commands.md are made from them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The arguments and results of client calls, as the values that they have in a history.
 
 A test records `history.call("send", key, value)` and `call.ok(offset)`. The format of histories, which
-docs/history-format.md describes, has `[["send", key, value]]` and `[["send", key, [offset, value]]]`.
+docs/reference/history-format.md describes, has `[["send", key, value]]` and `[["send", key, [offset, value]]]`.
 """
 
 from __future__ import annotations

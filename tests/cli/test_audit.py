@@ -9,7 +9,7 @@ from logproof.checkers.audit.settings.risks import FAILURES
 from logproof.systems.wire.apis.table import APIS
 from tests.command_line import logproof, logproof_json
 
-PAGE = Path(__file__).parents[2] / "docs" / "audit.md"
+PAGE = Path(__file__).parents[2] / "docs" / "guides/audit.md"
 
 
 @pytest.fixture

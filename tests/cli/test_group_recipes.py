@@ -10,7 +10,7 @@ import pytest
 from tests.command_line import logproof, logproof_json
 from tests.reports.pages.parsed_page import Page
 
-DOCS = Path(__file__).parents[2] / "docs" / "rebalances.md"
+DOCS = Path(__file__).parents[2] / "docs" / "guides/rebalances.md"
 RECIPE = "simulate", "rebalance", "--recipe"
 DRAWING = re.compile(r"```text\n.*?```", re.DOTALL)
 

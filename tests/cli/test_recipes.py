@@ -32,7 +32,7 @@ def test_the_recipe_of_the_readme_tells_the_story_of_the_manual(
     story = lines[lines.index("") + 1 : -4]
     assert len(story) > 8
     assert story[0].startswith("as expected: "), "a command that prints `violated` exits with 1"
-    manual = (Path(__file__).parents[2] / "docs" / "recordings.md").read_text(encoding="utf-8")
+    manual = (Path(__file__).parents[2] / "docs" / "guides/recordings.md").read_text(encoding="utf-8")
     assert "\n".join(f"    {line}" if line else "" for line in story) in manual
     assert Path("acks-1.jsonl").is_file()
 

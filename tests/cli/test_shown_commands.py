@@ -1,6 +1,6 @@
 """Every command of logproof that the README, the docs, a help text or a recipe shows is run, and ends as expected.
 
-The commands are collected from the pages, of which docs/commands.md has all help texts. So a new one is run without an
+The commands are collected from the pages, of which commands.md has all help texts. So a new one is run without an
 entry here, and must exit with 0. The tables say what differs. A name without values, such as `logproof audit
 --bootstrap`, is only a mention: its command and its options must exist.
 
@@ -152,7 +152,7 @@ def files(tmp_path, monkeypatch):
         shutil.copytree(stored / "broker-1", tmp_path / name)
     lease, register, election = (
         re.search(r"(?s)```python\n(.*?)```", (ROOT / "docs" / page).read_text(encoding="utf-8"))[1]
-        for page in ("specs.md", "spec-language.md", "from-tla.md")
+        for page in ("guides/specs.md", "reference/spec-language.md", "guides/from-tla.md")
     )
     script = {"kind": "broker", "version": 1, "steps": ["plain send 0", "reader read"]}
     texts = {

@@ -1,4 +1,4 @@
-"""What docs/your-code.md shows is in the example, and the example prints it."""
+"""What docs/guides/your-code.md shows is in the example, and the example prints it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from logproof.testing.crashing_disk import CrashingDisk
 
 ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "logproof" / "testing" / "replicated_log"
-PAGE = (ROOT / "docs" / "your-code.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "guides/your-code.md").read_text(encoding="utf-8")
 
 
 def lines_of(code: str) -> str:

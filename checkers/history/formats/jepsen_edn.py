@@ -1,7 +1,7 @@
 """Reads Jepsen's histories, and the key-value histories of porcupine's tests: EDN with a map for each event.
 
 There is one map per line, or all maps are in one vector or list, with or without the tag #jepsen.history.Op. Their
-fields are those of docs/history-format.md: :process, :type, :f, :value, :index, :time, :error, :key and
+fields are those of docs/reference/history-format.md: :process, :type, :f, :value, :index, :time, :error, :key and
 others. Hyphens stand for underscores (:rebalance-log is rebalance_log). Keywords are strings: the process :nemesis is
 "nemesis". Independent keys may be part of the value: see `checkers.history.formats.independent_keys`.
 

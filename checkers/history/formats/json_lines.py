@@ -1,4 +1,4 @@
-"""Reads JSON Lines, logproof's own format of histories. docs/history-format.md is its reference.
+"""Reads JSON Lines, logproof's own format of histories. docs/reference/history-format.md is its reference.
 
 Observations become OBSERVE rows. Of `{key: number}`, the number is the row's offset, and so is an object's `version`.
 Of a `batch`, the count is the row's value. An unknown function gives a row for each key of `{key: something}`, with an

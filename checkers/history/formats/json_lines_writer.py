@@ -3,7 +3,7 @@
 The history is written to a file next to the requested one, with ".partial" added to its name, and renamed when the
 recording is complete. If the recording is interrupted, the partial file stays. It is a valid prefix of the recording at
 every moment: each line is passed to the operating system as a whole before the next one is numbered, and a line that
-was written only in part is cut off again. The format is that of docs/history-format.md. An invoke must
+was written only in part is cut off again. The format is that of docs/reference/history-format.md. An invoke must
 be recorded before the call that it stands for, and a completion after it; otherwise the order in real time means
 nothing.
 

@@ -1,6 +1,6 @@
 """Adds the rows of an event, which depend on its function (f) and its value, in the same way for every format.
 
-The values of each function are documented in docs/history-format.md. An unknown function is an
+The values of each function are documented in docs/reference/history-format.md. An unknown function is an
 observation, never an error.
 """
 
@@ -257,7 +257,7 @@ def _is_triple(element: Json) -> bool:
 # ----------------------------------------------------------------------------------------------------- micro operations
 # Adds the micro-operations of a transaction as rows: sends, polls, and offsets that are committed with it.
 #
-# Their forms are documented in docs/history-format.md.
+# Their forms are documented in docs/reference/history-format.md.
 #
 # Source: the micro-operations of jepsen.tests.kafka, and the commit of offsets with a transaction (KIP-98).
 

@@ -2,7 +2,7 @@
 
 A file has two parts. The settings and the events repeat the run, but only on a cluster that has the same events, which
 `cluster_version` says. The `evidence` is in the terms of the specs and of histories, and is judged without any cluster.
-docs/reference-cluster.md lists the fields. Whoever edits a file is told the first wrong place.
+docs/internals/reference-cluster.md lists the fields. Whoever edits a file is told the first wrong place.
 
 Version 1 had the format name of counterexamples, and neither `cluster_version`, nor `origin`, nor evidence. Its runs,
 and all of cluster version 1, are translated (`first_cluster`). Version 2 had no `violation`, and no events that settle.

@@ -1,4 +1,4 @@
-"""The tables of docs/models.md are what the commands above them print. `pytest --rewrite-scenarios` writes them."""
+"""The tables of docs/guides/models.md are what their commands print. `pytest --rewrite-scenarios` writes them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 
 from tests.command_line import logproof
 
-PAGE = Path(__file__).parents[3] / "docs" / "models.md"
+PAGE = Path(__file__).parents[3] / "docs" / "guides/models.md"
 BLOCK = re.compile(r"```console\n\$ logproof (.*)\n((?:.*\n)*?)```")
 SLOW = ("model cap", "model latency", "model partitions")
 """Commands that run simulations."""

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A node of Apache Kafka for `logproof verify --start`; see docs/brokers.md.
+# A node of Apache Kafka for `logproof verify --start`; see docs/guides/brokers.md.
 # kafka.sh JARS NODE PORT DIRECTORY PEER_PORT CONTROLLER_PORT HOSTS VOTERS [SETTING=VALUE ...]
 set -ef
 replicas=$(echo "$8" | tr , '\n' | wc -l | tr -d ' ')

@@ -147,7 +147,7 @@ def test_an_entry_accepts_only_the_scripts_with_its_cause(failure, is_accepted):
 
 
 def test_each_aspect_with_a_pattern_has_a_script_and_the_page_lists_them_all():
-    page = (Path(__file__).parents[3] / "docs/brokers.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[3] / "docs/guides/brokers.md").read_text(encoding="utf-8")
     written = list(written_scripts())
     for name in VISIBLE:
         tried = [aspect for aspect, pattern in ASPECTS[name].items() if pattern]

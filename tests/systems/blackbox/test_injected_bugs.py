@@ -98,7 +98,7 @@ def test_each_bug_is_in_one_class_and_the_page_has_their_sizes():
     names = [*SHOWN, *missed, *invisible]
     assert len(set(names)) == len(names)
     assert {name for name, part in PARTS.items() if part == "cluster"} <= set(names) <= set(PARTS)
-    page = (Path(__file__).parents[3] / "docs/brokers.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[3] / "docs/guides/brokers.md").read_text(encoding="utf-8")
     row = re.search(r"^\| all \|(.*)", page, re.MULTILINE)[1]
     assert list(map(int, re.findall(r"\d+", row))) == [len(SHOWN), len(missed), len(invisible)]
 

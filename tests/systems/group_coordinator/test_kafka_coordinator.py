@@ -50,7 +50,7 @@ SMALLEST = {
 }
 """The fewest steps that lead to each finding, and to a known bug."""
 NEW_KIND = "N is violated: epoch is N, where N would be right"
-"""The kind of problem that `docs/group-logs.md` calls new."""
+"""The kind of problem that `docs/guides/group-logs.md` calls new."""
 pytestmark = pytest.mark.real
 
 

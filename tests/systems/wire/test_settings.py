@@ -236,6 +236,6 @@ def test_a_marker_configures_the_fixture(kafka_cluster):
 
 
 def test_the_manual_lists_the_settings_that_have_an_effect():
-    page = (Path(__file__).parents[3] / "docs/served-cluster.md").read_text("utf-8")
+    page = (Path(__file__).parents[3] / "docs/reference/served-cluster.md").read_text("utf-8")
     own = settings.OF_BROKERS.keys() - {it.of_broker for it in settings.OF_TOPICS.values()}
     assert {*own, *settings.EFFECTIVE} <= {*re.findall(r"`([a-z.]+)`", page)}

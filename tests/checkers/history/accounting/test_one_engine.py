@@ -102,7 +102,7 @@ class Small:
         return [sent, *([{**where, "broker": 0, "offset": at, "payload": v} for at, v in it] for it in self.readers)]
 
     def expected(self, *, partial):
-        """The number of findings of each name, by the definitions in docs/anomalies.md."""
+        """The number of findings of each name, by the definitions in docs/reference/anomalies.md."""
         times = Counter(value for _, _, value in self.sends)
         failed = Counter(value for outcome, _, value in self.sends if outcome == "fail")
         messages = [*self.acks, *(self.read - {*self.acks})]
