@@ -10,7 +10,7 @@ This module has what a program needs to write a spec and to have it checked:
 - `assert_app_holds(command, input=..., output=...)` searches for a fault that makes an application lose messages.
 - `assert_assignor_holds(assign, promise=...)` proves or refutes what a partition assignor promises.
 - `KafkaCluster()` serves three brokers to real clients, and `KafkaContainer()` does so in place of testcontainers.
-- `check_history(history)` judges a recorded history.
+- `check_history(history)` checks a recorded history.
 - `replay(path)` takes the steps of a saved counterexample again.
 
 Each name is loaded when it is first used, so that `import logproof` takes no time.

@@ -49,7 +49,7 @@ from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
 from logproof.checkers.simulator.shrink import shrink
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.checkers.simulator.story import tell_story
+from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.workload import (
     AlterTopic,
     CreateTopic,
@@ -85,7 +85,7 @@ def explain(simulation: Simulation, shrink_budget: int = 200_000) -> str:
     small = shrink(result.plan, result.violation, shrink_budget, checks=simulation.scenario.checks)
     if small is None:
         return "\n".join(describe_violation(result.violation))
-    story = tell_story(small)
+    story = build_story(small)
     return "\n".join((*describe_violation(story.violation), "", *story_lines(story)))
 
 

@@ -1,6 +1,6 @@
 """A cluster with its clients, as one system that a scheduler drives. Clients reach brokers only by requests.
 
-Left out: answers about membership of a coordinator that was replaced and does not know it, which are lost here.
+Left out: responses about membership of a coordinator that was replaced and does not know it, which are lost here.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from logproof.model.client.network_client import Exchange, NetworkClient
 from logproof.model.client.processor import Processor, Reader, Supervisor
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.client.share_consumer import ShareConsumer, Shared
-from logproof.model.cluster.assumptions import may_answer, may_arrive_late
+from logproof.model.cluster.assumptions import may_arrive_late, may_respond
 from logproof.model.cluster.cluster import CLUSTER_HANDLERS, Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.settings import Settings
@@ -27,12 +27,12 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.outside_events import OutsideAppend, OutsideRequest
 from logproof.model.protocol import (
     GROUP_RESPONSES,
-    Answer,
     ConsumerGroupHeartbeatRequest,
     GroupRequest,
     JoinGroupRequest,
     OffsetCommitRequest,
     OffsetFetchRequest,
+    OutgoingResponse,
     Request,
     RequestId,
     SyncGroupRequest,
@@ -97,7 +97,7 @@ class Deployment:
         self.broker_epochs = [0] * system.cluster.brokers
         self.supervisor: Supervisor | None = None
         self.processors: list[Processor] = []
-        self.answers: list[Answer] = []
+        self.responses: list[OutgoingResponse] = []
         """Those for the client `OUTSIDE`. The caller removes what it has read."""
         self.clients |= {broker.number: broker.client for broker in self.cluster.brokers if broker.client is not None}
         if system.processors:
@@ -169,8 +169,8 @@ class Deployment:
             cluster.stop_failed_brokers()
         if len(cluster.log) != self.metadata_offset:
             self.break_connections()
-        if cluster.answers:
-            self.send_answers()
+        if cluster.responses:
+            self.send_responses()
         return is_possible
 
     def handle_request(self, client: NetworkClient, correlation_id: int, broker: int, now: int) -> bool:
@@ -199,9 +199,9 @@ class Deployment:
             if number not in member.awaited and not isinstance(request, OffsetCommitRequest | OffsetFetchRequest):
                 if not self.system.delivers_abandoned:
                     return False
-                member.observer.ask_in_vain(request)
+                member.observer.request_in_vain(request)
             if self.is_former_coordinator(broker, request.group_id):
-                member.observer.ask_former_coordinator(RequestId(client.number, number))
+                member.observer.reach_former_coordinator(RequestId(client.number, number))
         return True
 
     def is_former_coordinator(self, broker: int, group_id: str) -> bool:
@@ -211,29 +211,29 @@ class Deployment:
         return bool(coordinator and partition and coordinator.epoch < partition.committed_epoch)
 
     def is_assumed_lost(self, client: int, broker: int, request: Request) -> bool:
-        """Whether an answer is one of a replaced coordinator that runs do without."""
+        """Whether a response is one of a replaced coordinator that runs do without."""
         kind = type(request)
         if kind in ABOUT_MEMBERSHIP or (kind is OffsetFetchRequest and client > self.operator):
             assert isinstance(request, GroupRequest)
             return self.is_former_coordinator(broker, request.group_id)
-        return self.supervisor is not None and not may_answer(self.cluster, broker, request)
+        return self.supervisor is not None and not may_respond(self.cluster, broker, request)
 
-    def send_answers(self) -> None:
+    def send_responses(self) -> None:
         """Put the responses of brokers on their way."""
-        for answer in self.cluster.answers:
-            client, number = answer.request_id
+        for response in self.cluster.responses:
+            client, number = response.request_id
             if client == OUTSIDE:
-                self.answers.append(answer)
+                self.responses.append(response)
             exchange: Exchange | None = self.clients[client].exchanges.get(number) if client in self.clients else None
             if exchange is None or exchange.done is None:
                 continue
             request = exchange.request
-            if self.is_assumed_lost(client, answer.broker, request):
+            if self.is_assumed_lost(client, response.broker, request):
                 continue
-            exchange.response = answer.response
+            exchange.response = response.response
             loss = events.GiveUp(client, number) if exchange.connection is None else None
-            self.effects.append(Message(answer.broker, client, events.TakeAnswer(client, number), loss))
-        self.cluster.answers.clear()
+            self.effects.append(Message(response.broker, client, events.ReceiveResponse(client, number), loss))
+        self.cluster.responses.clear()
 
     def break_connections(self) -> None:
         """Tell the clients of brokers that have restarted. What was on its way to these is lost."""
@@ -258,7 +258,7 @@ def perform_at_client(system: Deployment, event: events.ClientEvent, now: int) -
 
 
 def take_outside_request(system: Deployment, event: OutsideRequest, now: int) -> bool:
-    """Take a request to a broker. Its response goes to `Deployment.answers`."""
+    """Take a request to a broker. Its response goes to `Deployment.responses`."""
     system.cluster.handle(event.broker, RequestId(OUTSIDE, event.correlation_id), event.request, now)
     return True
 

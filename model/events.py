@@ -1,11 +1,13 @@
 """What happens in a simulated system, and what follows from it.
 
-An event is a record with named fields: `AnswerFetch(partition=0, follower=2)` is the arrival of broker 2's fetch at
+An event is a record with named fields: `ServeFetch(partition=0, follower=2)` is the arrival of broker 2's fetch at
 the leader of partition 0. A system carries out an event with the handler that its table of `Handlers` has for it, as a
-rule the method of the same name, `answer_fetch`. It tells what follows: messages that are now on their way, and timers
+rule the method of the same name, `serve_fetch`. It tells what follows: messages that are now on their way, and timers
 that now run. A scheduler decides when these happen, or that a message is lost.
 
 An event names a message and never holds one. So a list of events is small, and parts of it can be left out.
+
+Saved runs name an event by its tag. A class that sets its own `tag` keeps the name that released files have.
 
 A node is a number: brokers count from 0, controllers from 100, clients from 200.
 

@@ -119,12 +119,12 @@ class Request(Struct, frozen=True):
 
 
 class Response(Struct, frozen=True):
-    """What a broker answers. Where a request names partitions, each of them has an error of its own."""
+    """A broker's response. Where a request names partitions, each of them has an error of its own."""
 
     error: Error
 
 
-class Answer(Struct, frozen=True):
+class OutgoingResponse(Struct, frozen=True):
     """A response that leaves a broker."""
 
     broker: int
@@ -251,7 +251,7 @@ TopicsRequest = (
 
 
 class TopicsResponse(Response, frozen=True):
-    """The controller's answer for each topic or partition of a `TopicsRequest`."""
+    """The controller's response for each topic or partition of a `TopicsRequest`."""
 
     errors: tuple[Error, ...] = ()
 

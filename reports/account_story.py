@@ -74,18 +74,18 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
     """Yield the sentences below the table."""
     yield from account.damage[: None if everything else 1]
     yield from account.hanging_transactions
-    yield from map(_tell_throughput, account.pipelines)
-    yield from map(tell_jump, account.jumps[: None if everything else JUMPS_MAX])
+    yield from map(_describe_throughput, account.pipelines)
+    yield from map(describe_jump, account.jumps[: None if everything else JUMPS_MAX])
     if not everything and len(account.jumps) > JUMPS_MAX:
         yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--verbose shows them)."
-    yield from _tell_repeats(account, None if everything else 1)
+    yield from _describe_repeats(account, None if everything else 1)
     if account.unknown_sends:
         yield f"There {_are(account.unknown_sends, 'send')} with an unknown outcome."
-    yield from _tell_unacknowledged(account.balances)
+    yield from _describe_unacknowledged(account.balances)
     yield from account.notes
 
 
-def _tell_repeats(account: Account, shown: int | None) -> Iterator[str]:
+def _describe_repeats(account: Account, shown: int | None) -> Iterator[str]:
     """Yield where groups went back, and which payloads are there twice."""
     option = "To fail on that, use --fail-on order,"
     for each in account.rewinds[:shown]:
@@ -112,13 +112,13 @@ def _are(count: int, noun: str) -> str:
     return f"{'is' if count == 1 else 'are'} {quantity(count, noun)}"
 
 
-def _tell_unacknowledged(balances: Sequence[Balance]) -> Iterator[str]:
+def _describe_unacknowledged(balances: Sequence[Balance]) -> Iterator[str]:
     count = max((row.unacknowledged for row in balances if row.acknowledged), default=0)
     if count:
         yield f"A group received {quantity(count, 'message')} for which no acknowledgement is recorded."
 
 
-def _tell_throughput(each: Throughput) -> str:
+def _describe_throughput(each: Throughput) -> str:
     name = "Mirror" if each.group is None else f"Pipeline of {each.group}"
     return (
         f"{name} from {each.input} to {each.output}, {each.promise}: {quantity(each.inputs, 'input')}, "
@@ -127,7 +127,7 @@ def _tell_throughput(each: Throughput) -> str:
     )
 
 
-def tell_jump(jump: Evidence) -> str:
+def describe_jump(jump: Evidence) -> str:
     """A jump in a reader's offsets, and what could explain it."""
     assert isinstance(jump["offsets"], list)
     first, last = jump["offsets"]
@@ -143,7 +143,7 @@ def tell_jump(jump: Evidence) -> str:
     return f"{who} jumps over {offsets} of {format_name(jump['key'])}{size}. That could be {jump['could_be']}."
 
 
-def tell_sources(account: Account) -> Iterator[str]:
+def describe_sources(account: Account) -> Iterator[str]:
     """Yield how each file was read."""
     for source in account.sources:
         yield "; ".join((f"{source.name}: {', '.join(filter(None, (source.format, source.contents)))}", *source.notes))

@@ -38,8 +38,8 @@ VERDICTS: Final[Mapping[str, VerdictName]] = {"holds": "holds", "violated": "vio
 def story_lines(script: Script, story: Sequence[str]) -> Iterator[str]:
     """The steps, each with what has happened."""
     width = max(len(str(step)) for step in script)
-    for number, (step, told) in enumerate(zip(script, story, strict=False), 1):
-        yield f"{number:4}. {step!s:{width}}  {told}".rstrip()
+    for number, (step, reported) in enumerate(zip(script, story, strict=False), 1):
+        yield f"{number:4}. {step!s:{width}}  {reported}".rstrip()
 
 
 def failure_lines(failure: Failure) -> Iterator[str]:
@@ -59,7 +59,7 @@ def random_verdict(played: Sequence[Played]) -> Verdict:
     if stuck:
         return Verdict(RANDOM, NOT_CHECKED, f"{len(stuck)} of {len(played)} are stuck, the first at {stuck[0]}")
     if failed:
-        return Verdict(RANDOM, NOT_CHECKED, f"{failed} of {len(played)} end at a violation above", is_excused=True)
+        return Verdict(RANDOM, NOT_CHECKED, f"{failed} of {len(played)} end at a violation above", is_skipped=True)
     return Verdict(
         RANDOM, "holds", quantity(sum(len(result.script) for result in played), "step") + f" in {len(played)} scripts"
     )
@@ -75,9 +75,9 @@ def protocol_verdict(comparison: Comparison, *, is_strict: bool) -> Verdict:
     if problem:
         reason += f"; {problem}"
     if count:
-        return Verdict(PROTOCOL, "violated" if is_strict else "differs", reason, is_excused=not is_strict)
+        return Verdict(PROTOCOL, "violated" if is_strict else "differs", reason, is_skipped=not is_strict)
     is_whole = comparison.compared and not problem
-    return Verdict(PROTOCOL, "holds" if is_whole else NOT_CHECKED, reason, is_excused=not (is_whole or is_strict))
+    return Verdict(PROTOCOL, "holds" if is_whole else NOT_CHECKED, reason, is_skipped=not (is_whole or is_strict))
 
 
 def difference_lines(comparison: Comparison, *, everything: bool) -> Iterator[str]:
@@ -101,7 +101,7 @@ def entries_of(verdict: Verdict) -> Sequence[Entry]:
         return verdict.entries
     if verdict.status == "violated":
         return [Entry(verdict.guarantee)]
-    return [Entry(verdict.guarantee, NOT_CHECKED)] if verdict.status == NOT_CHECKED and not verdict.is_excused else []
+    return [Entry(verdict.guarantee, NOT_CHECKED)] if verdict.status == NOT_CHECKED and not verdict.is_skipped else []
 
 
 def unexpected(verdict: Verdict, expected: Expected) -> list[Entry]:
@@ -139,24 +139,24 @@ def warning_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
 
 
 def outcome_of(verdict: Verdict, expected: Expected) -> CheckOutcome:
-    """It has no complaint if the verdict is as expected, or is excused."""
+    """It has no problem if the verdict is as expected, or is skipped."""
     missing = {entry.detail for entry in unexpected(verdict, expected)}
     stale = outdated(verdict, expected)
     is_expected = bool(entries_of(verdict)) and not missing
     summary = f"{verdict.status}{' (expected)' if is_expected else ''}: {verdict.reason}"
     new = [failure for failure in verdict.failures if failure.violation.property in missing]
-    told = [line for failure in new for line in failure_lines(failure)]
-    if missing and not told:
-        told.append(summary)
-    complaint = "\n".join(told + stale) or None
+    reported = [line for failure in new for line in failure_lines(failure)]
+    if missing and not reported:
+        reported.append(summary)
+    problem = "\n".join(reported + stale) or None
     violations = [
         failure.violation.as_json() | {"script": list(map(str, failure.script)), "story": failure.story}
         for failure in verdict.failures
     ]
-    is_skipped = complaint is None and verdict.status != "holds"
+    is_skipped = problem is None and verdict.status != "holds"
     figures = {"violations": violations, "is_skipped": is_skipped, "is_expected": is_expected}
     name: VerdictName = "violated" if stale else VERDICTS.get(verdict.status, "unknown")
-    return CheckOutcome(name, summary, complaint, figures=figures, breaks=verdict.guarantee if violations else None)
+    return CheckOutcome(name, summary, problem, figures=figures, breaks=verdict.guarantee if violations else None)
 
 
 def result_of(verdict: Verdict, expected: Expected, command: str) -> Result:
@@ -188,7 +188,7 @@ def verdict_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
 
 def summary_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[str]:
     """What is out of date, what to add to the file, and the counts. A run that broke off is nothing to add."""
-    yield from (complaint for verdict in verdicts for complaint in outdated(verdict, expected))
+    yield from (problem for verdict in verdicts for problem in outdated(verdict, expected))
     whole = (verdict for verdict in verdicts if not any(text in verdict.reason for text in (TIME_IS_UP, HAS_ENDED)))
     if missing := [f"  {entry}" for verdict in whole for entry in unexpected(verdict, expected)]:
         yield from ("To accept this for now, put into the file of --expected-failures:", *missing)

@@ -21,14 +21,14 @@ from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS, Coor
 from logproof.checkers.simulator.reproduce import Failure
 from logproof.checkers.simulator.saved import file as saved_events
 from logproof.checkers.simulator.shrink import shrink as shrink_events
-from logproof.checkers.simulator.story import tell_story
+from logproof.checkers.simulator.story import build_story
 from logproof.reports.run_story import describe_violation, story_lines
 
 SHRINK_EVENTS: Final = 150_000
 EVENTS_OF_A_STEP: Final = 3
 """A step of a component takes about as long as so many events of the cluster."""
-EVENTS_TOLD: Final = 40
-LINES_TOLD: Final = 80
+EVENTS_SHOWN: Final = 40
+LINES_SHOWN: Final = 80
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,15 +61,15 @@ def report_failure(fuzzer: Fuzzer, run: FailingRun, budget: int = SHRINK_EVENTS)
 
 
 def report_events(failure: Failure) -> FailureReport:
-    story = tell_story(failure)
-    return FailureReport(story.violation, list(story_lines(story, EVENTS_TOLD)), saved_events.to_json(failure))
+    story = build_story(failure)
+    return FailureReport(story.violation, list(story_lines(story, EVENTS_SHOWN)), saved_events.to_json(failure))
 
 
 def end_of_story(outcome: Outcome) -> list[str]:
     heading, *lines = map(printable, outcome.story())
-    if len(lines) <= LINES_TOLD:
+    if len(lines) <= LINES_SHOWN:
         return [heading, *lines]
-    return [heading, "     (`replay --verbose` shows the earlier ones, too)", *lines[-LINES_TOLD:]]
+    return [heading, "     (`replay --verbose` shows the earlier ones, too)", *lines[-LINES_SHOWN:]]
 
 
 def explain_seed(failing: FailingSeed, path: Path) -> tuple[list[str], str]:

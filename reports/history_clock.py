@@ -25,7 +25,7 @@ class Clock:
         time = int(self.history.time[event])
         return None if NIL in (time, self.start) else (time - self.start) / SECOND
 
-    def tell(self, event: int) -> str:
+    def format_time(self, event: int) -> str:
         """When an event happened, such as "19.2 s" or "index 7"."""
         seconds = self.seconds(event)
         return f"index {self.history.index[event]}" if seconds is None else f"{seconds:,.{self.decimals}f} s"

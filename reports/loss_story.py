@@ -67,12 +67,12 @@ def describe_groups(losses: Losses, clock: Clock) -> Iterator[str]:
 
 def _during(fault: Fault | None, groups: Sequence[LossGroup], clock: Clock) -> str:
     if fault is None:
-        first = clock.tell(min(group.first for group in groups))
-        last = clock.tell(max(group.last for group in groups))
+        first = clock.format_time(min(group.first for group in groups))
+        last = clock.format_time(max(group.last for group in groups))
         when = f"at {first}" if first == last else f"from {first} to {last}"
         return f"outside any fault, {when}" if faults_of(clock.history) else when
-    end = "the end" if fault.end is None else clock.tell(fault.end)
-    return f"during the fault from {clock.tell(fault.begin)} to {end} ({fault.text})"
+    end = "the end" if fault.end is None else clock.format_time(fault.end)
+    return f"during the fault from {clock.format_time(fault.begin)} to {end} ({fault.text})"
 
 
 def follow(history: History, lost: LostMessage) -> list[StoryStep]:

@@ -82,12 +82,12 @@ class CheckProgress:
         self._done += 1
         self._kept += result.is_kept
         self._last = result.check.name
-        if result.outcome.complaint is not None:
+        if result.outcome.problem is not None:
             self._failed += result.outcome.exit_code == 1
             self._unknown += result.outcome.exit_code == 2
             is_consequence = result.outcome.breaks in self._violated or (self._violated and result.outcome.caught)
             if not is_consequence:
-                self.print_line(f"{result.check.name}: {result.outcome.complaint}".partition("\n")[0])
+                self.print_line(f"{result.check.name}: {result.outcome.problem}".partition("\n")[0])
             if result.outcome.breaks is not None:
                 self._violated.add(result.outcome.breaks)
 
@@ -147,16 +147,16 @@ def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]
     latest = ["starting"]
     with status_line() as show:
         is_terminal = sys.stderr.isatty()
-        tell = show if is_terminal else partial(print, file=sys.stderr, flush=True)
-        with repeated(lambda: tell(latest[0]), 0.2 if is_terminal else SECONDS_BETWEEN_LINES):
+        report = show if is_terminal else partial(print, file=sys.stderr, flush=True)
+        with repeated(lambda: report(latest[0]), 0.2 if is_terminal else SECONDS_BETWEEN_LINES):
             yield partial(latest.__setitem__, 0), lambda: latest[0]
 
 
 @contextmanager
 def byte_progress() -> Iterator[Callable[[int, int], None]]:
     """A function that is told how many bytes of how many were read."""
-    with text_progress() as (tell, _):
-        yield lambda done, total: tell(f"{done >> 20:,} of {total >> 20:,} MiB read")
+    with text_progress() as (report, _):
+        yield lambda done, total: report(f"{done >> 20:,} of {total >> 20:,} MiB read")
 
 
 @contextmanager

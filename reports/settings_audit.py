@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from logproof.checkers.audit.settings.audit import BY_SETTINGS, Answer, Section, SettingsAudit
+from logproof.checkers.audit.settings.audit import BY_SETTINGS, Assessment, Section, SettingsAudit
 from logproof.checkers.audit.settings.clients import LIBRARIES, Client
 from logproof.checkers.audit.settings.risks import FAILURES, HARMS, Harm, Producer, Setup
 from logproof.checkers.results.printable import printable
@@ -44,55 +44,60 @@ def command_for(failure: str, setup: Setup) -> str:
     return " ".join(("logproof model failure", failure, sizes, *(flag for flag, is_set in flags.items() if is_set)))
 
 
-def risks_of(answer: Answer) -> list[Risk]:
+def risks_of(assessment: Assessment) -> list[Risk]:
     """Every way to lose messages, since each may need a setting of its own, and one for each other harm."""
-    names = [name for harm in HARMS for name in answer.failures(harm)[: None if harm == "lost" else 1]]
-    return [Risk(FAILURES[name].harm, name, FAILURES[name].story, command_for(name, answer.setup)) for name in names]
+    names = [name for harm in HARMS for name in assessment.failures(harm)[: None if harm == "lost" else 1]]
+    return [
+        Risk(FAILURES[name].harm, name, FAILURES[name].story, command_for(name, assessment.setup)) for name in names
+    ]
 
 
-def notes_on(answer: Answer, client: Client | None) -> Iterator[str]:
+def notes_on(assessment: Assessment, client: Client | None) -> Iterator[str]:
     """What the table does not say."""
-    setup = answer.setup
+    setup = assessment.setup
     if client is not None and client.has_no_retries and setup.producer.does_retry:
         yield "even with retries=0, librdkafka sends a batch again after NOT_LEADER_OR_FOLLOWER"
-    if not answer.is_topic_known:
+    if not assessment.is_topic_known:
         return
-    if answer.cluster_size == 2:
+    if assessment.cluster_size == 2:
         yield "with 2 brokers, safe settings stop writes when one fails: add a third, and a replica on it"
-    if answer.racks == 0 < answer.brokers:
+    if assessment.racks == 0 < assessment.brokers:
         yield "writes stop when one rack fails: spread the replicas over more racks"
     if setup.min_insync_replicas > setup.replicas:
         yield f"min.insync.replicas counts as {setup.replicas}; old versions of Kafka refuse every write with acks=all"
-    if answer.brokers_now < 0:
+    if assessment.brokers_now < 0:
         yield "too few replicas of some partition are in sync, so writes are refused now"
 
 
-def survival_of(answer: Answer) -> str:
+def survival_of(assessment: Assessment) -> str:
     """How many brokers and racks may fail."""
-    if not answer.is_topic_known:
+    if not assessment.is_topic_known:
         return "unknown"
-    now = f" ({answer.brokers_now} now)" if answer.brokers_now < answer.brokers else ""
-    now = " (refused now)" if answer.brokers_now < 0 else now
-    racks = "" if answer.racks is None else f", {quantity(answer.racks, 'rack')}"
-    return f"{quantity(answer.brokers, 'broker')}{now}{racks}"
+    now = f" ({assessment.brokers_now} now)" if assessment.brokers_now < assessment.brokers else ""
+    now = " (refused now)" if assessment.brokers_now < 0 else now
+    racks = "" if assessment.racks is None else f", {quantity(assessment.racks, 'rack')}"
+    return f"{quantity(assessment.brokers, 'broker')}{now}{racks}"
 
 
-def cell_of(answer: Answer, harm: Harm, result: SettingsAudit) -> str:
+def cell_of(assessment: Assessment, harm: Harm, result: SettingsAudit) -> str:
     """Whether a harm can happen, and whether --fail-on lets that count."""
-    said = answer.says(harm)
-    if harm == "lost" and answer.needs_elr:
+    said = assessment.says(harm)
+    if harm == "lost" and assessment.needs_elr:
         return "without ELR"
-    if said == "unknown" and answer.is_topic_known and "lost" not in result.fail_on:
+    if said == "unknown" and assessment.is_topic_known and "lost" not in result.fail_on:
         return "not by settings"
     return "yes, tolerated" if said == "yes" and not result.fails_on(harm) else said
 
 
-def row_of(answer: Answer, topics: Sequence[str], result: SettingsAudit) -> tuple[str, ...]:
+def row_of(assessment: Assessment, topics: Sequence[str], result: SettingsAudit) -> tuple[str, ...]:
     """A line of the table."""
     more = f" and {len(topics) - NAMES_IN_TABLE:,} more" if len(topics) > NAMES_IN_TABLE else ""
-    sizes = str(answer.setup.replicas), str(answer.setup.min_insync_replicas) if answer.is_topic_known else "unknown"
-    harms = (cell_of(answer, harm, result) for harm in HARMS)
-    return printable(", ".join(topics[:NAMES_IN_TABLE]) + more), *sizes, *harms, survival_of(answer)
+    sizes = (
+        str(assessment.setup.replicas),
+        str(assessment.setup.min_insync_replicas) if assessment.is_topic_known else "unknown",
+    )
+    harms = (cell_of(assessment, harm, result) for harm in HARMS)
+    return printable(", ".join(topics[:NAMES_IN_TABLE]) + more), *sizes, *harms, survival_of(assessment)
 
 
 def describe_producer(producer: Producer) -> str:
@@ -124,8 +129,8 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
         f"{len(names):,} can {VERBS[harm]}" for harm, names in harmed.items() if names and not result.fails_on(harm)
     )
     rest = len(result.topics_where("lost") - harmed["lost"])
-    asked = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
-    harms = " or ".join(", ".join(asked).rsplit(", ", 1))
+    requested = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
+    harms = " or ".join(", ".join(requested).rsplit(", ", 1))
     others = f"{rest:,} more" if counts else f"{rest:,}"
     but = f"; {others} can lose some only for lack of eligible leader replicas" if rest else ""
     subject = "no setting" if rest or (cluster.has_elr is None and "lost" not in result.fail_on) else "none"
@@ -141,8 +146,8 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
     verdict = said[result.verdict] + (f"; --fail-on tolerates that {tolerated} some" if tolerated else "")
     if cluster.commits:
         count = len(cluster.commits_beyond_end)
-        told = f"{count:,} are" if count > 1 else f"{count or 'none'} is"
-        beyond = f"of {quantity(cluster.commits, 'committed offset')}, {told} beyond the end of the log"
+        reported = f"{count:,} are" if count > 1 else f"{count or 'none'} is"
+        beyond = f"of {quantity(cluster.commits, 'committed offset')}, {reported} beyond the end of the log"
         if not cluster.topics:
             return beyond, "No file describes topics, so their settings were not audited"
         verdict = f"{beyond}; {verdict}" if counts or not result.skips_records else beyond
@@ -173,8 +178,8 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
         ]
         yield from ("", printable(title_of(section)))
         yield from text_table.lines_of(rows, text_table.widths_of(rows, width), [str] * len(HEADINGS))
-        for answer, topics in section.topics.items():
-            yield from details_of(answer, topics, section.client, width)
+        for assessment, topics in section.topics.items():
+            yield from details_of(assessment, topics, section.client, width)
     if result.findings:
         yield from ("", "Known bugs that can invalidate these results or affect consumers: logproof findings NAME")
         for feature, names in result.findings.items():
@@ -182,10 +187,10 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
     yield from ("", *(line for text in result.scope.lines() for line in indented(text, 0, width)))
 
 
-def details_of(answer: Answer, topics: Sequence[str], client: Client | None, width: int) -> Iterator[str]:
+def details_of(assessment: Assessment, topics: Sequence[str], client: Client | None, width: int) -> Iterator[str]:
     """The risks of a line and the notes on it, if there is anything to say."""
-    risks = risks_of(answer)
-    notes = list(notes_on(answer, client))
+    risks = risks_of(assessment)
+    notes = list(notes_on(assessment, client))
     if risks or notes:
         yield from ("", *indented(printable(", ".join(topics)), 2, width))
     for risk in risks:
@@ -204,9 +209,9 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
         "changes": [change._asdict() for change in changes_of(result)],
         "commits_beyond_end": list(cluster.commits_beyond_end),
         "answers": [
-            answer_as_json(answer, topics, section.client)
+            assessment_as_json(assessment, topics, section.client)
             for section in result.sections
-            for answer, topics in section.topics.items()
+            for assessment, topics in section.topics.items()
         ],
         "unknown": [
             *({"topics": list(names), "reason": why} for why, names in result.unknown.items()),
@@ -221,23 +226,23 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
     }
 
 
-def answer_as_json(answer: Answer, topics: Sequence[str], client: Client | None) -> dict[str, Any]:
+def assessment_as_json(assessment: Assessment, topics: Sequence[str], client: Client | None) -> dict[str, Any]:
     """A line of a table, with its details."""
-    setup = answer.setup
-    survival = {"brokers": answer.brokers, "brokers_now": answer.brokers_now, "racks": answer.racks}
+    setup = assessment.setup
+    survival = {"brokers": assessment.brokers, "brokers_now": assessment.brokers_now, "racks": assessment.racks}
     return {
         "topics": list(topics),
         "client": client and {"name": client.name, "library": client.library, "assumed": client.is_library_assumed},
         "acks": setup.producer.acks,
         "idempotent": setup.producer.is_idempotent,
         "replicas": setup.replicas,
-        "min_insync_replicas": setup.min_insync_replicas if answer.is_topic_known else None,
-        "unclean_elections": setup.is_unclean if answer.is_topic_known else None,
-        "lost_only_without_elr": answer.needs_elr,
-        **{harm: answer.says(harm) for harm in HARMS},
-        "writes_survive": survival if answer.is_topic_known else None,
-        "risks": [risk._asdict() for risk in risks_of(answer)],
-        "set": advice_for(answer, client),
+        "min_insync_replicas": setup.min_insync_replicas if assessment.is_topic_known else None,
+        "unclean_elections": setup.is_unclean if assessment.is_topic_known else None,
+        "lost_only_without_elr": assessment.needs_elr,
+        **{harm: assessment.says(harm) for harm in HARMS},
+        "writes_survive": survival if assessment.is_topic_known else None,
+        "risks": [risk._asdict() for risk in risks_of(assessment)],
+        "set": advice_for(assessment, client),
     }
 
 

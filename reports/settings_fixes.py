@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from logproof.checkers.audit.settings.audit import Answer, Section, SettingsAudit
+from logproof.checkers.audit.settings.audit import Assessment, Section, SettingsAudit
 from logproof.checkers.audit.settings.clients import IDEMPOTENCE, IN_FLIGHT, IN_FLIGHT_MAX, LIBRARIES, RETRIES, Client
 from logproof.checkers.audit.settings.cluster import MIN_ISR, REPLICAS, TopicFacts
 from logproof.checkers.audit.settings.properties import split_place
@@ -16,22 +16,22 @@ OWNERS: Final = ("producer", "topic", "cluster")
 MORE_BROKERS: Final = "a cluster of at least 3 brokers"
 
 
-def advice_for(answer: Answer, client: Client | None) -> dict[str, list[str]]:
+def advice_for(assessment: Assessment, client: Client | None) -> dict[str, list[str]]:
     """What to set, by where it is set."""
     advice = dict[str, list[str]]()
-    for remedy in remedies_for(answer.setup, answer.cluster_size):
+    for remedy in remedies_for(assessment.setup, assessment.cluster_size):
         name = remedy.name
         value = remedy.value
-        if name == MIN_ISR and not answer.is_topic_known:
+        if name == MIN_ISR and not assessment.is_topic_known:
             continue
-        if name == REPLICAS and answer.cluster_size == 1:
+        if name == REPLICAS and assessment.cluster_size == 1:
             advice["topic"] = [MORE_BROKERS]
         if name == IDEMPOTENCE and client is not None and client.resends:
             name = RETRIES
             value = "2147483647"
         name = client.own_name(name) if client and remedy.owner == "producer" else name
         advice.setdefault(remedy.owner, []).append(f"{name}={value}")
-    if client is not None and client.has_no_retries and answer.setup.producer.does_retry:
+    if client is not None and client.has_no_retries and assessment.setup.producer.does_retry:
         advice.setdefault("producer", []).append(f"{client.own_name(RETRIES)}=2147483647")
     if client is not None and IDEMPOTENCE not in LIBRARIES[client.library].names.values():
         advice["producer"] = ["a library that can be idempotent", *advice.get("producer", [])]
@@ -53,8 +53,8 @@ def fixes_of(result: SettingsAudit) -> list[str]:
 def _fixes_by_owner(sections: Sequence[Section], owners: Sequence[str]) -> list[str]:
     whose: dict[tuple[str, str], dict[str, None]] = {}
     for section in sections:
-        for answer, topics in section.topics.items():
-            for owner, settings in advice_for(answer, section.client).items():
+        for assessment, topics in section.topics.items():
+            for owner, settings in advice_for(assessment, section.client).items():
                 names = [section.client.name] if section.client and owner == "producer" else topics
                 whose.setdefault((owner, ", ".join(settings)), {}).update(dict.fromkeys(names))
     return [
@@ -79,8 +79,8 @@ def changes_of(result: SettingsAudit) -> list[Change]:
     topics = {topic.name: topic for topic in result.cluster.topics if topic.declared}
     changes: set[Change] = set()
     for section in result.sections:
-        for answer, names in section.topics.items():
-            advice = advice_for(answer, section.client)
+        for assessment, names in section.topics.items():
+            advice = advice_for(assessment, section.client)
             for name in topics.keys() & names:
                 changes.update(_topic_changes(topics[name], advice.get("topic", [])))
             if section.client is not None and section.client.file:

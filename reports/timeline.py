@@ -5,7 +5,7 @@
     1                 |=== read -> 2 ========|
 
 Time runs from left to right, in the order of the events, not by the clock. If a bar ends to the left of another one's
-beginning, the two operations did not overlap. An operation without an answer ends in an arrow. What doesn't fit the
+beginning, the two operations did not overlap. An operation without a response ends in an arrow. What doesn't fit the
 width continues in another band below.
 """
 
@@ -61,7 +61,7 @@ class Timeline:
             returned = completion != NONE and self.history.type[completion] != EventType.INFO
             lane = int(self.history.process[invoke])
             bars.append(
-                Bar(invoke, lane, number[invoke], end, numbered, is_answered=returned, is_core=invoke in self.core)
+                Bar(invoke, lane, number[invoke], end, numbered, has_response=returned, is_core=invoke in self.core)
             )
         return bars
 
@@ -95,7 +95,7 @@ class Bar:
     start: int
     end: int | None
     label: str
-    is_answered: bool
+    has_response: bool
     is_core: bool
 
 
@@ -131,7 +131,7 @@ def _notes(timeline: Timeline, bars: Sequence[Bar], look: Look) -> Iterator[str]
         legend.append("===: these contradict each other")
     if any(timeline.why.get(bar.invoke) == "" and not bar.is_core for bar in bars):
         legend.append("---: these wrote the values that were read")
-    if any(not bar.is_answered for bar in bars):
+    if any(not bar.has_response for bar in bars):
         legend.append("->: no response, may take effect at any later time")
     if legend:
         yield ""
@@ -247,8 +247,8 @@ class _Band:
         line = "=" if bar.is_core else "-"
         ends_here = bar.end is not None and bar.end < self.end
         left = "|" if bar.start >= self.first else line
-        goes_on = ">" if bar.end is None or not bar.is_answered else line
-        right = "|" if ends_here and bar.is_answered else goes_on
+        goes_on = ">" if bar.end is None or not bar.has_response else line
+        right = "|" if ends_here and bar.has_response else goes_on
         room = width - len("| ") - len(" |")
         text = f" {_truncate(bar.label, room)} " if room >= min(LABEL_MIN, len(bar.label)) else ""
         return f"{left}{text.center(max(width - 2, 0), line)}{right}"[:width]

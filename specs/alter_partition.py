@@ -1,4 +1,4 @@
-"""Asynchronous changes of the ISR (KIP-497): the leader asks, the controller decides, and the answer comes later.
+"""Asynchronous changes of the ISR (KIP-497): the leader asks, the controller decides, and the response comes later.
 
 The model has one partition, whose leader never changes. It has the log end offset of each replica; the controller's
 ISR, which is the true one, with its version; the leader's ISR, which may be out of date; and the change that the leader
@@ -166,7 +166,7 @@ def send_request(s: State, isr: int) -> None:
 
 @action(follower=FOLLOWER)
 def leader_request_shrink_isr(s: State, follower: int) -> bool:
-    """The leader asks to remove a follower, but counts it until the controller has answered."""
+    """The leader asks to remove a follower, but counts it until the controller has responded."""
     if not contains(s.leader.isr, follower):
         return False
     send_request(s, remove(s.leader.isr, follower))

@@ -174,7 +174,7 @@ _REP = _area(
     ("REP-7", "EPS", "One leader in each epoch",
      "At most one leader a leader epoch.",
      "org.apache.kafka.controller.PartitionChangeBuilder; Gustafson's specs in TLA+"),
-    ("REP-8", "ES", "Writes are answered and the ISR grows back",
+    ("REP-8", "ES", "Writes are served and the ISR grows back",
      "Liveness: once faults stop, an accepted write is acknowledged or rejected, and the ISR grows back.",
      "kafka.server.DelayedProduce; kafka.cluster.Partition.maybeExpandIsr"),
     ("REP-9", "ESH", "What an unclean election may lose",
@@ -273,7 +273,7 @@ _TXN = _area(
      "KIP-98, KIP-447; org.apache.kafka.streams"),
     ("TXN-5", "ES", "No transaction hangs or mixes with another",
      ("No hanging transaction, no record of one transaction in another (KIP-890). With version 1, only if no record "
-      "is delayed into the next transaction, and no replaced coordinator answers."),
+      "is delayed into the next transaction, and no replaced coordinator responds."),
      "KIP-890; kafka.coordinator.transaction.TransactionCoordinator"),
     ("TXN-6", "ES", "Every transaction ends",
      "Liveness: each transaction ends, at the latest by its timeout; each client gets its producer id.",

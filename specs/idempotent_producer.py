@@ -1,15 +1,15 @@
 """The idempotent producer: whatever is lost or repeated, each record is written once and in order (KIP-98, KIP-360).
 
-What is modelled: one producer that sends a few records, one a batch, and does not wait for answers. One partition whose
-replicas are all in sync, restart cleanly and lead in turn. Requests and answers may be lost, late or repeated: a batch
-that was ever sent may arrive at any time, any number of times.
+What is modelled: one producer that sends a few records, one a batch, and does not wait for responses. One partition
+whose replicas are all in sync, restart cleanly and lead in turn. Requests and responses may be lost, late or repeated:
+a batch that was ever sent may arrive at any time, any number of times.
 
 A leader appends a batch whose sequence number follows the last one, and recognises those that it remembers as
 duplicates. It refuses any other as out of sequence. If that one is the oldest in flight, the producer takes it for lost
 data: it raises its epoch and writes all that is in flight again (KIP-360). With the right rule this never happens here,
 since a replica remembers as many batches as can be in flight, which are five, and no acknowledged record is lost.
 
-The shortest way to go wrong: records 0 and 1 are on both replicas, and the producer has no answer yet. The follower
+The shortest way to go wrong: records 0 and 1 are on both replicas, and the producer has no response yet. The follower
 restarts. Its snapshot holds the last batch of each producer, so it remembers record 1 alone. It is elected, gets the
 retry of record 0, and refuses it. The producer writes both records again.
 
@@ -69,7 +69,7 @@ LAST_BATCH_ONLY = ablation(
 )
 OLD_BATCH_CONFIRMED_AT_ONCE = ablation(
     "old_batch_confirmed_at_once",
-    "A replica remembers only the last batch, and a leader answers older ones with DUPLICATE_SEQUENCE_NUMBER at once.",
+    "A replica remembers only the last batch, and a leader refuses older ones with DUPLICATE_SEQUENCE_NUMBER at once.",
     Expect("acknowledged_is_written", 10, {"replicas": 3, **TWO_RECORDS}),
 )
 OLD_BATCH_CONFIRMED_ONCE_REPLICATED = ablation(
@@ -188,7 +188,7 @@ def is_next_in_sequence(s: State, record: int, epoch: int) -> bool:
 
 @action()
 def send(s: State) -> bool:
-    """The producer sends its next record, without waiting for answers to those before."""
+    """The producer sends its next record, without waiting for responses to those before."""
     if s.producer.sent[s.producer.epoch] >= MAX_RECORDS:
         return False
     s.producer.sent[s.producer.epoch] += 1
@@ -205,7 +205,7 @@ def write_again(s: State) -> None:
 
 @action()
 def acknowledge(s: State) -> bool:
-    """The producer learns that its oldest record in flight is written, from the answer to its request or to a retry."""
+    """The producer learns that its oldest record in flight is written, from the response to its request or a retry."""
     if s.producer.acknowledged >= s.producer.sent[s.producer.epoch]:
         return False
     if not is_confirmed(s, s.producer.acknowledged, s.producer.epoch):
@@ -313,12 +313,12 @@ def acknowledged_is_written(s: State) -> bool:
 
 
 def all_is_acknowledged(s: State) -> bool:
-    """The producer has an answer for every record."""
+    """The producer has a response for every record."""
     return s.producer.acknowledged == MAX_RECORDS
 
 
 def all_is_in_doubt(s: State) -> bool:
-    """Every record is written and replicated, and the producer has an answer for none."""
+    """Every record is written and replicated, and the producer has a response for none."""
     return len(s.log) == MAX_RECORDS and is_replicated(s, MAX_RECORDS - 1) and s.producer.acknowledged == 0
 
 

@@ -1,23 +1,23 @@
 """How many batches an idempotent producer may have in flight, if a broker remembers only the last few (KIP-98).
 
 What is modelled: one producer that sends records, one a batch, to a partition whose replicas are always in sync.
-Another replica may be elected while requests are at the old leader. Their answers are lost, and the producer sends them
-again, oldest first. It may also give up its oldest batch after a while. A leader takes a batch for a duplicate if it is
-among the last that it has appended, and refuses it as out of sequence if it is older. The producer concludes from some
-refusals that records were lost. Then it raises its epoch, and writes all that is in flight again (KIP-360).
+Another replica may be elected while requests are at the old leader. Their responses are lost, and the producer sends
+them again, oldest first. It may also give up its oldest batch after a while. A leader takes a batch for a duplicate if
+it is among the last that it has appended, and refuses it as out of sequence if it is older. The producer concludes from
+some refusals that records were lost. Then it raises its epoch, and writes all that is in flight again (KIP-360).
 
 The right rule keeps every unfinished batch among those that the leader remembers. Apache Kafka's producer counts the
 requests to each broker instead, so after an election it sends as many again, and the new leader forgets the older ones.
 
-The shortest way to go wrong: record 0 is written, and another leader is elected before the answer. The producer sends
+The shortest way to go wrong: record 0 is written, and another leader is elected before the response. The producer sends
 record 1 there. The leader now remembers record 1 alone, and refuses record 0 when it comes again. The producer takes
 that for lost data, and writes both records again.
 
 Source: KIP-98, KIP-360; TransactionManager (canRetry) and InFlightRequests (canSendMore) of Apache Kafka's producer,
 ProducerStateEntry and ProducerAppendInfo (checkSequence) of its brokers.
 Left out: replicas that restart (see `specs.idempotent_producer`), records that a partition loses, and what the producer
-sends after it has given up a batch or has raised its epoch. A broker of Apache Kafka answers a request before it reads
-the next one of that connection. So several batches are written and in doubt only if the network loses answers.
+sends after it has given up a batch or has raised its epoch. A broker of Apache Kafka responds to a request before it
+reads the next one of that connection. So several batches are written and in doubt only if the network loses responses.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def oldest(batches: int) -> int:
 
 
 def is_limit_reached(s: State) -> bool:
-    """Whether the producer must wait for an answer before it sends another batch."""
+    """Whether the producer must wait for a response before it sends another batch."""
     if LIMIT_PER_BROKER:
         return count(s.at_leader) >= REMEMBERED
     if LIMIT_OF_UNFINISHED:
@@ -139,9 +139,9 @@ def handle_produce(s: State, record: int) -> bool:
 
 @action(record=RECORD)
 def acknowledge(s: State, record: int) -> bool:
-    """The producer gets the answer that a batch is written.
+    """The producer gets the response that a batch is written.
 
-    A leader answers in the order of its requests. It confirms a batch that comes again only if it remembers it.
+    A leader responds in the order of its requests. It confirms a batch that comes again only if it remembers it.
     """
     if record >= s.written or s.written_again != 0:
         return False
@@ -167,7 +167,10 @@ def give_up(s: State) -> bool:
 
 @action()
 def elect_leader(s: State) -> bool:
-    """Another replica leads. It has all that is written, and the producer gets no more answers from the old leader."""
+    """Another replica leads.
+
+    It has all that is written, and the producer gets no more responses from the old leader.
+    """
     if s.at_leader == 0 or s.written_again != 0:
         return False
     s.at_others = s.at_others | s.at_leader

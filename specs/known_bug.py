@@ -16,7 +16,7 @@ class KnownBug:
     demonstrated_by: tuple[tuple[str, str], ...] = ()
     """The specs that show the bug, each with its ablation or variant."""
     simulated_by: tuple[tuple[str, str], ...] = ()
-    """If no spec shows it alone: the simulated systems that do, each with the name of its mutant.
+    """If no spec shows it alone: the simulated systems that do, each with the name of its injected bug.
 
     Random runs of `logproof simulate SYSTEM --bug NAME` find the bug."""
     reason_not_shown: str = ""

@@ -61,7 +61,7 @@ KNOWN_BUGS = (
     KnownBug(
         "R06",
         "A follower fetches from a leader of another epoch",
-        "A fetch request does not say in which epoch the follower is, so a leader of another epoch answers "
+        "A fetch request does not say in which epoch the follower is, so a leader of another epoch responds "
         "it. The follower appends records that do not belong to the log of its own leader.",
         ("KIP-320", "KAFKA-6880"),
         (("replication", "unfenced_fetch"), ("replication_messages", "unfenced_fetch")),
@@ -278,7 +278,7 @@ KNOWN_BUGS = (
     KnownBug(
         "C06",
         "Cleaning a part of a segment forgets aborted transactions",
-        "The cleaner knows the aborted transactions only up to the offset where it stops, but judges markers "
+        "The cleaner knows the aborted transactions only up to the offset where it stops, but evaluates markers "
         "up to the end of the segment. It removes a marker too early, and aborted records seem to be "
         "committed.",
         ("KAFKA-13727",),

@@ -2,7 +2,7 @@
 
 What is modelled: replicas that are elected although they lack records, so that their logs differ, and one consumer that
 reads from whoever leads. It keeps its position in every election, and validates it first: it asks the new leader where
-the epoch of the last record that it has read ends. If the leader has no such epoch, its answer names the one before.
+the epoch of the last record that it has read ends. If the leader has no such epoch, its response names the one before.
 Then the consumer goes back to where its own records of that epoch end, and asks again, as followers do (KIP-279).
 
 The consumer also commits its position, with the epoch of the last record before it. When it restarts, it knows no other
@@ -11,7 +11,7 @@ from the beginning. A position that was committed without an epoch can't be vali
 the consumer is out of range, and goes wherever `auto.offset.reset` sends it.
 
 The shortest way to go wrong: replica 0 appends a record. Replica 1, which lacks it, is elected and appends another at
-the same offset, which the consumer reads. Replica 0 is elected again. It has no record of epoch 1, and answers that
+the same offset, which the consumer reads. Replica 0 is elected again. It has no record of epoch 1, and responds that
 epoch 0 ends at offset 1. That is not below the consumer's position, so a consumer that looks at the offset alone goes
 on there, and never reads the record of replica 0.
 
@@ -182,7 +182,7 @@ def restart(s: State) -> bool:
 
 
 def end_of_epoch(s: State, epoch: int) -> int:
-    """The leader's answer: the end offset of an epoch, or of the one before if the leader has no record of it."""
+    """The leader's response: the end offset of an epoch, or of the one before if the leader has no record of it."""
     end = 0
     for offset, written_in in enumerate(s.replicas[s.leader].log):
         if written_in <= epoch:
@@ -191,7 +191,7 @@ def end_of_epoch(s: State, epoch: int) -> int:
 
 
 def epoch_in_answer(s: State, end: int) -> int:
-    """The epoch that the leader's answer names; NONE if no record of the leader is that old."""
+    """The epoch that the leader's response names; NONE if no record of the leader is that old."""
     return NONE if end == 0 else s.replicas[s.leader].log[end - 1]
 
 

@@ -50,7 +50,7 @@ START_NOT_STORED = ablation(
 )
 DELETION_CONFIRMED_BY_LEADER = ablation(
     "deletion_confirmed_by_leader",
-    "DeleteRecords is answered before the followers have deleted.",
+    "DeleteRecords gets a response before the followers have deleted.",
     Expect("deleted_records_stay_deleted", 7, {}),
 )
 
@@ -138,7 +138,7 @@ def delete(s: State, replica: int, offset: int) -> bool:
 
 @action()
 def confirm_deletion(s: State) -> bool:
-    """The leader answers DeleteRecords with the lowest start among the replicas in sync."""
+    """The leader responds to DeleteRecords with the lowest start among the replicas in sync."""
     low_watermark = s.replicas[s.leader].log_start_offset
     for r in range(REPLICAS):
         if contains(s.isr, r) and not DELETION_CONFIRMED_BY_LEADER:

@@ -1,9 +1,9 @@
 """The sequence numbers of an idempotent producer, when batches fail, numbers wrap, and partitions forget it (KIP-360).
 
 What is modelled: one producer with one epoch for all its partitions, and two batches in flight to each. Requests
-overtake each other, and answers are lost. A batch that fails for good leaves a gap, and a partition that has forgotten
-the producer expects sequence number 0. In both cases the producer raises its epoch, and numbers the batches of that
-partition anew. Another partition changes to the new epoch once it has nothing in flight.
+overtake each other, and responses are lost. A batch that fails for good leaves a gap, and a partition that has
+forgotten the producer expects sequence number 0. In both cases the producer raises its epoch, and numbers the batches
+of that partition anew. Another partition changes to the new epoch once it has nothing in flight.
 
 Source: KIP-98, KIP-360; TransactionManager (bumpIdempotentProducerEpoch, maybeUpdateProducerIdAndEpoch) of Apache
 Kafka's producer, and ProducerAppendInfo (checkSequence) of its brokers; the JIRA issues that are named below.

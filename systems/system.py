@@ -60,7 +60,7 @@ class Refused(Exception):
 class OutcomeUnknown(Exception):
     """The operation may or may not have taken effect, or may still do so.
 
-    This is the answer unless a refusal is certain.
+    This is the result unless a refusal is certain.
     """
 
 

@@ -17,7 +17,7 @@ pytest_plugins = "tests.guarantees.plugin", "tests.costly_tests", "tests.long_te
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""
-SELECTIONS = ("keyword", "lf", "trace", "mutant", "benchmark_only", "start", "bootstrap", "long")
+SELECTIONS = ("keyword", "lf", "trace", "bug", "benchmark_only", "start", "bootstrap", "long")
 """Options that select a few tests, or tests that need the machine for themselves."""
 CASE_NAME_MAX = 60
 """How many characters of a value are part of the name of a test."""
@@ -88,11 +88,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addoption(
         "--bug",
-        dest="mutant",
+        dest="bug",
         metavar="NAME",
         help="in tests/guarantees: inject a bug, by its id or its name, and see the tests fail",
     )
-    parser.addoption("--mutant", dest="mutant", help=argparse.SUPPRESS)  # the spelling of release 0.3
+    parser.addoption("--mutant", dest="bug", help=argparse.SUPPRESS)  # the spelling of release 0.3
     broker = parser.getgroup("broker", "in tests/guarantees: check any broker, with the options of `logproof verify`")
     kinds = {"start": str, "bootstrap": str, "nodes": int, "patience": float}
     for name, kind in (kinds | dict.fromkeys(("command-config", "expected-failures", "scripts"), Path)).items():

@@ -71,7 +71,7 @@ def table_of(name: str) -> str:
     return "\n".join(line.rstrip() for line in drawing.splitlines() if "│" in line or "┼" in line)
 
 
-def test_the_history_that_lost_a_message_is_judged_as_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_history_that_lost_a_message_is_checked_as_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = (DOCS / "guides/histories.md").read_text(encoding="utf-8")
     events = re.findall(r"^ {4}(\{\"process\": .*\})$", text, re.MULTILINE)
     monkeypatch.chdir(tmp_path)

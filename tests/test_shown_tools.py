@@ -120,7 +120,7 @@ def test_pytest_accepts_each_command_and_selects_tests(tmp_path, monkeypatch):
 
 
 @pytest.mark.deep
-def test_the_commands_of_the_mutation_score_find_mutants(monkeypatch):
+def test_the_commands_of_the_mutation_score_find_injected_bugs(monkeypatch):
     """Each runs up to the first test, since a score takes from minutes to hours."""
     from tests.mutation import __main__ as mutation  # noqa: PLC0415 - only this test needs it
 

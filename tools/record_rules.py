@@ -176,18 +176,18 @@ def commit(topic: Topic, consumer: Any, process: str, record: Sequence[Any]) -> 
     topic.recorder.record(Event("ok", process, "commit", {topic.key: position}, fields=fields))
 
 
-def ask_in_epoch(broker: Broker, topic: str, request: int, epoch: int) -> int:
+def request_in_epoch(broker: Broker, topic: str, request: int, epoch: int) -> int:
     """Send a request for partition 0 with a current leader epoch. Returns the error number."""
     versions = {FETCH: ("Fetch", 9), LIST_OFFSETS: ("ListOffsets", 4)}
     api, version = versions.get(request, ("OffsetForLeaderEpoch", 2))
     partition = {"current_leader_epoch": epoch, "partition_max_bytes": 1000, "timestamp": -1}
     topics = [{"name": topic, "topic": topic, "partitions": [partition]}]
-    return next(requests.errors_in(requests.ask(broker.port, api, version, replica_id=-1, topics=topics)), 0)
+    return next(requests.errors_in(requests.send_request(broker.port, api, version, replica_id=-1, topics=topics)), 0)
 
 
 def leads(broker: Broker, topic: str, epoch: int) -> bool:
     """Whether a broker serves a fetch in an epoch."""
-    return ask_in_epoch(broker, topic, FETCH, epoch) == 0
+    return request_in_epoch(broker, topic, FETCH, epoch) == 0
 
 
 def record_fencing(open_topic: Open) -> None:
@@ -206,7 +206,7 @@ def record_fencing(open_topic: Open) -> None:
                     for request in (FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH):
                         fields: dict[str, Json] = {"key": topic.key, "broker": broker.number, "leader_epoch": epoch}
                         topic.recorder.record(Event("invoke", "asker", "request", request, fields=fields))
-                        error = ask_in_epoch(broker, name, request, epoch if names_epoch else NO_EPOCH)
+                        error = request_in_epoch(broker, name, request, epoch if names_epoch else NO_EPOCH)
                         topic.recorder.record(
                             Event("fail" if error else "ok", "asker", "request", request, error or None, fields)
                         )

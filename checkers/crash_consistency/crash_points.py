@@ -102,10 +102,10 @@ class CrashViolation:
     """Programs and crashes that lead to a wrong log."""
 
     runs: tuple[CrashedRun, ...]
-    complaint: str
+    problem: str
 
     def __str__(self) -> str:
-        return f"{'; then '.join(map(str, self.runs))}: {self.complaint}"
+        return f"{'; then '.join(map(str, self.runs))}: {self.problem}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -261,12 +261,12 @@ class _Search:
         self._seen_points.add(moment)
         self.points += 1
         at = disk.operations + (what == END)
-        judged = self._results.setdefault(point.allowed, {})
+        checked = self._results.setdefault(point.allowed, {})
         for image, lost in self._crash_images(disk, point.program):
             found = self.recovery.recover(image)
-            if id(found) not in judged:
-                judged[id(found)] = log_after_crash(found, point.allowed)
-            left = judged[id(found)]
+            if id(found) not in checked:
+                checked[id(found)] = log_after_crash(found, point.allowed)
+            left = checked[id(found)]
             if left is None or (isinstance(left, ExpectedLog) and afterwards is None):
                 continue
             lives = (*point.start.runs, CrashedRun(point.program, Crash(at, what, lost)))

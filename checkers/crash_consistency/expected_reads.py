@@ -121,9 +121,9 @@ def read_aborted_transactions(subject: FailingLog) -> None:
     start = subject.expected.start
     aborted = aborted_transactions(subject.expected.appended_batches)
     for low, high in ((at, end) for at in range(start, stable) for end in (at + 1, stable)):
-        told = {(entry.producer_id, entry.last_offset) for entry in subject.log.aborted_transactions(low, high)}
+        reported = {(entry.producer_id, entry.last_offset) for entry in subject.log.aborted_transactions(low, high)}
         for producer, first, last in readable_aborted_transactions(aborted, found):
-            if first < high and last >= low and (producer, last) not in told:
+            if first < high and last >= low and (producer, last) not in reported:
                 raise Mismatch(f"the transaction from {first} to {last} is not named as aborted in {low} to {high}")
-        if wrong := told - {(producer, last) for producer, first, last in aborted if first < high and last >= low}:
+        if wrong := reported - {(producer, last) for producer, first, last in aborted if first < high and last >= low}:
             raise Mismatch(f"the transaction that ends at {min(wrong)[1]} is named as aborted in {low} to {high}")

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from logproof.checkers.crash_consistency.expected_log import Allowed, ExpectedLog, outcome_when_idle
-from logproof.checkers.crash_consistency.oracle import complaint_of, log_after_crash
+from logproof.checkers.crash_consistency.oracle import log_after_crash, problem_of
 from logproof.checkers.crash_consistency.recovered_log import Recovery, contents
 from logproof.checkers.crash_consistency.workload import PendingOperation, Writer
 from logproof.checkers.environment.choices import Choices
@@ -102,8 +102,8 @@ class FailingLog:
         found = contents(self.log)
         written = tuple(entry for entry in found.epochs if entry[1] < found.end)
         allowed = allowed or outcome_when_idle(replace(self.expected, flushed_end=self.expected.end))
-        if complaint := complaint_of(replace(found, epochs=written), allowed):
-            raise Mismatch(complaint)
+        if problem := problem_of(replace(found, epochs=written), allowed):
+            raise Mismatch(problem)
 
     def compare_files(self) -> None:
         """Open a copy of the files, as a process would that starts now. It must find all that the log has."""
@@ -112,7 +112,7 @@ class FailingLog:
         self.compared = self.disk, self.disk.operations
         loaded = contents(self.recovery.open(SimulatedDisk.from_image(self.disk.image)))
         whole = outcome_when_idle(replace(self.expected, flushed_end=self.expected.end))
-        if difference := complaint_of(loaded, whole):
+        if difference := problem_of(loaded, whole):
             raise Mismatch(f"after a restart, {difference}")
 
     def recover(self, disk: SimulatedDisk, allowed: Allowed) -> None:

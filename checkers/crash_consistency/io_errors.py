@@ -19,7 +19,7 @@ from enum import Enum
 
 from logproof.checkers.crash_consistency.expected_log import Allowed
 from logproof.checkers.crash_consistency.operations import CONFIG, DIRECTORY, NOW, Operation, Program, run
-from logproof.checkers.crash_consistency.oracle import complaint_of
+from logproof.checkers.crash_consistency.oracle import problem_of
 from logproof.checkers.crash_consistency.recovered_log import RecoveredLog, Recovery, UnusableLog, contents
 from logproof.checkers.crash_consistency.workload import Writer
 from logproof.checkers.environment.choices import EveryPath, choices_from_seed
@@ -139,23 +139,23 @@ class _Search:
         except DiskError:
             self.errors += 1
             failed = _FailedOperation(program[-1], writer.allowed_after_error)
-            for when, complaint in self._complaints(disk, writer, failed):
+            for when, problem in self._problems(disk, writer, failed):
                 steps = ", ".join(operation.value for operation in program)
-                self.findings.setdefault(f"{steps}; operation {at} of the disk fails; {when}: {complaint}")
+                self.findings.setdefault(f"{steps}; operation {at} of the disk fails; {when}: {problem}")
 
-    def _complaints(self, disk: SimulatedDisk, writer: Writer, failed: _FailedOperation) -> Iterator[tuple[str, str]]:
+    def _problems(self, disk: SimulatedDisk, writer: Writer, failed: _FailedOperation) -> Iterator[tuple[str, str]]:
         """Everything that is wrong after an error, with the situation in which it shows."""
         kept = failed.kept
         disk.watch = None
         disk.error_at = None
-        yield from self._complaints_after_crash("after a crash", disk, writer.allowed)
+        yield from self._problems_after_crash("after a crash", disk, writer.allowed)
         if failed.operation not in GONE:
             is_cut = failed.operation is Operation.TRUNCATE
             read = tuple(replace(prefix, is_being_deleted=prefix.is_being_deleted or is_cut) for prefix in kept)
-            yield from timed_complaints("in memory", contents_in_memory(writer, is_cut=is_cut), read)
+            yield from timed_problems("in memory", contents_in_memory(writer, is_cut=is_cut), read)
             with suppress(LogStopped, DiskError):
                 writer.log.flush()
-                yield from self._complaints_after_crash("after more was flushed and a crash", disk, kept)
+                yield from self._problems_after_crash("after more was flushed and a crash", disk, kept)
         if self._bounds.system_restarts:
             return  # the log is then opened from the disk that a crash leaves
         full = SimulatedDisk.from_image(disk.image)
@@ -163,17 +163,17 @@ class _Search:
         disk.capacity = None
         with suppress(DiskError):
             self._recovery.open(full)
-        yield from timed_complaints("opened again", self._recovery.recover(full.image), kept)
+        yield from timed_problems("opened again", self._recovery.recover(full.image), kept)
         self._recovery.open(disk).flush()
-        yield from self._complaints_after_crash("opened again, flushed, and after a crash", disk, kept)
+        yield from self._problems_after_crash("opened again, flushed, and after a crash", disk, kept)
 
-    def _complaints_after_crash(self, when: str, disk: SimulatedDisk, allowed: Allowed) -> Iterator[tuple[str, str]]:
+    def _problems_after_crash(self, when: str, disk: SimulatedDisk, allowed: Allowed) -> Iterator[tuple[str, str]]:
         paths = EveryPath(lambda choices: disk.crash(choices).image, OUTCOMES_MAX)
         images = dict.fromkeys(path.result for path in paths)
         assert paths.complete
         self.outcomes += paths.runs
         for image in images:
-            yield from timed_complaints(when, self._recovery.recover(image), allowed)
+            yield from timed_problems(when, self._recovery.recover(image), allowed)
 
 
 def fill_at(disk: SimulatedDisk, at: int) -> None:
@@ -207,8 +207,8 @@ def contents_in_memory(writer: Writer, *, is_cut: bool) -> RecoveredLog | Unusab
     return replace(found, end=end, epochs=tuple(entry for entry in found.epochs if entry[1] < end))
 
 
-def timed_complaints(when: str, found: RecoveredLog | UnusableLog, allowed: Allowed) -> Iterator[tuple[str, str]]:
+def timed_problems(when: str, found: RecoveredLog | UnusableLog, allowed: Allowed) -> Iterator[tuple[str, str]]:
     """What is wrong in a situation, if anything is."""
-    complaint = complaint_of(found, allowed)
-    if complaint is not None:
-        yield when, complaint
+    problem = problem_of(found, allowed)
+    if problem is not None:
+        yield when, problem

@@ -82,9 +82,9 @@ class LogClients:
         disk = subject.disk
         end = subject.expected.end
         must_roll = self.must_roll(data)
-        answer = subject.do(subject.writer.append_as_leader(data))
-        if answer is not None:
-            require_equal("the result of an append", answer, Appended(end, end + len(batch.records) - 1))
+        result = subject.do(subject.writer.append_as_leader(data))
+        if result is not None:
+            require_equal("the result of an append", result, Appended(end, end + len(batch.records) - 1))
             if must_roll is not None:
                 require_equal("whether the batch begins a segment", log.segments[-1].base_offset == end, must_roll)
         elif subject.disk is disk:
@@ -135,9 +135,9 @@ class LogClients:
         rest = data[: self.choices.pick((0, 5, 30, len(data) - 1), "bytes of the next batch")]
         require_equal("the result of appending no whole batch", writer.log.append_as_follower(rest, writer.now), None)
         act = partial(writer.log.append_as_follower, fetched + rest, writer.now)
-        if (answer := self.subject.do(replace(writer.append_as_follower(data, gap), act=act))) is not None:
+        if (result := self.subject.do(replace(writer.append_as_follower(data, gap), act=act))) is not None:
             header = peek_header(fetched)
-            require_equal("the result of an append", answer, Appended(header.base_offset, header.last_offset))
+            require_equal("the result of an append", result, Appended(header.base_offset, header.last_offset))
 
     # -- what is not
 
@@ -149,9 +149,9 @@ class LogClients:
             due = {offset for _, offset in seen.batches if offset >= since or offset == seen.batches[-1][1]}
             for data in writer.expected.appended_batches:
                 if (header := peek_header(data)).last_offset in due:
-                    answer = writer.log.append_as_leader(data, writer.epoch, writer.now)
+                    result = writer.log.append_as_leader(data, writer.epoch, writer.now)
                     right = Appended(header.base_offset, header.last_offset, is_duplicate=True)
-                    require_equal("the result of a retry", answer, right)
+                    require_equal("the result of a retry", result, right)
 
     def send_out_of_turn(self) -> None:
         """Batches and markers of known producers that skip records, are fenced, or leave their transactions."""

@@ -46,7 +46,7 @@ def try_log_starts(seeds: range, operations: int, log_class: type[PartitionLog] 
             name = world.step()
             done += 1
             moves += world.log.log_start_offset != before
-            finding = world.complaint(before)
+            finding = world.problem(before)
             if finding:
                 return LogStartResult(runs, done, moves, f"seed {seed}, after {name}: {finding}")
     return LogStartResult(len(seeds), done, moves)
@@ -109,7 +109,7 @@ class _LogWithClock:
         self.log = self.log_class.open(self.disk, DIRECTORY, CONFIG, self.now)
         self.log.advance_high_watermark(self.replicated)
 
-    def complaint(self, before: int) -> str:
+    def problem(self, before: int) -> str:
         """What is wrong with the log start offset, which was `before`; empty if nothing is."""
         start = self.log.log_start_offset
         if start < before:

@@ -23,7 +23,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from logproof.checkers.crash_consistency.operations import CONFIG, DIRECTORY, NOW, Operation, Program, run
-from logproof.checkers.crash_consistency.oracle import complaint_of
+from logproof.checkers.crash_consistency.oracle import problem_of
 from logproof.checkers.crash_consistency.recovered_log import Recovery, contents
 from logproof.checkers.crash_consistency.workload import Writer
 from logproof.checkers.environment.choices import Choices, EveryPath
@@ -113,4 +113,4 @@ def _outcome(program: Program, medium: Medium, config: LogConfig, at: int, choic
         found = contents(log)
     except ValueError:
         return NOTICED
-    return complaint_of(found, writer.allowed) or INTACT
+    return problem_of(found, writer.allowed) or INTACT

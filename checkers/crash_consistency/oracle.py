@@ -31,10 +31,10 @@ from logproof.model.log.records.batch import peek_header
 T = TypeVar("T")
 
 
-def complaint_of(found: RecoveredLog | UnusableLog, allowed: Allowed) -> str | None:
+def problem_of(found: RecoveredLog | UnusableLog, allowed: Allowed) -> str | None:
     """What is wrong with a log, compared with the last allowed outcome; None if an outcome matches."""
-    judged = log_after_crash(found, allowed)
-    return judged if isinstance(judged, str) else None
+    checked = log_after_crash(found, allowed)
+    return checked if isinstance(checked, str) else None
 
 
 def log_after_crash(found: RecoveredLog | UnusableLog, allowed: Allowed) -> ExpectedLog | str | None:
@@ -43,14 +43,14 @@ def log_after_crash(found: RecoveredLog | UnusableLog, allowed: Allowed) -> Expe
     None if the log was being deleted, so that its further content can't be predicted.
     """
     if isinstance(found, UnusableLog):
-        return found.complaint
-    complaint = "nothing may be left"
+        return found.problem
+    problem = "nothing may be left"
     for prefix in allowed:
-        wrong = _complaint_against(found, prefix)
+        wrong = _problem_against(found, prefix)
         if wrong is None:
             return None if prefix.is_being_deleted else _surviving_log(found, prefix.log)
-        complaint = wrong
-    return complaint
+        problem = wrong
+    return problem
 
 
 def _surviving_log(found: RecoveredLog, expected: ExpectedLog) -> ExpectedLog:
@@ -62,7 +62,7 @@ def _surviving_log(found: RecoveredLog, expected: ExpectedLog) -> ExpectedLog:
     return left if left.end == found.end else replace(left, end_min=found.end)
 
 
-def _complaint_against(found: RecoveredLog, prefix: AllowedOutcome) -> str | None:
+def _problem_against(found: RecoveredLog, prefix: AllowedOutcome) -> str | None:
     """What is wrong with a log if it should be a given outcome."""
     if not prefix.start_min <= found.start <= prefix.start_max:
         return f"the log start offset is {found.start}; it was {_range(prefix.start_min, prefix.start_max)}"
@@ -79,10 +79,10 @@ def _complaint_against(found: RecoveredLog, prefix: AllowedOutcome) -> str | Non
     end_max = peek_header(lost[0]).base_offset if lost else expected.end
     if not expected.end <= found.end <= max(end_max, found.start):
         return f"it ends at {found.end}, not at {_range(expected.end, end_max)} as its batches do"
-    return None if prefix.is_being_deleted else _derived_state_complaint(found, expected)
+    return None if prefix.is_being_deleted else _derived_state_problem(found, expected)
 
 
-def _derived_state_complaint(found: RecoveredLog, expected: ExpectedLog) -> str | None:
+def _derived_state_problem(found: RecoveredLog, expected: ExpectedLog) -> str | None:
     """What does not follow from the batches of a log as it should: epochs, producers or aborted transactions."""
     epochs = epochs_of(expected.appended_batches, found.start)
     if not any(

@@ -83,10 +83,10 @@ def try_damage(seeds: range, damages: int) -> DamageResult:
                 log = PartitionLog.open(disk, DIRECTORY, CONFIG, NOW, was_clean=written.was_clean)
             except ValueError as error:
                 refused += 1
-                finding = refusal_complaint(disk, damage, str(error))
+                finding = refusal_problem(disk, damage, str(error))
             else:
                 opened += 1
-                finding = opening_complaint(log, disk, damage, written)
+                finding = opening_problem(log, disk, damage, written)
             if finding:
                 return DamageResult(refused, opened, f"seed {seed}, {damage}: {finding}")
     return DamageResult(refused, opened)
@@ -166,7 +166,7 @@ DAMAGES: tuple[tuple[str, Callable[[Choices, bytes, int], bytes | None]], ...] =
 # -------------------------------------------------------------------------------------------------------- what is wrong
 
 
-def refusal_complaint(disk: SimulatedDisk, damage: Damage, message: str) -> str:
+def refusal_problem(disk: SimulatedDisk, damage: Damage, message: str) -> str:
     """What is wrong if the log was refused."""
     if disk.image != damage.image:
         return f"the log was refused, but its files have changed: {message}"
@@ -174,7 +174,7 @@ def refusal_complaint(disk: SimulatedDisk, damage: Damage, message: str) -> str:
     return "" if any(path in message for path in paths) else f"no file is named: {message}"
 
 
-def opening_complaint(log: PartitionLog, disk: SimulatedDisk, damage: Damage, written: OriginalLog) -> str:
+def opening_problem(log: PartitionLog, disk: SimulatedDisk, damage: Damage, written: OriginalLog) -> str:
     """What is wrong if the damaged log was opened."""
     if damage.path == LOG_START and log.log_start_offset != written.start:
         there = b"".join(data for path, data in disk.image if data is not None and path.endswith(LOG))

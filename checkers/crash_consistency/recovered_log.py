@@ -42,7 +42,7 @@ class RecoveredLog:
 class UnusableLog:
     """A log that cannot be opened, or whose second recovery differs from the first."""
 
-    complaint: str
+    problem: str
 
 
 def contents(log: PartitionLog) -> RecoveredLog:

@@ -98,12 +98,12 @@ class Writer:
         """Run an operation. Returns what the log returns, and raises what it raises."""
         self.allowed = step.allowed_meanwhile
         self._keeps = step.keeps
-        answer = step.act()
+        result = step.act()
         self.expected = step.after()
         self.allowed, self._keeps = outcome_when_idle(self.expected), self.expected.end
         self.high_watermark = min(max(self.high_watermark, self.expected.start), self.expected.end)
         assert self.log.log_end_offset == self.expected.end, (self.log.log_end_offset, self.expected.end)
-        return answer
+        return result
 
     def _open(self, *, was_clean: bool = False) -> None:
         recovery = self._recovery

@@ -278,7 +278,7 @@ def _next_prefix(record: Record) -> Record | None:
 
 @dataclass(frozen=True, slots=True)
 class PathsResult:
-    """Whether a program succeeded with all choices. `record` has the choices that lead to the first complaint."""
+    """Whether a program succeeded with all choices. `record` has the choices that lead to the first violation."""
 
     verdict: VerdictName
     runs: int
@@ -287,7 +287,7 @@ class PathsResult:
 
 
 def check_every_path(program: Callable[[Choices], str | None], runs_max: int) -> PathsResult:
-    """Run a program with all choices until it returns a complaint. The verdict is unknown after `runs_max` runs."""
+    """Run a program with all choices until it returns a violation. The verdict is unknown after `runs_max` runs."""
     paths = EveryPath(program, runs_max)
     for path in paths:
         if path.result is not None:

@@ -99,7 +99,7 @@ def try_assignor(name: str) -> CheckOutcome:
     return CheckOutcome(
         verdict=worst(rule.verdict for rule in rules),
         summary=f"holds for {'; '.join(of_all.enumerated)}; ownership also for {'; '.join(further_families)}",
-        complaint=gap if broken is None else f"{broken.rule}: {broken.what} ({format_group(broken.group)})",
+        problem=gap if broken is None else f"{broken.rule}: {broken.what} ({format_group(broken.group)})",
         figures={"groups": sum(result.rules["ends"].groups for result in results)},
     )
 

@@ -60,12 +60,12 @@ class FailingSeed(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class CheckOutcome:
-    """The result of a check; it passed if there is no complaint."""
+    """The result of a check; it passed if there is no problem."""
 
     verdict: VerdictName
     summary: str
     """The result in a few words, if it passed."""
-    complaint: str | None = None
+    problem: str | None = None
     """How the result differs from the expected one."""
     caught: str | None = None
     """What was broken on purpose, and is found: the name of a variant or of a recording."""
@@ -82,14 +82,14 @@ class CheckOutcome:
     @property
     def exit_code(self) -> int:
         """0 if it passed, 2 if it is unknown, 1 otherwise."""
-        if self.complaint is None:
+        if self.problem is None:
             return 0
         return 2 if self.verdict == "unknown" else 1
 
     def exit_code_for(self, guarantee: str) -> int:
         """The exit code for one guarantee: 2 if another one is broken first, or an injected bug is not found."""
         is_refuted = self.caught is None and self.breaks in (None, guarantee)
-        return self.exit_code if is_refuted or self.complaint is None else 2
+        return self.exit_code if is_refuted or self.problem is None else 2
 
 
 @dataclass(frozen=True, slots=True)

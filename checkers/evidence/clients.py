@@ -98,7 +98,7 @@ def walk_all(switches: ProducerStateSwitches) -> TrialResult:
         walk = walk_in_step(seed, switches)
         steps += len(walk.operations)
         if walk.difference is not None:
-            return TrialResult(f"{steps} steps", f"seed {seed}: {walk.difference.complaint}")
+            return TrialResult(f"{steps} steps", f"seed {seed}: {walk.difference.problem}")
     return TrialResult(f"{steps} steps in step with idempotent_producer")
 
 

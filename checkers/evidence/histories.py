@@ -1,4 +1,4 @@
-"""Histories as evidence: recordings of known verdict, judged again each time.
+"""Histories as evidence: recordings of known verdict, checked again each time.
 
 The recordings that come with logproof (`checkers/evidence/recorded/`) are of three kinds. Those of real systems say
 what those systems kept or broke. Those in `findings/` were recorded while a finding of `specs.findings` was
@@ -104,7 +104,7 @@ def check_recording(recording: Recording) -> CheckOutcome:
     return CheckOutcome(
         verdict=found.verdict,
         summary=f"{found.verdict} in {quantity(found.operations, 'operation')}",
-        complaint=difference(recording, found),
+        problem=difference(recording, found),
         caught=None if recording.verdict == "holds" else recording.name,
         figures={"operations": found.operations, "anomalies": {n: len(e) for n, e in found.anomalies.items()}},
     )

@@ -62,7 +62,7 @@ class Completed:
 
 
 @dataclass(slots=True)
-class Judgement:
+class RuleResult:
     """How often a rule applied, and where it is broken. A rule that never applied says nothing."""
 
     cases: int = 0
@@ -102,9 +102,9 @@ def sends_by_key(history: History) -> dict[Json, list[tuple[Completed, Row]]]:
     return sends
 
 
-def keys_are_partitioned_by_murmur2(history: History) -> Judgement:
+def keys_are_partitioned_by_murmur2(history: History) -> RuleResult:
     """PART-1: a record with a key is in the partition that murmur2 of the key gives."""
-    found = Judgement()
+    found = RuleResult()
     for send in completed(history, "send"):
         key = send.fields.get("record_key")
         partitions = send.fields.get("partitions")
@@ -116,9 +116,9 @@ def keys_are_partitioned_by_murmur2(history: History) -> Judgement:
     return found
 
 
-def compaction_keeps_the_last_values(history: History) -> Judgement:
+def compaction_keeps_the_last_values(history: History) -> RuleResult:
     """LOG-6: a scan has records at their offsets and in order, the last of each key, and no key that was deleted."""
-    found = Judgement()
+    found = RuleResult()
     sends = sends_by_key(history)
     for scan in completed(history, "scan"):
         records = scan.records
@@ -142,9 +142,9 @@ def compaction_keeps_the_last_values(history: History) -> Judgement:
     return found
 
 
-def old_leader_epochs_are_refused(history: History) -> Judgement:
+def old_leader_epochs_are_refused(history: History) -> RuleResult:
     """REP-5: once a broker has served a request of a leader epoch, it serves none of an earlier one."""
-    found = Judgement()
+    found = RuleResult()
     served = defaultdict[str, list[tuple[int, int]]](list)
     for request in completed(history, "request"):
         epoch = request.fields.get("leader_epoch")
@@ -179,9 +179,9 @@ def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
         yield since, len(history)
 
 
-def nothing_commits_below_min_isr(history: History) -> Judgement:
+def nothing_commits_below_min_isr(history: History) -> RuleResult:
     """REP-6: while too few replicas run, no new record is acknowledged for acks=all, and none becomes readable."""
-    found = Judgement()
+    found = RuleResult()
     sends = sends_by_key(history)
     scans = list(completed(history, "scan"))
     for replicas in completed(history, "replicas"):
@@ -197,30 +197,30 @@ def nothing_commits_below_min_isr(history: History) -> Judgement:
     return found
 
 
-def unclean_elections_lose_only_what_was_missed(history: History) -> Judgement:
+def unclean_elections_lose_only_what_was_missed(history: History) -> RuleResult:
     """REP-9: an unclean election may lose what was written while the elected replica was down, and nothing else."""
-    found = Judgement()
+    found = RuleResult()
     sends = sends_by_key(history)
     went_down = dict[str, int]()
-    excused = defaultdict[Json, list[tuple[int, int]]](list)
+    exempt = defaultdict[Json, list[tuple[int, int]]](list)
     for event in completed(history, "down", "unclean_election", "scan"):
         if event.function == "down":
             went_down[str(event.rows[0].value)] = event.end
         elif event.function == "unclean_election":
-            excused[event.key].append((went_down.get(str(event.rows[0].value), 0), event.end))
-        elif excused[event.key]:
+            exempt[event.key].append((went_down.get(str(event.rows[0].value), 0), event.end))
+        elif exempt[event.key]:
             records = event.records
             for send, row in sends[event.key]:
-                is_excused = any(since < send.end and send.begin < until for since, until in excused[event.key])
-                if send.end < event.end and send.fields.get("acks") == "all" and not is_excused:
+                is_exempt = any(since < send.end and send.begin < until for since, until in exempt[event.key])
+                if send.end < event.end and send.fields.get("acks") == "all" and not is_exempt:
                     problem = f"{row.value!r} is gone from offset {row.offset}, and no election explains that"
                     found.require(event, problem, holds=records.get(row.offset) == row.value)
     return found
 
 
-def consumers_keep_their_delivery_promise(history: History) -> Judgement:
+def consumers_keep_their_delivery_promise(history: History) -> RuleResult:
     """OFF-2: at least once, no commit passes a record that was not processed. At most once, none is processed twice."""
-    found = Judgement()
+    found = RuleResult()
     sends = sends_by_key(history)
     promises = {str(one.fields.get("group")): one.fields.get("delivery") for one in completed(history, "processed")}
     processed = defaultdict[tuple[str, Json], set[int]](set)

@@ -181,9 +181,7 @@ def verdict_on(expected: ExpectedViolation) -> Verdict:
     return _verdicts.pop(repr(expected), None) or search_violation(expected).verdict
 
 
-def outcome_of(
-    instance: Instance, result: Exploration, complaint: str | None, caught: str | None = None
-) -> CheckOutcome:
+def outcome_of(instance: Instance, result: Exploration, problem: str | None, caught: str | None = None) -> CheckOutcome:
     """The outcome of a search, with its counts."""
     bounds = " ".join(f"{name}={value}" for name, value in instance.bounds.items())
     if isinstance(result.verdict, Violated):
@@ -194,7 +192,7 @@ def outcome_of(
         states = f"{quantity(result.distinct_states, 'state')}{' up to symmetry' if result.symmetric else ''}"
         summary = f"holds at {bounds}: {states}, depth {depth}"
     figures = {"distinct_states": result.distinct_states, "depth": depth, "bounds": instance.bounds}
-    return CheckOutcome(result.verdict.verdict, summary, complaint, caught, figures)
+    return CheckOutcome(result.verdict.verdict, summary, problem, caught, figures)
 
 
 def problem_of(verdict: Verdict) -> str | None:

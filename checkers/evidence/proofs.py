@@ -16,7 +16,7 @@ from logproof.checkers.results.quantity import quantity
 def checks(*, is_deep: bool = False) -> Iterator[Check]:
     """The checks of all proofs that are carried out by default, or of all at their larger sizes.
 
-    Z3's answers depend on what it was asked before. So each proof has its own process.
+    Z3's results depend on what it was asked before. So each proof has its own process.
     """
     for proof in proofs().values():
         if is_deep or not proof.deep_only:
@@ -39,7 +39,7 @@ def run_proof(proof: Proof, *, is_deep: bool = False) -> CheckOutcome:
     return CheckOutcome(
         verdict=proved.verdict,
         summary=f"proved for {bounds}: {quantity(proved.obligations, 'obligation')}; fails without: {controls}",
-        complaint=problem_of(proved),
+        problem=problem_of(proved),
         figures={
             "obligations": proved.obligations,
             "paths": proved.paths,

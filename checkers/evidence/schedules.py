@@ -43,19 +43,19 @@ def take_every_step() -> CheckOutcome:
 
 def follow_counterexample(expected: ExpectedViolation) -> CheckOutcome:
     """Lead two clusters through a counterexample: one that has the bug, and one that does not."""
-    mutant = expected.variant
+    bug = expected.variant
     breaks = expected.expect.breaks
     verdict = verdict_on(expected)
     if not isinstance(verdict, Violated):
-        return CheckOutcome("holds", "", f"{mutant} must break {breaks}", caught=mutant)
+        return CheckOutcome("holds", "", f"{bug} must break {breaks}", caught=bug)
     with_bug, without_bug = (
-        follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{mutant: True}), NO_BUGS)
+        follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{bug: True}), NO_BUGS)
     )
     if (wrong := without_bug.violation) is not None:
-        return CheckOutcome("violated", "", f"without {mutant}: {wrong}", breaks=wrong.guarantee)
+        return CheckOutcome("violated", "", f"without {bug}: {wrong}", breaks=wrong.guarantee)
     if with_bug.violation is None or with_bug.violation.event != with_bug.refused_step:
-        return CheckOutcome("holds", "", f"{mutant} must be caught at step {with_bug.refused_step}", caught=mutant)
-    return CheckOutcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=mutant)
+        return CheckOutcome("holds", "", f"{bug} must be caught at step {with_bug.refused_step}", caught=bug)
+    return CheckOutcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=bug)
 
 
 def checks() -> Iterator[Check]:
@@ -67,11 +67,11 @@ def checks() -> Iterator[Check]:
             found.setdefault(expected.variant, expected)
     command = "logproof simulate"
     yield Check(f"{SUBJECT}-{spec.name}-cover", spec.name, f"{command} cover", (), take_every_step, "default", AT_STAKE)
-    for mutant, expected in found.items():
+    for bug, expected in found.items():
         yield Check(
-            name=f"{SUBJECT}-{spec.name}-{mutant}",
+            name=f"{SUBJECT}-{spec.name}-{bug}",
             group=compiled_group(expected.instance),
-            command=f"{command} counterexamples --bug {mutant}",
+            command=f"{command} counterexamples --bug {bug}",
             evidence=(),
             run=partial(follow_counterexample, expected),
             effort="default",

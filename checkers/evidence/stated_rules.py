@@ -17,7 +17,7 @@ from logproof.checkers.history.history import History
 from logproof.checkers.results.quantity import quantity
 from logproof.specs.catalogue import doc_of
 
-Rule = Callable[[History], rules.Judgement]
+Rule = Callable[[History], rules.RuleResult]
 RECORDINGS: Final[tuple[tuple[Rule, str, str], ...]] = (
     (rules.keys_are_partitioned_by_murmur2, "keys", "keys_by_crc32"),
     (rules.compaction_keeps_the_last_values, "compaction", "compaction_with_deletion"),
@@ -40,11 +40,11 @@ def checks() -> Iterator[Check]:
                 group="histories",
                 command=f"logproof verify {guarantee}",
                 evidence=(Evidence(guarantee, "H", f"apache_kafka_{kept}", rule.__name__, (control,)),),
-                run=partial(judge, rule, name, is_control=name == control),
+                run=partial(check_rule, rule, name, is_control=name == control),
             )
 
 
-def judge(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
+def check_rule(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
     """Apply a rule to a history."""
     found = rule(read_history(FOLDER / "rules" / f"{name}.jsonl.zst"))
     caught = name if is_control else None
@@ -54,5 +54,5 @@ def judge(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
         return CheckOutcome(
             "violated", f"caught: {found.problems[0]}", None if is_control else found.problems[0], caught
         )
-    complaint = f"{name} must break {rule.__name__}, but it holds" if is_control else None
-    return CheckOutcome("holds", f"holds in {quantity(found.cases, 'case')}", complaint, caught, {"cases": found.cases})
+    problem = f"{name} must break {rule.__name__}, but it holds" if is_control else None
+    return CheckOutcome("holds", f"holds in {quantity(found.cases, 'case')}", problem, caught, {"cases": found.cases})

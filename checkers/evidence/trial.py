@@ -71,5 +71,5 @@ def run_injected_bug(trial: Trial) -> CheckOutcome:
     found = run_trial(trial)
     bug = trial.__name__
     if found.verdict == "violated":
-        return CheckOutcome("violated", f"caught: {found.complaint}", caught=bug)
+        return CheckOutcome("violated", f"caught: {found.problem}", caught=bug)
     return CheckOutcome(found.verdict, "", f"{bug} must be found, but the verdict is {found.verdict}", caught=bug)

@@ -217,10 +217,12 @@ def first_depths(search: Search) -> dict[str, int | None]:
 
 def vacuity(search: Search) -> str | None:
     """Why a search without a violation proves little: actions or predicates that never count, or no change."""
-    excused = search.instance.impossible
-    idle = [name for name, count in firings_by_action(search).items() if not count and name not in excused]
+    impossible = search.instance.impossible
+    idle = [name for name, count in firings_by_action(search).items() if not count and name not in impossible]
     unmet = [
-        name for name, depth in first_depths(search).items() if depth is None and name.partition("(")[0] not in excused
+        name
+        for name, depth in first_depths(search).items()
+        if depth is None and name.partition("(")[0] not in impossible
     ]
     if not search.instance.actions:
         return "the spec has no actions, so nothing ever happens"

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.explore.search.checkpoint import SYMMETRY, question_in, question_without_symmetry
+from logproof.checkers.explore.search.checkpoint import SYMMETRY, cache_key_in, cache_key_without_symmetry
 from logproof.checkers.explore.search.properties import Properties
-from logproof.checkers.explore.sharded.journal import questions_in
+from logproof.checkers.explore.sharded.journal import cache_keys_in
 
 
 def saved_kinds(properties: Properties, options: SearchOptions) -> list[str] | None:
     """The kinds of ids that this search renamed when it saved its checkpoint or its spill. None if it has neither."""
-    if options.checkpoint is not None and (question := question_in(options.checkpoint)):
-        saved = [question]  # it goes before a spill, since a checkpoint with another symmetry can't be used
+    if options.checkpoint is not None and (cache_key := cache_key_in(options.checkpoint)):
+        saved = [cache_key]  # it goes before a spill, since a checkpoint with another symmetry can't be used
     elif options.spill is not None:
-        saved = questions_in(options.spill)
+        saved = cache_keys_in(options.spill)
     else:
         return None
-    own = question_without_symmetry(properties, options).parts.items()
-    symmetries = [str(question.parts.get(SYMMETRY, "")) for question in saved if own <= question.parts.items()]
+    own = cache_key_without_symmetry(properties, options).parts.items()
+    symmetries = [str(cache_key.parts.get(SYMMETRY, "")) for cache_key in saved if own <= cache_key.parts.items()]
     return max(symmetries, key=len).split(", ") if symmetries else None

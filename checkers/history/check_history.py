@@ -77,7 +77,7 @@ MODEL_OF: Mapping[Kind, str] = {
     Kind.FETCH: OFFSETS,
 }
 """The model of each kind of micro-operation. The models of a history are ordered as here."""
-TELLING = frozenset(Kind) - {
+INFORMATIVE = frozenset(Kind) - {
     *(Kind.SEND, Kind.ASSIGN, Kind.SUBSCRIBE, Kind.WRITE, Kind.PUT, Kind.APPEND, Kind.ADD, Kind.DELETE, Kind.ENQUEUE)
 }
 """The kinds of micro-operations whose results can show what became of others. The rest only write or prepare."""
@@ -183,7 +183,7 @@ class CheckResult:
     @property
     def scope(self) -> Scope:
         """What was examined, and what was not."""
-        return self.scope_of_verdict + Scope((), self.account.excused if self.account else ())
+        return self.scope_of_verdict + Scope((), self.account.not_examined if self.account else ())
 
     @property
     def scope_of_verdict(self) -> Scope:
@@ -235,7 +235,7 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
         uncovered_functions=count_uncovered_functions(history, operations, models),
         uncovered=not_covered,
         silent_models=tuple(
-            str(each) for each in models if isinstance(each, str) and not tells_something(history, each)
+            str(each) for each in models if isinstance(each, str) and not is_informative(history, each)
         ),
     )
     examined = Examined(len(covered_history), "event", f"of {history.source}")
@@ -354,11 +354,11 @@ def count_shortened_logs(history: History, result: Linearizability) -> int:
     return len(np.unique(calls.key[uncorrected_ends(calls)]))
 
 
-def tells_something(history: History, model: str) -> bool:
+def is_informative(history: History, model: str) -> bool:
     """Whether some operation of a model succeeded and tells about others, or an observation concerns it."""
     if model in (LOG, OFFSETS) and any(history.functions.find(name) != NONE for name in OBSERVATIONS):
         return True
-    rows = np.isin(history.kind, np.array(sorted(TELLING.intersection(MODELS[model].kinds)), np.int8))
+    rows = np.isin(history.kind, np.array(sorted(INFORMATIVE.intersection(MODELS[model].kinds)), np.int8))
     return bool(np.any(history.type[history.event[rows]] == EventType.OK))
 
 
@@ -411,8 +411,8 @@ def operation_starts(history: History) -> NDArray[np.intp]:
     """The events at which operations begin: invokes, and completions without an invoke that say what happened."""
     alone = np.flatnonzero((history.type == EventType.OK) & (history.partner == NONE))
     if len(alone):
-        tells = np.unique(history.event[history.kind != Kind.OBSERVE])
-        alone = alone[np.isin(alone, tells)]
+        kinds_seen = np.unique(history.event[history.kind != Kind.OBSERVE])
+        alone = alone[np.isin(alone, kinds_seen)]
     return np.sort(np.concatenate([np.flatnonzero(history.type == EventType.INVOKE), alone]))
 
 

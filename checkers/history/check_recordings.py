@@ -31,7 +31,7 @@ from logproof.checkers.history.check_history import (
     check_history,
     with_polls_without_result,
 )
-from logproof.checkers.history.findings.failure_rule import FailureRule, judge
+from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
@@ -56,7 +56,7 @@ from logproof.checkers.history.topics import topic_of
 from logproof.checkers.results.scope import Examined, NotExamined
 from logproof.checkers.results.verdict import UserError
 
-EXCUSABLE = frozenset(
+TOLERABLE = frozenset(
     (
         *("lost_write", "unseen", "missed_by_group", "passed_over", "missing_output", "poll_skip", "int_poll_skip"),
         *("torn_transaction", "exactly_once_violation", "nonmonotonic_poll", "int_nonmonotonic_poll", "duplicate"),
@@ -192,8 +192,8 @@ def _check_family(
 def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
     """The result, with the options under which it would not be violated."""
     found = check(settings)
-    names = {finding.name for finding in judge(found, rule).failures}
-    if not names or not names <= EXCUSABLE or found.account is None or found.level is not None:
+    names = {finding.name for finding in apply_failure_rule(found, rule).failures}
+    if not names or not names <= TOLERABLE or found.account is None or found.level is not None:
         return found
     if any(each.verdict == "violated" and each.model not in (LOG, OFFSETS) for each in found.linearizabilities):
         return found
@@ -210,7 +210,7 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
         other = replace(
             settings, partial=settings.partial or "--partial" in words, compacted=(*settings.compacted, *more)
         )
-        return bool(words) and judge(check(other), rule).verdict != "violated"
+        return bool(words) and apply_failure_rule(check(other), rule).verdict != "violated"
 
     options = [words for words in (partial, compacted) if holds(words)]
     if not options and partial and compacted and holds(partial + compacted):

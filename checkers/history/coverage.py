@@ -91,8 +91,8 @@ def find_uncovered_operations(
     """The operations that none of the models covers, except those that can't influence others."""
     operations = operations_of(history)
     unknown = _has_uncovered_rows(history, models)
-    answer = history.partner[operations.event]
-    wanted = unknown[operations.event] | ((answer != NONE) & unknown[answer])
+    completion = history.partner[operations.event]
+    wanted = unknown[operations.event] | ((completion != NONE) & unknown[completion])
     if not wanted.any():
         return UncoveredOperations()
     event = operations.event[wanted]

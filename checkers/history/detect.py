@@ -154,7 +154,7 @@ def _detect_json_format(start: bytes, name: str) -> str | None:
         if {"event", "client_id", "op_id"} <= fields:
             raise UserError(
                 f"{name}, line 1: is a history of S2's streams, which no model covers: their own checker "
-                "(s2-verification) judges it"
+                "(s2-verification) checks it"
             )
         if "process" in found and ("f" in found or found.get("type") in ("invoke", "ok", "fail", "info")):
             return "json-lines" if is_line else "json"

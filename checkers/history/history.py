@@ -68,7 +68,7 @@ class Kind(IntEnum):
     ADD = 19  # key (of a set or a counter), value: the element, or by how much
     DELETE = 20  # key (of a register or a store): it is empty from then on
     DRAIN = 21  # key (of a queue), value once known: the list of all that was taken until the queue was empty
-    TRANSACT = 22  # value: an operation of a transaction on lists or registers, as Elle judges them
+    TRANSACT = 22  # value: an operation of a transaction on lists or registers, as Elle checks them
 
 
 class Codes:

@@ -73,8 +73,8 @@ def label(history: History, invoke: int) -> str:
     if RAW_VALUE in history.fields.get(invoke, ()):
         return _format_call(history, invoke, NONE if ending or not invoked else completion) + ending
     event = completion if completion != NONE and len(history.rows_of(completion)) else invoke
-    answered = event == completion and history.type[event] == EventType.OK
-    parts = [_format_part(history, rows, answered=answered) for rows in _group_rows(history, event)]
+    completed = event == completion and history.type[event] == EventType.OK
+    parts = [_format_part(history, rows, completed=completed) for rows in _group_rows(history, event)]
     if len(parts) == 1:
         return parts[0] + ending
     shown = ", ".join(_shorten(parts))
@@ -141,10 +141,10 @@ def _group_rows(history: History, event: int) -> list[list[int]]:
     return parts
 
 
-def _format_part(history: History, rows: list[int], *, answered: bool) -> str:
+def _format_part(history: History, rows: list[int], *, completed: bool) -> str:
     kind = Kind(history.kind[rows[0]])
     if kind == Kind.POLL:
-        return _format_poll(history, rows[1:], answered=answered)
+        return _format_poll(history, rows[1:], completed=completed)
     if kind in _LISTS:
         keys = [format_name(history.decode_key(int(history.key[row]))) for row in rows]
         return f"{_VERBS[kind]} {', '.join(_shorten([key for key in keys if key != 'nil']))}".rstrip()
@@ -157,10 +157,10 @@ def _format_part(history: History, rows: list[int], *, answered: bool) -> str:
         words.append(_format_row_value(history, rows[0]))
     if kind not in _RETURNS_OFFSET and offset != NIL:
         words.append(f"@{offset}")
-    return " ".join([*words, *_format_answer(history, rows[0], answered=answered)])
+    return " ".join([*words, *_format_result(history, rows[0], completed=completed)])
 
 
-def _format_answer(history: History, row: int, *, answered: bool) -> list[str]:
+def _format_result(history: History, row: int, *, completed: bool) -> list[str]:
     """What the operation returned, if it is known."""
     kind = Kind(history.kind[row])
     offset = int(history.offset[row])
@@ -168,13 +168,13 @@ def _format_answer(history: History, row: int, *, answered: bool) -> list[str]:
         return [f"-> @{offset}"]
     if kind in _RETURNS_VALUE and history.value[row] != NIL:
         return [f"-> {_format_row_value(history, row)}"]
-    return [f"-> {_EMPTY[kind]}"] if answered and kind in _EMPTY else []
+    return [f"-> {_EMPTY[kind]}"] if completed and kind in _EMPTY else []
 
 
-def _format_poll(history: History, records: list[int], *, answered: bool) -> str:
+def _format_poll(history: History, records: list[int], *, completed: bool) -> str:
     """The records of a poll by key: `x @0..@4 (5 records)`, with the first and last offset as they were delivered."""
     if not records:
-        return "poll (0 records)" if answered else "poll"
+        return "poll (0 records)" if completed else "poll"
     parts = []
     for key, group in groupby(records, key=lambda row: int(history.key[row])):
         rows = list(group)

@@ -1,4 +1,4 @@
-"""The folder in which machine code and other answers are cached between runs.
+"""The folder in which machine code and other results are cached between runs.
 
 It is `$LOGPROOF_CACHE` or the user's cache folder. If neither can be written, it is a temporary folder.
 """
@@ -17,27 +17,27 @@ from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
 
 
-def cached_answer(name: str, question: CacheKey, answer: Callable[[], bytes]) -> bytes:
-    """The answer to a question, computed only if the cache does not have it. `name` begins the path of its file.
+def cached_result(name: str, cache_key: CacheKey, compute: Callable[[], bytes]) -> bytes:
+    """The result for a cache key, computed only if the cache does not have it. `name` begins the path of its file.
 
-    The first line of the file is a digest of the question and the answer, so a file that is cut off, damaged or renamed
-    counts as missing. A cache that can't be written costs only time.
+    The first line of the file is a digest of the cache key and the result, so a file that is cut off, damaged or
+    renamed counts as missing. A cache that can't be written costs only time.
     """
-    path = path_of(name, question)
+    path = path_of(name, cache_key)
     with suppress(OSError):
         seal, _, found = path.read_bytes().partition(b"\n")
-        if seal == digest_of((question.digest, found)).encode():
+        if seal == digest_of((cache_key.digest, found)).encode():
             return found
-    found = answer()
+    found = compute()
     with suppress(OSError, UserError):
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, f"{digest_of((question.digest, found))}\n".encode() + found)
+        write_atomically(path, f"{digest_of((cache_key.digest, found))}\n".encode() + found)
     return found
 
 
-def path_of(name: str, question: CacheKey) -> Path:
-    """The file of an answer."""
-    return cache_folder() / f"{name}-{question.digest}"
+def path_of(name: str, cache_key: CacheKey) -> Path:
+    """The file of a result."""
+    return cache_folder() / f"{name}-{cache_key.digest}"
 
 
 def cache_folder() -> Path:

@@ -1,4 +1,4 @@
-"""Runs tasks on the workers of a Dask cluster, and accepts their answers only if they were asked the same question.
+"""Runs tasks on the workers of a Dask cluster, and accepts their results only if they have the same cache key.
 
 Dask sends a function by its name, so a worker runs its own copy of the code. Each result therefore comes with the
 digests of the modules that the worker has imported, and these must be those of the caller.
@@ -102,20 +102,20 @@ class DaskWorkers(Executor):
                         raise
         return found
 
-    # -- the same question, and somebody to answer it
+    # -- the same code, and workers to run it
 
     def _finish(self, future: Future[T], task: Future[tuple[T, CacheKey]]) -> None:
         with suppress(InvalidStateError):  # it was cancelled, or no worker was left
             try:
-                result, answered = task.result()
-                self._refuse_other_code(answered)
+                result, worker_key = task.result()
+                self._refuse_other_code(worker_key)
             except Exception as error:  # noqa: BLE001 - it is raised where the result is asked for
                 future.set_exception(error)
             else:
                 future.set_result(result)
 
-    def _refuse_other_code(self, answered: CacheKey) -> None:
-        other = self._code.question(answered.parts).differences(answered)
+    def _refuse_other_code(self, worker_key: CacheKey) -> None:
+        other = self._code.cache_key(worker_key.parts).differences(worker_key)
         if other:
             more = f" and {len(other) - 1} more" if other[1:] else ""
             raise UserError(
@@ -163,7 +163,7 @@ def connect(address: str) -> Any:
     try:
         return distributed.Client(f"tcp://{host}:{port}", timeout="10s")
     except OSError as error:
-        raise UserError(f"--executor {address}: no Dask scheduler answers there") from error
+        raise UserError(f"--executor {address}: no Dask scheduler responds there") from error
 
 
 def import_by_name(module: str) -> None:
@@ -174,7 +174,7 @@ def import_by_name(module: str) -> None:
 def run_task(task: Callable[[], T], call: Call = operator.call) -> tuple[T, CacheKey]:
     """On a worker: do a task, and say with which code. The version of a module whose file has changed is not known."""
     result, modules = call(partial(with_modules, task))
-    return result, CODE.question(modules) | dict.fromkeys(CODE.changed(modules), "not known")
+    return result, CODE.cache_key(modules) | dict.fromkeys(CODE.changed(modules), "not known")
 
 
 def with_modules(task: Callable[[], T]) -> tuple[T, list[str]]:

@@ -103,12 +103,12 @@ def check_claim(claim: Claim) -> ClaimResult:
     for number, (condition, goal) in enumerate(goals):
         if z3.is_true(goal):
             continue  # as it is wherever the code itself found out, by taking other paths for other outcomes
-        asked = solver_with((*claim.assumptions, *condition, z3.Not(goal)))
-        answer = asked.check()
-        if answer == z3.sat:
-            return ClaimResult(claim.name, "violated", number + 1, paths.paths_run, str(asked.model()))
-        if answer == z3.unknown:
-            return ClaimResult(claim.name, "unknown", number + 1, paths.paths_run, asked.reason_unknown())
+        query = solver_with((*claim.assumptions, *condition, z3.Not(goal)))
+        result = query.check()
+        if result == z3.sat:
+            return ClaimResult(claim.name, "violated", number + 1, paths.paths_run, str(query.model()))
+        if result == z3.unknown:
+            return ClaimResult(claim.name, "unknown", number + 1, paths.paths_run, query.reason_unknown())
     return ClaimResult(claim.name, "holds", len(goals), paths.paths_run)
 
 

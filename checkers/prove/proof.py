@@ -31,7 +31,7 @@ class ProofResult:
 
     verdict: VerdictName
     obligations: int
-    """How many questions the solver was asked. It must answer all of them with unsat."""
+    """How many queries the solver was asked. All of them must be unsat."""
     paths: int
     """On how many paths the code was run."""
     seconds: float

@@ -22,8 +22,8 @@ EVENTS: Mapping[str, Callable[..., Event]] = {
     "leader_request_isr_shrink": lambda _, leader, follower: e.ShrinkIsr(0, leader, follower),
     "leader_request_isr_expand": lambda _, leader, follower: e.ExpandIsr(0, leader, follower),
     "leader_give_up_isr_change": lambda _, leader: e.TakeRefusal(0, leader),
-    "leader_answer_parked_fetch": lambda _, _leader, follower: e.AnswerParkedFetch(0, follower),
-    "leader_handle_fetch": lambda _, _leader, follower: e.AnswerFetch(0, follower),
+    "leader_answer_parked_fetch": lambda _, _leader, follower: e.CompleteParkedFetch(0, follower),
+    "leader_handle_fetch": lambda _, _leader, follower: e.ServeFetch(0, follower),
     "follower_fetch": lambda _, follower: e.Fetch(0, follower),
     "follower_take_response": lambda _, follower: e.TakeResponse(0, follower),
     "fetch_is_lost": lambda _, follower: e.LoseFetch(0, follower),
@@ -40,7 +40,7 @@ EVENTS: Mapping[str, Callable[..., Event]] = {
     "controller_alter_partition": lambda _, leader: e.AlterPartition(0, leader),
 }  # fmt: skip
 """For each action, a function of the cluster and the action's arguments."""
-DELIVERIES: Final = e.AnswerFetch, e.AnswerParkedFetch, e.TakeResponse
+DELIVERIES: Final = e.ServeFetch, e.CompleteParkedFetch, e.TakeResponse
 """The events that may deliver a message of a fetch. If it is outdated, the receiver refuses it, and it is lost."""
 OFFERS: Mapping[str, Callable[..., tuple[Event, ...]]] = {
     "broker_read_metadata": lambda number, _partition_epoch: (e.ReadMetadata(number, ALL),),

@@ -40,9 +40,15 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.spec_checker import Journal
 from logproof.checkers.refinement.whole_log import WholeLog
-from logproof.model.cluster.messages import DivergingResponse, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
+from logproof.model.cluster.messages import (
+    AnyFetchResponse,
+    DivergingResponse,
+    FetchRequest,
+    FetchResponse,
+    ParkedFetch,
+)
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.replica import FollowerState
@@ -88,7 +94,7 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room
 
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
-    """The spec that judges clusters with these bounds."""
+    """The spec that checks clusters with these bounds."""
     oracle = Oracle(whole_protocol.SPEC, bounds, whole_protocol.HISTORY)
     oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
     return oracle
@@ -107,7 +113,7 @@ def settled_offset(partition: Partition) -> int | None:
     newest = partition.state
     replicas = partition.replicas
     offset = min((replicas[number].high_watermark for number in newest.isr | newest.elr), default=0)
-    is_quiet = not any(isinstance(fetch, FetchAnswer) for fetch in partition.fetches.values())
+    is_quiet = not any(isinstance(fetch, AnyFetchResponse) for fetch in partition.fetches.values())
     fit = all(
         replica.log.intact_offset <= offset and len(replica.log.read(offset, RECORDS)) < RECORDS // 4
         for replica in replicas.values()
@@ -189,7 +195,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.crossings: dict[int, Crossing | None] = {}
         """The followers whose fetches touch a gap, with what they will have after the response."""
         self.flights: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
-        """The fetch of each follower or its answer, as the spec has it."""
+        """The fetch of each follower or its response, as the spec has it."""
         self.high_watermarks = dict.fromkeys(brokers, 0)
         """Those of leaders, in batches. In a journal that was resumed, also those that followers have fetched with."""
         self.is_resumed = offset is not None
@@ -303,7 +309,7 @@ class PartitionStates(PartitionObserver, Journal):
         return max(self.partition_epochs[newest.partition_epoch], self.leader_epochs[newest.leader_epoch]) + 1
 
     def use_min_isr(self, known: int) -> None:
-        """Have the next step judged by the min.insync.replicas that the node knows which takes it."""
+        """Have the next step checked by the min.insync.replicas that the node knows which takes it."""
         if known != (self.min_isr_changes[-1][1] if self.min_isr_changes else self.min_isr):
             self.min_isr_changes.append((len(self.journal), known))
 
@@ -371,14 +377,14 @@ class PartitionStates(PartitionObserver, Journal):
         found = self.partition.requests[number]
         if found is None:
             return self.requests[number], 5, state.NOTHING, 0, 0, 0, 0
-        request, answer = found
+        request, response = found
         new_member = min(request.isr - self.partition.states[request.partition_epoch].isr, default=number)
         epochs = (
             self.partition_epochs[request.partition_epoch],
             self.leader_epochs[request.leader_epoch],
             self.session(new_member, request.new_member_epoch),
         )
-        return self.requests[number], 5, STAGES.get(answer, state.REQUEST), self.members(request.isr), *epochs
+        return self.requests[number], 5, STAGES.get(response, state.REQUEST), self.members(request.isr), *epochs
 
     def metadata_part(self, epoch: int) -> Part:
         """A record of the metadata log."""
@@ -453,25 +459,37 @@ class PartitionStates(PartitionObserver, Journal):
         fields = self.flights[follower] = self.note_request(request)
         self.add((self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], 7, *fields))
 
-    def answer_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
-        answer = self.partition.fetches[follower]
+    def serve_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
+        response = self.partition.fetches[follower]
         ends = self.batch_ends[leader]
-        assert isinstance(answer, ParkedFetch | FetchAnswer)
-        asked = self.flights[follower][1:4]
+        assert isinstance(response, ParkedFetch | AnyFetchResponse)
+        requested = self.flights[follower][1:4]
         gap_end = self.whole[leader].gap_end
         entries = list[int]()
-        reached = answer.end_offset if isinstance(answer, DivergingResponse) else answer.request.offset
+        reached = response.end_offset if isinstance(response, DivergingResponse) else response.request.offset
         arguments: tuple[int, ...] = ()
         if follower in self.crossings or (gap_end and reached <= gap_end):  # in the follower's gap or the leader's
-            action, arguments, news = self.answer_across_gap(leader, follower, answer)
-            fields = news[0], *asked, *news[1:], 0
-        elif isinstance(answer, FetchResponse):
-            fields = state.RESPONSE, *asked, NONE, self.whole[leader].passed(answer.high_watermark), len(answer.batches)
-            entries = self.entries(answer.batches)
-        elif isinstance(answer, DivergingResponse):
-            fields = state.DIVERGING, *asked, self.leader_epochs[answer.epoch], bisect_right(ends, answer.end_offset), 0
+            action, arguments, news = self.respond_across_gap(leader, follower, response)
+            fields = news[0], *requested, *news[1:], 0
+        elif isinstance(response, FetchResponse):
+            fields = (
+                state.RESPONSE,
+                *requested,
+                NONE,
+                self.whole[leader].passed(response.high_watermark),
+                len(response.batches),
+            )
+            entries = self.entries(response.batches)
+        elif isinstance(response, DivergingResponse):
+            fields = (
+                state.DIVERGING,
+                *requested,
+                self.leader_epochs[response.epoch],
+                bisect_right(ends, response.end_offset),
+                0,
+            )
         else:
-            fields = state.PARKED if isinstance(answer, ParkedFetch) else state.NOTHING, *asked, NONE, 0, 0
+            fields = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING, *requested, NONE, 0, 0
         self.flights[follower] = fields
         known = self.replicas[leader].followers[follower]
         at = self.fetches[follower]
@@ -482,24 +500,24 @@ class PartitionStates(PartitionObserver, Journal):
             at + 7, len(entries), *entries,
         ))  # fmt: skip
 
-    def answer_across_gap(
-        self, leader: int, follower: int, answer: ParkedFetch | FetchAnswer
+    def respond_across_gap(
+        self, leader: int, follower: int, response: ParkedFetch | AnyFetchResponse
     ) -> tuple[str, tuple[int, ...], tuple[int, int, int]]:
         """The action and its arguments, and the stage, the epoch and the end offset of the response.
 
         What the follower must get is read from the leader's log, whatever the response has.
         """
         whole = self.whole[leader]
-        offset = answer.request.offset
+        offset = response.request.offset
         log = whole.log
         count = bisect_right(whole.ends, offset)
         self.crossings[follower] = None
-        if isinstance(answer, DivergingResponse):
-            diverging = self.leader_epochs[answer.epoch], bisect_right(whole.ends, answer.end_offset)
+        if isinstance(response, DivergingResponse):
+            diverging = self.leader_epochs[response.epoch], bisect_right(whole.ends, response.end_offset)
             return "leader_answer_diverging_in_gap", diverging, (state.DIVERGING, *diverging)
-        if isinstance(answer, ParkedFetch):
+        if isinstance(response, ParkedFetch):
             return "leader_answer_across_gap", (count, count, 1), (state.PARKED, NONE, 0)
-        if not isinstance(answer, FetchResponse):
+        if not isinstance(response, FetchResponse):
             prefix = whole.prefix(log.start_offset)
             self.crossings[follower] = Crossing(prefix, (), log.start_offset, begins_anew=True)
             stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
@@ -508,19 +526,19 @@ class PartitionStates(PartitionObserver, Journal):
         batches = log.batches[first : first + self.fetch_entries // 2]
         prefix = whole.prefix(batches[-1].header.next_offset if batches else offset)
         self.crossings[follower] = Crossing(prefix, batches, max(log.start_offset, whole.known_offset))
-        high_watermark = whole.passed(answer.high_watermark)
+        high_watermark = whole.passed(response.high_watermark)
         return "leader_answer_across_gap", (count, len(prefix.ends), 0), (state.RESPONSE, NONE, high_watermark)
 
-    def answer_parked_fetch(self, leader: int, follower: int) -> None:
-        self.answer_fetch(leader, follower, "leader_answer_parked_fetch")
+    def complete_parked_fetch(self, leader: int, follower: int) -> None:
+        self.serve_fetch(leader, follower, "leader_answer_parked_fetch")
 
-    def take_response(self, follower: int, response: FetchAnswer) -> None:
+    def take_response(self, follower: int, response: AnyFetchResponse) -> None:
         whole = self.whole[follower]
         at = self.fetches[follower]
         action = "follower_take_response"
         log = whole.log
         ends = whole.ends
-        told = self.flights[follower][5]
+        reported = self.flights[follower][5]
         self.flights[follower] = NO_FETCH
         arguments: tuple[int, ...] = ()
         parts: tuple[Part, ...]
@@ -543,7 +561,7 @@ class PartitionStates(PartitionObserver, Journal):
         end = bisect_right(ends, log.end_offset)
         high_watermark = self.replicas[follower].high_watermark
         if self.is_resumed and action != "follower_take_response":  # the log may now end within its first batch
-            passed = told if crossing is not None else self.high_watermarks[follower]
+            passed = reported if crossing is not None else self.high_watermarks[follower]
             whole.unpassed_offset = 0 if passed else min(high_watermark, *ends[:1], log.end_offset)
         step = [
             self.numbers[action], self.index[follower], *arguments, 3 + len(parts), at, 7, *NO_FETCH, at + 7,
@@ -661,13 +679,13 @@ class PartitionStates(PartitionObserver, Journal):
             self.request_part(number), self.blank_metadata_part(),
         )  # fmt: skip
 
-    def full_row(self, told: Array) -> Array | None:
+    def full_row(self, reported: Array) -> Array | None:
         """The whole state but its history, read anew from the partition."""
-        return None if self.partition.is_deleted else self.read_anew(told)[: self.oracle.compared]
+        return None if self.partition.is_deleted else self.read_anew(reported)[: self.oracle.compared]
 
-    def read_anew(self, told: Array) -> Array:
+    def read_anew(self, reported: Array) -> Array:
         """The state, read anew. Only what was removed from logs, and the offsets in messages, are as they were told."""
-        row = told.copy()
+        row = reported.copy()
         partition = self.partition
         epochs = self.partition_epochs.until(partition.state.partition_epoch)
         parts = [

@@ -109,7 +109,7 @@ class IdempotentWrites:
             self._poll()
 
     def _acknowledge(self) -> None:
-        """The leader answers the oldest request, if it knows that the batch is on all replicas."""
+        """The leader responds to the oldest request, if it knows that the batch is on all replicas."""
         unfinished = self.producer.sequences[0].unfinished
         if not unfinished or unfinished[0].request is None or unfinished[0].encoded is None:
             return
@@ -167,7 +167,7 @@ class IdempotentWrites:
                     state.replicas[number].remembered = insert(remembered, sent_batch.last_offset)
         return state
 
-    def complaint(self, _state: Record) -> str | None:
+    def problem(self, _state: Record) -> str | None:
         """Nothing else can differ."""
         return None
 

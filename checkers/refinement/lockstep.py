@@ -50,7 +50,7 @@ class Implementation(Protocol):
     def state(self) -> Record:
         """The state of the implementation as a state of the spec."""
 
-    def complaint(self, state: Record) -> str | None:
+    def problem(self, state: Record) -> str | None:
         """What else differs from the spec in this state, apart from the state itself; None if nothing does."""
 
 
@@ -62,11 +62,11 @@ class Difference:
     """All operations up to and including the wrong one."""
     before: Record
     after: Record
-    complaint: str
+    problem: str
 
     def __str__(self) -> str:
         lines = [f"{number}. {name}" for number, name in enumerate(self.operations, start=1)]
-        return "\n".join((*lines, self.complaint))
+        return "\n".join((*lines, self.problem))
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,8 +84,8 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
     for _ in range(steps):
         operations: tuple[str | InternalAction, ...] = (*subject.scheduled, *subject.internal_actions())
         chosen = choices.pick(operations, "operation")
-        asked = (chosen.action, chosen.parameters) if isinstance(chosen, InternalAction) else (chosen, ())
-        allowed = enabled_steps(subject.instance, before, *asked)
+        requested = (chosen.action, chosen.parameters) if isinstance(chosen, InternalAction) else (chosen, ())
+        allowed = enabled_steps(subject.instance, before, *requested)
         if isinstance(chosen, InternalAction):
             done.append(chosen.name)
             chosen.perform()
@@ -98,9 +98,9 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
         else:
             continue
         after = subject.state()
-        complaint = subject.complaint(after) if after in right else describe_difference(subject.instance, after, right)
-        if complaint is not None:
-            return Walk(tuple(done), Difference(tuple(done), before, after, complaint))
+        problem = subject.problem(after) if after in right else describe_difference(subject.instance, after, right)
+        if problem is not None:
+            return Walk(tuple(done), Difference(tuple(done), before, after, problem))
         before = after
     return Walk(tuple(done))
 

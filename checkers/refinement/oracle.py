@@ -1,4 +1,4 @@
-"""A compiled spec as the judge of an implementation: it takes each step that the implementation says it took.
+"""A compiled spec as the checker of an implementation: it takes each step that the implementation says it took.
 
 The implementation appends each change to a flat list of integers, the journal: the number of the action, its arguments,
 the number of writes, and then each write. A write is the first column of the state that it changes, the number of
@@ -35,15 +35,15 @@ from logproof.checkers.compiler.specs.dtypes import dtype_of
 from logproof.checkers.compiler.specs.encoding import settle_lines
 from logproof.checkers.compiler.specs.runtime import NAMES
 from logproof.checkers.compiler.specs.successors import ablation_names
-from logproof.checkers.host.cache_folder import cached_answer
+from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.specs.language import Items, Record, Spec
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
 from logproof.specs.language.schema import Path, holds_bag, struct_of
 
 Array = np.ndarray[Any, np.dtype[Any]]
-NOT_ALLOWED, WRONG_RESULT, FAULT, UNTOLD_CHANGE = range(4)
-"""What can be wrong with a step. After an untold change, the state differs from what the journal says."""
+NOT_ALLOWED, WRONG_RESULT, FAULT, UNREPORTED_CHANGE = range(4)
+"""What can be wrong with a step. After an unreported change, the state differs from what the journal says."""
 C_INT: Final = (1 << 32) - 1
 """The bits of a number that a C function returns as an int."""
 MEMCMP: Final = ctypes.cast(ctypes.CDLL(None).memcmp, ctypes.c_void_p).value
@@ -59,7 +59,7 @@ class WrongStep:
 
 
 class Oracle:
-    """A spec at given bounds, compiled to judge steps."""
+    """A spec at given bounds, compiled to check steps."""
 
     def __init__(self, spec: Spec, bounds: dict[str, int], history: Sequence[str] = (), variant: str = FIXED) -> None:
         """The bounds may be above what exploring allows: nothing is enumerated.
@@ -83,7 +83,7 @@ class Oracle:
         """The actions that enough runs of any kind must take."""
         self.initial = self.row_of(self._first_state())
         self.module = self._compile()
-        self.judge = self.module.entry("judge", "quick")
+        self.check = self.module.entry("check_steps", "quick")
         self.try_steps = self.module.entry("try_steps", "quick")
 
     def _first_state(self) -> Record:
@@ -97,8 +97,8 @@ class Oracle:
         code = code_digest(instance, (action.source for action in instance.actions))
         form = f"{instance.bounds} {ablation_names(instance.spec)} {instance.storage_bits}"
         state = digest_of(describe_shape(instance.struct))
-        question = CacheKey({"actions": code, "state": state, "form": form, "writer": writer_version()})
-        text = cached_answer("oracles/text", question, lambda: self._translate().encode()).decode()
+        cache_key = CacheKey({"actions": code, "state": state, "form": form, "writer": writer_version()})
+        text = cached_result("oracles/text", cache_key, lambda: self._translate().encode()).decode()
         names = {**NAMES, "address_of": address_of, "call_at": call_at}
         return compiled_module(f"{instance.spec.name}_oracle", text, names)
 
@@ -119,7 +119,7 @@ class Oracle:
         lines += ["    return False", "", "", "def parameters(action):"]
         for number, action in enumerate(self.instance.actions):
             lines += [f"    if action == {number}:", f"        return {len(action.parameters)}"]
-        return "\n\n".join([*translator.texts, "\n".join([*lines, "    return 0", "", JUDGE])]) + "\n"
+        return "\n\n".join([*translator.texts, "\n".join([*lines, "    return 0", "", CHECK_SOURCE])]) + "\n"
 
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""
@@ -150,18 +150,18 @@ class Oracle:
             action = self.instance.actions[journal[at]]
             at += 1 + len(action.parameters)
             binding = tuple(journal[position + 1 : at])
-            told = journal[at]
+            reported = journal[at]
             writes = list[tuple[int, Sequence[int]]]()
             at += 1
-            for _ in range(told):
+            for _ in range(reported):
                 column, length = journal[at : at + 2]
                 at += 2 + max(length, 0)
                 writes.append((column, journal[at - length : at] if length > 0 else [0] * -length))
             yield JournalStep(position, action, binding, tuple(writes))
 
 
-JUDGE = f"""
-def judge(journal, expected, told, memcmp, size, counts, at):
+CHECK_SOURCE = f"""
+def check_steps(journal, expected, reported, memcmp, size, counts, at):
     i = at[0]
     while i < journal.shape[0]:
         at[0] = i
@@ -175,16 +175,16 @@ def judge(journal, expected, told, memcmp, size, counts, at):
             column = journal[i]
             count = journal[i + 1]
             i += 2
-            if column < 0 or column + max(count, -count) > told.shape[0]:
+            if column < 0 or column + max(count, -count) > reported.shape[0]:
                 return {WRONG_RESULT}
             for k in range(column, column - count):
-                told[k] = 0
+                reported[k] = 0
             for k in range(column, column + count):
-                told[k] = journal[i]
-                if told[k] != journal[i]:
+                reported[k] = journal[i]
+                if reported[k] != journal[i]:
                     return {WRONG_RESULT}
                 i += 1
-        if call_at(memcmp, address_of(told), address_of(expected), size) & {C_INT} != 0:
+        if call_at(memcmp, address_of(reported), address_of(expected), size) & {C_INT} != 0:
             return {WRONG_RESULT}
         counts[action] += 1
     at[0] = i
@@ -214,14 +214,14 @@ class JournalStep:
             row[column : column + len(values)] = values
 
 
-class Judgement:
-    """The judgement of one run. It can be continued while the run goes on."""
+class TraceCheck:
+    """The check of one run. It can be continued while the run goes on."""
 
     def __init__(self, oracle: Oracle) -> None:
         """Begin in the spec's first initial state."""
         self.oracle = oracle
         self.expected = Memory(oracle)
-        self.told = Memory(oracle)
+        self.reported = Memory(oracle)
         self.at = np.zeros(1, np.int64)
         """The position in the news."""
         self.counts = np.zeros(len(oracle.numbers), np.int64)
@@ -237,13 +237,13 @@ class Judgement:
         counts = zip(self.oracle.numbers, self.counts.tolist(), strict=True)
         return Counter({action: count for action, count in counts if count or action in self.oracle.expected})
 
-    def judge(self, news: Sequence[int], position: int) -> WrongStep | None:
+    def check(self, news: Sequence[int], position: int) -> WrongStep | None:
         """The first wrong step in the next part of the journal, which begins at a position of it."""
         self.at[0] = 0
-        told = self.told.columns[: self.oracle.compared]
+        reported = self.reported.columns[: self.oracle.compared]
         try:
-            reason = self.oracle.judge(
-                np.array(news, np.int64), self.expected.states, told, MEMCMP, told.nbytes, self.counts, self.at
+            reason = self.oracle.check(
+                np.array(news, np.int64), self.expected.states, reported, MEMCMP, reported.nbytes, self.counts, self.at
             )
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
@@ -252,12 +252,12 @@ class Judgement:
     def widen(self, wider: Oracle, rest: Array) -> None:
         """Go on at larger bounds, from the state that the spec has reached by itself. See `Oracle.row_in`."""
         expected = Memory(wider)
-        told = Memory(wider)
+        reported = Memory(wider)
         expected.columns[:] = self.oracle.row_in(wider, self.expected.columns, rest)
-        told.columns[:] = self.oracle.row_in(wider, self.told.columns, rest)
+        reported.columns[:] = self.oracle.row_in(wider, self.reported.columns, rest)
         self.oracle = wider
         self.expected = expected
-        self.told = told
+        self.reported = reported
 
     def allowed(self, steps: Array) -> Array:
         """Which steps the spec allows now. Each row has the number of an action, and its arguments."""

@@ -1,4 +1,4 @@
-"""The spec `quorum` as the judge of a quorum."""
+"""The spec `quorum` as the checker of a quorum."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ def bounds_of(room: int = ROOM_MAX) -> dict[str, int]:
 
 @cache
 def oracle_of_all(room: int = ENTRIES) -> Oracle:
-    """The spec that judges a quorum in which all nodes are voters from the start."""
+    """The spec that checks a quorum in which all nodes are voters from the start."""
     return Oracle(protocol.SPEC, bounds_of(room))
 
 
 @lru_cache(maxsize=NODES)
 def oracle_for(voters: int) -> Oracle:
-    """The spec that judges a quorum that begins with so many voters. It has nodes to spare, which never do anything.
+    """The spec that checks a quorum that begins with so many voters. It has nodes to spare, which never do anything.
 
     Only the initial state depends on the first voters. So all quorums share what was compiled.
     """

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE, NODES, ROOM_MAX, oracle_of_all
-from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.spec_checker import Journal
 from logproof.model.events import CONTROLLER
 from logproof.model.quorum.messages import DivergingResponse, Entry, Fetch, FetchResponse, Snapshot
 from logproof.model.quorum.node import Node, Role
@@ -152,7 +152,7 @@ class QuorumStates(Observer, Journal):
         return self.roles[number - CONTROLLER] + 6, 4, *snapshot_fields(self.quorum.nodes[number].log.snapshot)
 
     def fetch_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
-        """The last fetch of a node, and the answer to it."""
+        """The last fetch of a node, and the response to it."""
         column = self.fetches[number - CONTROLLER]
         size = FETCH_SIZE
         blank = column, -(10 + WIDTH * size)
@@ -169,8 +169,8 @@ class QuorumStates(Observer, Journal):
             head = column, 4, state.SNAPSHOT, epoch, offset, last_epoch
             return blank, head, (column + 6 + WIDTH * size, 4, *snapshot_fields(response))
         entries = self.entries(response.entries, offset)
-        answer = column, 5 + len(entries), state.RESPONSE, epoch, offset, 0, response.high_watermark, *entries
-        return blank, answer, (column + 5 + WIDTH * size, 1, len(response.entries))
+        reply = column, 5 + len(entries), state.RESPONSE, epoch, offset, 0, response.high_watermark, *entries
+        return blank, reply, (column + 5 + WIDTH * size, 1, len(response.entries))
 
     def committed_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
         """What a leader has committed first."""
@@ -193,7 +193,7 @@ class QuorumStates(Observer, Journal):
     def ballot_part(self, number: int) -> tuple[int, ...]:
         """The last vote request of a node, and who has voted for it."""
         ballot = self.quorum.ballots[number]
-        granted = {voter for voter, is_granted in ballot.answers.items() if is_granted} | {number}
+        granted = {voter for voter, is_granted in ballot.votes.items() if is_granted} | {number}
         epoch, last_epoch, end_offset, is_pre_vote = ballot.request
         stage = state.PRE_VOTE if is_pre_vote else state.VOTE
         return self.requests[number - CONTROLLER], 5, stage, epoch, last_epoch, end_offset, spec_set(granted)
@@ -296,7 +296,7 @@ class QuorumStates(Observer, Journal):
         self.write("follower_fetch", (follower - CONTROLLER,), *self.fetch_parts(follower))
 
     def handle_fetch(self, leader: int, follower: int) -> None:
-        """A leader has answered a fetch, or has counted it."""
+        """A leader has responded to a fetch, or has counted it."""
         response = self.quorum.fetches[follower].response
         size = SIZES[type(response)](response)
         parts = self.offsets_part(leader), *self.fetch_parts(follower), *self.committed_parts(leader)
@@ -310,7 +310,7 @@ class QuorumStates(Observer, Journal):
         )  # fmt: skip
         self.write("follower_handle_fetch_response", (follower - CONTROLLER,), *parts)
 
-    def full_row(self, _told: Array) -> Array:
+    def full_row(self, _reported: Array) -> Array:
         """The whole state, read anew from the quorum. It differs from the journal if a write was forgotten."""
         row = self.initial.copy()
         quorum = self.quorum

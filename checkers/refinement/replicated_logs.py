@@ -214,7 +214,7 @@ class ReplicatedLogs:
                         entry.horizon = max(0, horizon - self.now) // TICK_MS
         return state
 
-    def complaint(self, state: Record) -> str | None:
+    def problem(self, state: Record) -> str | None:
         """Describe a batch that has another leader epoch or record than was written at its offset."""
         assert isinstance(state, State)
         for r, replica in enumerate(self.replicas):
@@ -237,10 +237,10 @@ def truncate(follower: Replica, leader: Replica, now: int) -> None:
     """Truncate a follower's log to the part that it shares with the leader's, with one lookup per epoch (KIP-279)."""
     log = follower.log
     while log.epochs.latest is not None:
-        answer = leader.log.end_offset_for_epoch(log.epochs.latest)
-        assert answer is not None, "a leader's epoch is later than all others"
-        own = log.end_offset_for_epoch(answer.epoch)
-        if own is None or own.epoch == answer.epoch:
-            log.truncate_to(answer.end_offset if own is None else min(own.end_offset, answer.end_offset), now)
+        response = leader.log.end_offset_for_epoch(log.epochs.latest)
+        assert response is not None, "a leader's epoch is later than all others"
+        own = log.end_offset_for_epoch(response.epoch)
+        if own is None or own.epoch == response.epoch:
+            log.truncate_to(response.end_offset if own is None else min(own.end_offset, response.end_offset), now)
             return
         log.truncate_to(own.end_offset, now)

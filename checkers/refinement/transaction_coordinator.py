@@ -1,7 +1,7 @@
-"""The rules of `specs.transactions.coordinator_rules` as the judge of a transaction coordinator.
+"""The rules of `specs.transactions.coordinator_rules` as the checker of a transaction coordinator.
 
-Each decision is judged by itself: the spec's rule gets the same metadata and request, and must give the same answer and
-write the same record. The rules run in plain Python, since a run has only some hundred decisions.
+Each decision is checked by itself: the spec's rule gets the same metadata and request, and must give the same response
+and write the same record. The rules run in plain Python, since a run has only some hundred decisions.
 
 Source: refinement checking by traces.
 """
@@ -46,7 +46,7 @@ def instance_for(max_epoch: int, variant: str) -> Instance:
 
 
 def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Error:
-    """What the spec answers. A coordinator that only verifies writes nothing."""
+    """What the spec returns. A coordinator that only verifies writes nothing."""
     request = change.request
     if request is None:
         rule = (
@@ -62,11 +62,11 @@ def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Erro
         return ERRORS[instance.rebind(rules.end_transaction)(c, *request.producer, state)]
     if not isinstance(request, AddPartitionsToTxnRequest):
         return ERRORS[instance.rebind(rules.init_producer_id)(c, *request.producer)]
-    answer = instance.rebind(rules.add_partition)(c, *request.producer, request.partition)
-    if request.verify_only and answer == rules.WRITTEN:
+    response = instance.rebind(rules.add_partition)(c, *request.producer, request.partition)
+    if request.verify_only and response == rules.WRITTEN:
         instance.rebind(rules.discard)(c)
         return Error.TRANSACTION_ABORTABLE
-    return ERRORS[answer]
+    return ERRORS[response]
 
 
 def renumber_partitions(change: Change) -> Change:
@@ -96,7 +96,7 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
     state = next(instance.initial_states())
     assert isinstance(state, coordinator.State)
     c = state.coordinator
-    asked = "by itself" if change.request is None else f"for {type(change.request).__name__}"
+    requested = "by itself" if change.request is None else f"for {type(change.request).__name__}"
     try:
         c.version = min(
             version,
@@ -109,12 +109,12 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
         c.pending = c.current
         right = apply_rule(instance, c, change)
     except OutOfRange:
-        return f"the transaction coordinator has used up the epochs of a producer id {asked}"
+        return f"the transaction coordinator has used up the epochs of a producer id {requested}"
     if right is Error.INVALID_PRODUCER_ID_MAPPING and not change.checks_id_mapping:
         right = Error.PRODUCER_FENCED
     if error is not right:
-        return f"the transaction coordinator answers {error.name} {asked} where the spec answers {right.name}"
+        return f"the transaction coordinator returns {error.name} {requested} where the spec returns {right.name}"
     written = [getattr(c.pending, name) for name in FIELDS] if c.is_pending else None
     if written != (record and [getattr(record, name) for name in FIELDS]):
-        return f"the transaction coordinator writes another record than the spec {asked}"
+        return f"the transaction coordinator writes another record than the spec {requested}"
     return ""

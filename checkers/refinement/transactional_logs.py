@@ -154,7 +154,7 @@ class TransactionalLogs:
                         log.with_horizon = insert(log.with_horizon, offset)
         return state
 
-    def complaint(self, state: Record) -> str | None:
+    def problem(self, state: Record) -> str | None:
         """Describe a replica with a wrong record or last stable offset, or one that shows readers wrong records."""
         assert isinstance(state, State)
         for r, replica in enumerate(self.replicas):

@@ -168,9 +168,9 @@ class CellRenderer:
         return f"{drawn.label}={text}" if drawn.label else f"{UNLABELLED}{text}"
 
     def _render_fields(self, shape: Struct, value: Record) -> list[str]:
-        asked = self._drawings(shape)
-        covered = {name for drawn in asked for name in drawn.fields}
-        tokens = [self._render_field(drawn, value) for drawn in asked]
+        requested = self._drawings(shape)
+        covered = {name for drawn in requested for name in drawn.fields}
+        tokens = [self._render_field(drawn, value) for drawn in requested]
         return tokens + [f"{n}={self.show(s, value.values[n])}" for n, s in shape.fields if n not in covered]
 
     def show(self, shape: Shape, value: Any) -> str:

@@ -11,7 +11,7 @@ from typing import Final, Literal
 
 CheckKind = Literal["spec", "journal", "rule", "service", "clients", "convergence", "time", "schedule"]
 """Who has found a violation. `journal`: the system has changed without a step of its spec. `clients`: it is in what
-applications have seen. `service`: a response or a coordinator does not fit the log that a spec has judged. `time`: the
+applications have seen. `service`: a response or a coordinator does not fit the log that a spec has checked. `time`: the
 system has not converged within its time limit."""
 
 

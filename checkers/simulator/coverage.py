@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.simulator.rare_states import RareState
 from logproof.model.events import TimedEvent
 
@@ -45,16 +45,18 @@ class Coverage:
         return sorted(event for event in self.events if not self.changes[event])
 
 
-def coverage_of_run(judges: Sequence[SpecJudge], events: Sequence[TimedEvent], states: Iterable[RareState]) -> Coverage:
+def coverage_of_run(
+    spec_checkers: Sequence[SpecChecker], events: Sequence[TimedEvent], states: Iterable[RareState]
+) -> Coverage:
     """The coverage of one run. Steps count for the specs of partitions, or without these for that of the quorum."""
-    has_cluster = any(judge.system == "cluster" for judge in judges)
+    has_cluster = any(checker.system == "cluster" for checker in spec_checkers)
     kinds = [type(event) for event, _ in events]
     changing = set[int]()
     coverage = Coverage(states=Counter(dict.fromkeys(states, 1)))
-    for judge in judges:
-        changing.update(judge.states.earlier)
-        if judge.system == ("cluster" if has_cluster else "quorum"):
-            coverage.steps.update(judge.judgement.steps_by_action())
+    for checker in spec_checkers:
+        changing.update(checker.states.earlier)
+        if checker.system == ("cluster" if has_cluster else "quorum"):
+            coverage.steps.update(checker.trace_check.steps_by_action())
     for counter, found in (
         (coverage.events, kinds),
         (coverage.changes, [kinds[n] for n in changing if n < len(kinds)]),

@@ -93,25 +93,27 @@ class ClusterHealing:
         run.connect(links)
         pending = self.pending(missing) if is_right else None
         if is_right and pending is None and not missing:
-            pending = self.ask_controller()
+            pending = self.send_to_controller()
         if pending is None:
             return None
         return replace(pending, check="time" if is_late(pending) else "convergence", event=start, missing=missing)
 
-    def ask_controller(self) -> Violation | None:
+    def send_to_controller(self) -> Violation | None:
         """The operator does not try again. So if it has asked for anything, a request must now reach the controller."""
         run = self.run
         request = DeleteTopicsRequest(("no.such.topic",))
-        answers = run.deployment.answers
+        responses = run.deployment.responses
         if not any(isinstance(event, CreateTopic | GrowTopic | DeleteTopic) for event, _ in run.events):
             return None
         SERVED.count()
         for _ in range(ATTEMPTS):
             request_id = RequestId(OUTSIDE, len(run.events))
             run.cluster.handle(0, request_id, request, run.now + run.scheduler.clocks.get(0, 0))
-            if not self.advance(EVENTS_MAX, partial(bool, answers)):
+            if not self.advance(EVENTS_MAX, partial(bool, responses)):
                 return None
-            if answers and answers.pop().response == TopicsResponse(Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,)):
+            if responses and responses.pop().response == TopicsResponse(
+                Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,)
+            ):
                 return None
         return SERVED.violated("no request about topics gets the controller's decision")
 

@@ -75,7 +75,7 @@ class Ledger(Observer):
         self.ends, self.expired = Counter[int](), Counter[int]()
         """Up to where each partition is committed, and up to where retention or an operator may have emptied it."""
         self.resets = defaultdict[int, list[tuple[int, int]]](list)
-        """For each partition, the clients that have asked where it ends, each with the answer. See `Resets`."""
+        """For each partition, the clients that have asked where it ends, each with the response. See `Resets`."""
         self.on_commit: list[Callable[[Partition, EncodedBatch], None]] = []
         """Each is called when a batch is committed for the first time."""
         self.is_running = False

@@ -66,7 +66,7 @@ def inputs_of_outputs(run: Run) -> list[ConsumedRecord]:
         inputs.update(zip((output for _, output in attempt.transaction.records), polled, strict=True))
     return [
         inputs[record.value]
-        for told in supervisor.told
-        if isinstance(told.item, Polled)
-        for record in told.item.records
+        for reported in supervisor.reported
+        if isinstance(reported.item, Polled)
+        for record in reported.item.records
     ]

@@ -13,7 +13,7 @@ from msgspec import structs
 
 from logproof.checkers.simulator.requests import api_of
 from logproof.checkers.simulator.run import Run
-from logproof.model.client.events import ClientEvent, GiveUp, HandleRequest, TakeAnswer
+from logproof.model.client.events import ClientEvent, GiveUp, HandleRequest, ReceiveResponse
 from logproof.model.client.network_client import Exchange
 from logproof.model.deployment import System
 from logproof.model.events import Effect, Event, Message, TimedEvent
@@ -77,7 +77,7 @@ class Replay:
         """Take a step, if it is possible."""
         event = step.event
         first = len(self.effects)
-        if isinstance(event, HandleRequest | TakeAnswer | GiveUp):
+        if isinstance(event, HandleRequest | ReceiveResponse | GiveUp):
             step = self.find_request(step, event)
         self.run.scheduler.now = step.at
         if not self.perform(step.event, step.at):
@@ -106,7 +106,7 @@ class Replay:
             self.perform(event_of(queue.popleft()), step.at)
         effects += queue
 
-    def find_request(self, step: Step, event: HandleRequest | TakeAnswer | GiveUp) -> Step:
+    def find_request(self, step: Step, event: HandleRequest | ReceiveResponse | GiveUp) -> Step:
         """The step with the request that it means. A correlation id tells when a request was sent, which can change."""
         client = self.run.deployment.clients.get(event.client)
         exchanges = {} if client is None else client.exchanges
@@ -134,7 +134,7 @@ class Replay:
         self.run.scheduler.schedule_effects()
 
 
-def is_due(event: HandleRequest | TakeAnswer | GiveUp, exchange: Exchange) -> bool:
+def is_due(event: HandleRequest | ReceiveResponse | GiveUp, exchange: Exchange) -> bool:
     """Whether an event of this kind can happen to a request."""
     if isinstance(event, HandleRequest):
         return not exchange.has_arrived

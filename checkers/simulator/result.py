@@ -27,14 +27,14 @@ class Result:
     runs: int = 0
     events: int = 0
     steps: int = 0
-    """The steps that specs have judged."""
+    """The steps that specs have checked."""
     batches: int = 0
     """The batches that were committed."""
     watched: int = 0
     followed: int = 0
     """The events for which a part of the system had a spec, and those through which it has followed; for all parts."""
     followed_in_part: int = 0
-    """Those of `followed` in which the spec of a group has judged only its coordinators."""
+    """Those of `followed` in which the spec of a group has checked only its coordinators."""
     idle_runs: int = 0
     stalled_runs: int = 0
     stopped_runs: int = 0
@@ -72,7 +72,7 @@ class Result:
         followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
         rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
         stops = [NotExamined(f"later steps in {quantity(n, 'run')}", why, rule) for why, n in self.stops.items()]
-        rule = "the spec has judged each step of their coordinators, and the other checks what they did"
+        rule = "the spec has checked each step of their coordinators, and the other checks what they did"
         for why, n in self.narrowings.items():
             stops.append(NotExamined(f"later steps of a group's consumers in {quantity(n, 'run')}", why, rule))
         is_enough = self.idle_runs + self.stalled_runs <= UNCHECKED_SHARE_MAX * self.runs

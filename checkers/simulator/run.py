@@ -60,7 +60,7 @@ class Run:
         """When faults began and ended, as a history has it."""
         self.violations: dict[str, Violation] = {}
         """The first violation of each rule."""
-        self.excuses: dict[str, str] = {}
+        self.expected_stalls: dict[str, str] = {}
         """What was not checked, and the injected faults that explain why."""
         self.gaps: list[NotExamined] = []
         """What a check could not decide."""

@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.history.history import History
 from logproof.checkers.refinement.oracle import WrongStep
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation
@@ -40,7 +40,7 @@ C = TypeVar("C", bound=Check)
 EVENTS_AT_ONCE: Final = 50
 """After so many events, a run looks whether it is over."""
 NEWS_MIN: Final = 4000
-"""While a run goes on, a spec is called only for so many numbers in its journal. The rest is judged in the end."""
+"""While a run goes on, a spec is called only for so many numbers in its journal. The rest is checked in the end."""
 
 
 class Simulation:
@@ -72,7 +72,7 @@ class Simulation:
         """How often each has happened."""
         self._doubts: dict[str, NotExamined] = {}
         """What a caller has asked for and not got, by the name of the action."""
-        self._refused: dict[SpecJudge, tuple[WrongStep, Violation]] = {}
+        self._refused: dict[SpecChecker, tuple[WrongStep, Violation]] = {}
         self._final: list[Violation] = []
         self.events_at_once = EVENTS_AT_ONCE
         self.wanted = ""
@@ -207,25 +207,25 @@ class Simulation:
             stuck = healing.converge((), events_max)
         self._final = [] if stuck is None else [stuck]
         if stuck is None and not self._look(is_last=True):
-            excuses = healing.find_expected_stalls()
-            run.excuses |= excuses
-            self._final = list(self.find_in_histories(is_drained=not excuses))
+            expected_stalls = healing.find_expected_stalls()
+            run.expected_stalls |= expected_stalls
+            self._final = list(self.find_in_histories(is_drained=not expected_stalls))
         self._checked = len(self.events)
 
     # -- what came of it
 
     @property
-    def judges(self) -> list[SpecJudge]:
+    def spec_checkers(self) -> list[SpecChecker]:
         """The specs that follow parts of the system."""
-        return [judge for check in self.checks for judge in check.judges]
+        return [checker for check in self.checks for checker in check.spec_checkers]
 
     def _look(self, *, is_last: bool) -> bool:
-        """Let the specs judge what is new. Returns whether they or a rule have found anything so far."""
+        """Let the specs check what is new. Returns whether they or a rule have found anything so far."""
         for check in self.checks:
-            for judge in check.judges:
-                is_due = is_last or len(judge.states.journal) > judge.judged + NEWS_MIN
-                if is_due and judge not in self._refused and (wrong := judge.find_wrong_step(is_last=is_last)):
-                    self._refused[judge] = wrong, judge.violation_of(wrong)
+            for checker in check.spec_checkers:
+                is_due = is_last or len(checker.states.journal) > checker.checked + NEWS_MIN
+                if is_due and checker not in self._refused and (wrong := checker.find_wrong_step(is_last=is_last)):
+                    self._refused[checker] = wrong, checker.violation_of(wrong)
         names = [*self.state.violations, *(violation.property for _, violation in self._refused.values())]
         return self.scheduler.error is not None or (self.wanted in names if self.wanted else bool(names))
 
@@ -259,18 +259,18 @@ class Simulation:
             raise self.scheduler.error
         return found
 
-    def judge_of(self, violation: Violation) -> SpecJudge | None:
+    def spec_checker_of(self, violation: Violation) -> SpecChecker | None:
         """The spec that has found one of `violations`, if a spec has."""
-        return next((judge for judge, (_, found) in self._refused.items() if found is violation), None)
+        return next((checker for checker, (_, found) in self._refused.items() if found is violation), None)
 
-    def refused_position(self, judge: SpecJudge) -> int:
+    def refused_position(self, checker: SpecChecker) -> int:
         """Where the step that a spec has refused begins in its journal."""
-        return self._refused[judge][0].position
+        return self._refused[checker][0].position
 
     def explain(self, violation: Violation) -> Violation:
         """One of `violations`, with all details."""
-        judge = self.judge_of(violation)
-        return judge.describe(self._refused[judge][0]) if judge and violation.check == "spec" else violation
+        checker = self.spec_checker_of(violation)
+        return checker.describe(self._refused[checker][0]) if checker and violation.check == "spec" else violation
 
     @property
     def violation(self) -> Violation | None:
@@ -291,26 +291,28 @@ class Simulation:
     def result(self) -> Result:
         """What came of the run."""
         violation = self.violation
-        judges = self.judges
+        spec_checkers = self.spec_checkers
         count = len(self.events)
-        stopped = [judge.states for judge in judges if judge.states.stopped]
-        in_part = [judge.states.in_part for judge in judges if judge.states.in_part and not judge.states.stopped]
+        stopped = [checker.states for checker in spec_checkers if checker.states.stopped]
+        in_part = [
+            checker.states.in_part for checker in spec_checkers if checker.states.in_part and not checker.states.stopped
+        ]
         return Result(
             runs=1,
             events=count,
-            steps=sum(judge.judgement.steps for judge in judges),
+            steps=sum(checker.trace_check.steps for checker in spec_checkers),
             batches=self.state.ledger.batches,
-            watched=count * len(judges),
-            followed=count * len(judges) - sum(count - max(states.earlier, default=0) for states in stopped),
+            watched=count * len(spec_checkers),
+            followed=count * len(spec_checkers) - sum(count - max(states.earlier, default=0) for states in stopped),
             followed_in_part=sum(count - since for since, _ in in_part),
             narrowings=Counter(dict.fromkeys((why for _, why in in_part), 1)),
             idle_runs=int(self._is_idle() or (self.scenario.is_drawn and self._has_no_records())),
-            stalled_runs=int(bool(self.state.excuses)),
+            stalled_runs=int(bool(self.state.expected_stalls)),
             stopped_runs=int(bool(stopped)),
-            stalls=Counter(dict.fromkeys(self.state.excuses.values(), 1)),
+            stalls=Counter(dict.fromkeys(self.state.expected_stalls.values(), 1)),
             stops=Counter(dict.fromkeys((states.stopped for states in stopped), 1)),
             gaps=Counter(() if violation else self._find_gaps()),
-            coverage=coverage_of_run(judges, self.events, self.state.rare_states.counts),
+            coverage=coverage_of_run(spec_checkers, self.events, self.state.rare_states.counts),
             violation=violation,
             plan=None if violation is None else Plan.of(self.scenario.system, self.events[: violation.event]),
         )

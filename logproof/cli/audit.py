@@ -96,7 +96,7 @@ def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
     names = ",".join(arguments.fail_on or [default]).split(",")
     for name in names:
         refuse_unknown("--fail-on", name, FAIL_ON)
-    asked = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
+    requested = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
     files = [read_clients(argument, arguments.prefix) for argument in arguments.client]
     clients = [client for own, _ in files for client in own]
     if repositories:
@@ -108,7 +108,7 @@ def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
         others = Scope() if arguments.bootstrap else Scope((), (NotExamined("topics that no file describes", *why),))
     if not any(client.producer for client in clients):
         clients.append(client_of("the defaults of java", None, {}))
-    result = audit_settings(cluster, clients, asked, sum((scope for _, scope in files), others))
+    result = audit_settings(cluster, clients, requested, sum((scope for _, scope in files), others))
     lines = (
         [json.dumps(settings_audit.as_json(result))]
         if arguments.json

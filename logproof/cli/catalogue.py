@@ -121,7 +121,7 @@ class Role(NamedTuple):
 
 
 ROLES: Final[Mapping[str, Role]] = {
-    "judges": Role(
+    "checks": Role(
         ("everything holds", "something is violated", "no verdict: a limit was reached, or too little was seen"),
         ("app", "check", "audit", "groups", "explore", "prove", "verify", "model failure", "simulate cluster",
          "simulate controllers", "simulate groups", "simulate cover", "simulate fuzzer", "record --bootstrap",

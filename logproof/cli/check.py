@@ -15,7 +15,13 @@ from logproof.checkers.history.check_history import CheckOptions, CheckResult
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.consistency.hierarchy import LEVELS
 from logproof.checkers.history.detect import AUTO, FORMATS
-from logproof.checkers.history.findings.failure_rule import OTHERS, FailureRule, Judgement, judge, parse_failure_rule
+from logproof.checkers.history.findings.failure_rule import (
+    OTHERS,
+    Assessment,
+    FailureRule,
+    apply_failure_rule,
+    parse_failure_rule,
+)
 from logproof.checkers.history.findings.losses import Losses
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.check import STEPS_MAX
@@ -155,17 +161,17 @@ def run(arguments: Namespace) -> int:
         history, found = check_recordings(
             Recordings(arguments.file, reading), replace(request_of(options, log), rule=rule)
         )
-    judgement = judge(found, rule)
+    assessment = apply_failure_rule(found, rule)
     losses = losses_in(found)
     if arguments.html is not None:
-        page = page_of(history, found, judgement, losses, everything=arguments.verbose)
+        page = page_of(history, found, assessment, losses, everything=arguments.verbose)
         write_atomically(arguments.html, page.encode())
     if arguments.json:
-        print(json.dumps(as_json(history, found, judgement, losses, arguments)))
+        print(json.dumps(as_json(history, found, assessment, losses, arguments)))
     else:
-        for line in report(history, found, judgement, everything=arguments.verbose):
+        for line in report(history, found, assessment, everything=arguments.verbose):
             print(line)
-    return EXIT_CODES[judgement.verdict]
+    return EXIT_CODES[assessment.verdict]
 
 
 def requested_model(arguments: Namespace) -> str | OwnModel | None:
@@ -181,7 +187,7 @@ def requested_model(arguments: Namespace) -> str | OwnModel | None:
 def page_of(
     history: History | None,
     found: CheckResult,
-    judgement: Judgement,
+    assessment: Assessment,
     losses: Losses | None,
     *,
     everything: bool = False,
@@ -189,5 +195,5 @@ def page_of(
     """The HTML page of a history. `everything` lists and draws much more evidence."""
     from logproof.reports.pages.history_page import Verdict, history_page  # noqa: PLC0415 - loading templates takes time
 
-    verdict = Verdict(judgement, page_headline(found, judgement, losses), tuple(remarks(history, found)), everything)
+    verdict = Verdict(assessment, page_headline(found, assessment, losses), tuple(remarks(history, found)), everything)
     return history_page(history, found, verdict, losses)

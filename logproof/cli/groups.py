@@ -1,4 +1,4 @@
-"""`logproof groups`: lets random consumers use Apache Kafka's own group coordinator, or judges a copy of its log.
+"""`logproof groups`: lets random consumers use Apache Kafka's own group coordinator, or checks a copy of its log.
 
 What goes wrong is shown with the fewest steps that lead to it.
 """
@@ -21,8 +21,8 @@ from logproof.cli.options import (
 from logproof.reports.progress import status_line
 from logproof.specs.known_bugs import KNOWN_BUGS
 from logproof.systems.brokers.kafka_install import VERSION
+from logproof.systems.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
-from logproof.systems.group_coordinator.judged_coordinator import JudgedCoordinator
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
 from logproof.systems.group_coordinator.search import (
     COMPACTIONS_OF_A_RUN,
@@ -56,7 +56,7 @@ def run(arguments: Namespace) -> int:
 
 
 def read_folder(arguments: Namespace) -> int:
-    """Judge a log by its folder. Returns 1 if a coordinator can't load it, and 2 if it ends within a batch."""
+    """Check a log by its folder. Returns 1 if a coordinator can't load it, and 2 if it ends within a batch."""
     with KafkaCoordinator({}) as coordinator:
         contents = load_folder(coordinator, arguments.folder)
     if arguments.json:
@@ -72,7 +72,7 @@ def read_folder(arguments: Namespace) -> int:
 def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
     yield f"{folder}: {quantity(contents.records, 'record')} up to offset {contents.end_offset}"
     if (cut := contents.incomplete) is not None:
-        yield f"{cut.file} ends within the batch at offset {cut.offset}: {quantity(cut.bytes, 'byte')} not judged"
+        yield f"{cut.file} ends within the batch at offset {cut.offset}: {quantity(cut.bytes, 'byte')} not checked"
     if contents.unreadable:
         yield f"violated: Apache Kafka {VERSION} can't load it, so no group of this partition has a coordinator"
         for record in contents.unreadable:
@@ -96,7 +96,7 @@ def run_seeds(arguments: Namespace) -> int:
     found = dict[str, list[CoordinatorViolation]]()
     started = now()
     try:
-        with JudgedCoordinator({TOPIC: PARTITIONS}) as coordinator, status_line() as show:
+        with CheckedCoordinator({TOPIC: PARTITIONS}) as coordinator, status_line() as show:
             for seed in range(arguments.seed, arguments.seed + arguments.seeds):
                 show(f"seed {seed}; {quantity(counts.total(), 'problem')} so far")
                 for problem in problems_of(coordinator, seed):

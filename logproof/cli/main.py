@@ -114,11 +114,11 @@ def main(arguments: Sequence[str]) -> int:
     except KeyboardInterrupt:
         return 130
     except Exception as error:  # noqa: BLE001 - whatever it is, it is no verdict
-        print(f"logproof: {printable_lines(complaint(error))}", file=sys.stderr)
+        print(f"logproof: {printable_lines(describe_error(error))}", file=sys.stderr)
         return 2
 
 
-def complaint(error: Exception) -> str:
+def describe_error(error: Exception) -> str:
     """The message for an error in the user's input or code, in files or memory, or in logproof itself."""
     if isinstance(error, UserError | SpecError):
         return str(error)

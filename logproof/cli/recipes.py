@@ -56,10 +56,10 @@ def as_json(name: str) -> dict[str, Any]:
         systems = []
         if not missing_parts(recipe.settings):
             systems.append("cluster")
-        if recipe.mutant is None:
+        if recipe.bug is None:
             systems.append("kafka")
         commands = [f"record {system}" for system in systems]
-        texts = (recipe.question, recipe.answer)
+        texts = (recipe.question, recipe.explanation)
         more = {key: getattr(recipe, key) for key in ("outcome", "exception", "control", "operations")}
         more |= {"shows": sorted(recipe.shows), "settings": dict(recipe.settings)}
     elif name in QUESTIONS:

@@ -1,6 +1,6 @@
 """`logproof record`: records a history of a system. The workload and the faults are drawn from a seed.
 
-With a recipe, they are those that answer its question, and the answer is told at the end.
+With a recipe, they are those that answer its question, and the explanation is told at the end.
 """
 
 from __future__ import annotations
@@ -104,15 +104,15 @@ def run(arguments: Namespace) -> int:
     if result is None:
         return 0
     if recipe is None and result.complete and arguments.bootstrap is not None and arguments.out.is_file():
-        return _judge(result, arguments)
+        return _check(result, arguments)
     if recipe is None or not result.complete:
         _print_figures(result, arguments, {})
         return 0 if result.complete else INCOMPLETE
     from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
-    from logproof.cli.recording.recipe_outcome import judge_recording, tell_story  # noqa: PLC0415
+    from logproof.cli.recording.recipe_outcome import build_story, check_recording  # noqa: PLC0415
 
     history = read_history(arguments.out)
-    outcome = judge_recording(recipe, history)
+    outcome = check_recording(recipe, history)
     more = {
         "recipe": arguments.recipe,
         "as_expected": outcome.code == 0,
@@ -121,7 +121,7 @@ def run(arguments: Namespace) -> int:
     }
     _print_figures(result, arguments, more)
     if not arguments.json:
-        print("", *tell_story(recipe, history, outcome), "", f"{arguments.recipe}: {outcome.sentence}", sep="\n")
+        print("", *build_story(recipe, history, outcome), "", f"{arguments.recipe}: {outcome.sentence}", sep="\n")
         if recipe.control:
             print(f"to compare: logproof record {arguments.system or 'SYSTEM'} --recipe {recipe.control}")
         print(f"all findings, and a page: logproof check {arguments.out} --html {arguments.out.with_suffix('.html')}")
@@ -139,16 +139,16 @@ def _refuse_misplaced_options(arguments: Namespace) -> None:
 
 def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
     """Raise UserError if a recipe needs a known bug, and the system can't be given one."""
-    if recipe is not None and recipe.mutant is not None and (arguments.system != SIMULATION or arguments.bootstrap):
+    if recipe is not None and recipe.bug is not None and (arguments.system != SIMULATION or arguments.bootstrap):
         raise UserError(f"--recipe {arguments.recipe}: needs a known bug, so it is for `logproof record {SIMULATION}`")
 
 
-def _judge(result: Recording, arguments: Namespace) -> int:
+def _check(result: Recording, arguments: Namespace) -> int:
     """Tell the verdict on the recording of a user's cluster, and under which faults it was made."""
     from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
-    from logproof.cli.recording.recipe_outcome import tell_verdict  # noqa: PLC0415
+    from logproof.cli.recording.recipe_outcome import describe_verdict  # noqa: PLC0415
 
-    verdict, lines = tell_verdict(read_history(arguments.out))
+    verdict, lines = describe_verdict(read_history(arguments.out))
     _print_figures(result, arguments, {"verdict": verdict})
     if not arguments.json:
         seen = "; ".join(dict.fromkeys(text for text in result.faults if text != HEALED))
@@ -170,11 +170,11 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
 
         return record_simulation(arguments, given, recipe)
     system, settings, file = _requested_system(arguments)
-    asked = {**(recipe.settings if recipe else {}), **given}
-    asked = {**settings, **_defaults_of(system, arguments, asked), **asked}
+    requested = {**(recipe.settings if recipe else {}), **given}
+    requested = {**settings, **_defaults_of(system, arguments, requested), **requested}
     if recipe is not None:
-        asked["fault_kinds"] = _possible_fault(system, asked)
-    workload = _workload_of(arguments, asked, system)
+        requested["fault_kinds"] = _possible_fault(system, requested)
+    workload = _workload_of(arguments, requested, system)
     plan = draw_plan(workload)
     if arguments.plan:
         for line in plan_lines(plan):
@@ -190,12 +190,12 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
         return _record(system, plan, arguments)
 
 
-def _workload_of(arguments: Namespace, asked: Mapping[str, object], system: System) -> Workload:
+def _workload_of(arguments: Namespace, requested: Mapping[str, object], system: System) -> Workload:
     """The workload. With --duration, it has more operations than its pauses leave time for."""
     if not arguments.duration:
-        return draw_workload(arguments.seed, arguments.operations, asked, system.faults)
-    asked = {"pause_milliseconds_max": PAUSE_MS_MAX, **asked}
-    drawn = draw_workload(arguments.seed, 1, asked, system.faults)
+        return draw_workload(arguments.seed, arguments.operations, requested, system.faults)
+    requested = {"pause_milliseconds_max": PAUSE_MS_MAX, **requested}
+    drawn = draw_workload(arguments.seed, 1, requested, system.faults)
     _, most = LIMITS["operations"]
     per_second = 1.25 * drawn.clients * 2000 / max(drawn.pause_milliseconds_max, 1)
     if not drawn.pause_milliseconds_max or arguments.duration * per_second > most:
@@ -203,23 +203,23 @@ def _workload_of(arguments: Namespace, asked: Mapping[str, object], system: Syst
     return replace(drawn, operations=round(arguments.duration * per_second) + 100 * drawn.clients)
 
 
-def _defaults_of(cluster: System, arguments: Namespace, asked: Mapping[str, object]) -> Mapping[str, object]:
+def _defaults_of(cluster: System, arguments: Namespace, requested: Mapping[str, object]) -> Mapping[str, object]:
     """Say what will be created in a user's cluster, and find out what its topics are like unless that is given."""
     if not isinstance(cluster, Cluster) or arguments.plan or arguments.out is None:
         return {}
-    draw_workload(arguments.seed, arguments.operations, {**asked, "fault_kinds": ""})  # it refuses a wrong setting
+    draw_workload(arguments.seed, arguments.operations, {**requested, "fault_kinds": ""})  # it refuses a wrong setting
     if not arguments.json:
         print(f"this creates topics, groups and transactional ids named {cluster.prefix}*, and removes the first two")
-    is_given = {"replication", "min_insync_replicas"} <= {KAFKA_NAMES.get(name, name) for name in asked}
+    is_given = {"replication", "min_insync_replicas"} <= {KAFKA_NAMES.get(name, name) for name in requested}
     return {} if is_given else cluster.defaults()
 
 
-def _possible_fault(system: System, asked: Mapping[str, object]) -> object:
+def _possible_fault(system: System, requested: Mapping[str, object]) -> object:
     """The fault of a recipe. Raises UserError if the system can't have it, unless no fault is to be caused."""
-    kind = asked["fault_kinds"]
+    kind = requested["fault_kinds"]
     if kind in system.faults:
         return kind
-    if str(asked["faults"]) == "0":
+    if str(requested["faults"]) == "0":
         return ""
     raise UserError(
         f"the recipe needs the fault {kind}, which {system.name} can't have: add --set faults=0, and cause it yourself"
@@ -235,7 +235,7 @@ def _print_figures(result: Recording, arguments: Namespace, more: Mapping[str, o
 
 
 def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
-    def tell(text: str) -> None:
+    def report(text: str) -> None:
         if not arguments.json:
             print(text, flush=True)
 
@@ -243,7 +243,7 @@ def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
     duration = arguments.duration and Duration(arguments.duration)
     try:
         with recorder, end_on_ctrl_c(duration) if duration else nullcontext():
-            return record(system, plan, recorder, tell, duration)
+            return record(system, plan, recorder, report, duration)
     except UserError as error:
         raise UserError(f"{error}; {recorder.partial_notice}" if recorder.partial_notice else str(error)) from error
     except BaseException:

@@ -1,4 +1,4 @@
-"""`logproof replay` of a saved run: repeats it on the reference cluster, or judges the evidence in the file."""
+"""`logproof replay` of a saved run: repeats it on the reference cluster, or checks the evidence in the file."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from logproof.checkers.host.files.json_input import Node, parse_json
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, Violated
-from logproof.checkers.simulator.saved.evidence import judge_history, judge_trace
+from logproof.checkers.simulator.saved.evidence import check_saved_history, check_saved_trace
 from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, SavedRun, read_run, save, to_json
-from logproof.checkers.simulator.story import last_events, tell_story
+from logproof.checkers.simulator.story import build_story, last_events
 from logproof.cli.debugger import debug_in_model
-from logproof.cli.simulate.run_report import TOLD_MAX, write_drawings
+from logproof.cli.simulate.run_report import SHOWN_MAX, write_drawings
 from logproof.reports.run_story import describe_violation, story_as_json, story_lines
 from logproof.specs.language.instance import Instance
 
@@ -34,23 +34,23 @@ def replay_run(node: Node, arguments: Namespace, show: Show) -> int:
         raise UserError(f"--save {arguments.save}: only a run that is repeated on the cluster can be saved again")
     if is_other:
         versions = f"version {saved.cluster_version} of the cluster, and this is version {CLUSTER_VERSION}"
-        print(f"{node.file}: the events are for {versions}; only the evidence is judged", file=sys.stderr)
+        print(f"{node.file}: the events are for {versions}; only the evidence is checked", file=sys.stderr)
     elif "trace" not in saved.fields and (failure := saved.replay()):
         print(f"{node.file}: it has no evidence, so that is taken from a repetition of the run", file=sys.stderr)
         saved = read_run(parse_json(to_json(failure).encode(), node.file))
-    return judge_evidence(saved, arguments, show)
+    return check_evidence(saved, arguments, show)
 
 
 def repeat(saved: SavedRun, arguments: Namespace) -> int:
     """Perform the events again, and tell their story."""
     if (failure := saved.replay()) is None:
         return report_unknown(saved, arguments, f"no longer applies: the run does not violate {saved.broken}")
-    story = tell_story(failure)
+    story = build_story(failure)
     if arguments.json:
         found = {"property": saved.broken, "violation": story.violation.as_json(), "story": story_as_json(story)}
         print(json.dumps({"verdict": "violated", **found}))
     else:
-        lines = story_lines(story, None if arguments.verbose else TOLD_MAX)
+        lines = story_lines(story, None if arguments.verbose else SHOWN_MAX)
         print(*describe_violation(story.violation), "", *lines, sep="\n")
     write_drawings(failure, story, arguments, f"logproof replay {quote(str(arguments.file))}")
     if arguments.save is not None:
@@ -60,27 +60,27 @@ def repeat(saved: SavedRun, arguments: Namespace) -> int:
     return 1
 
 
-def judge_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
-    """Judge the history if the violation is in what clients saw, and otherwise the trace."""
+def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
+    """Check the history if the violation is in what clients saw, and otherwise the trace."""
     history, trace = (
         node if node and node.value is not None else None for node in map(saved.fields.get, ("history", "trace"))
     )
-    count, found = judge_history(history) if history else (0, [])
+    count, found = check_saved_history(history) if history else (0, [])
     if violation := next((violation for violation in found if violation.property == saved.broken), None):
         refuse_drawings(arguments, "the evidence is a history")
         lines = (*describe_violation(violation), f"  in the saved history of {quantity(count, 'event')}")
         as_json = {"verdict": "violated", "property": saved.broken, "violation": violation.as_json()}
         print(json.dumps(as_json) if arguments.json else "\n".join(lines))
         return 1
-    judged = judge_trace(trace) if trace else None
-    if judged and judged.problem and judged.trace.steps[-1].step.action == saved.broken:
+    checked = check_saved_trace(trace) if trace else None
+    if checked and checked.problem and checked.trace.steps[-1].step.action == saved.broken:
         if not arguments.json:
-            steps = quantity(judged.trace.depth, "step")
-            guard = f"; refused by {judged.guard}" if judged.guard else ""
-            print(f"violated: {judged.violated.broken}, after {steps} of the saved trace{guard}")
-        show(judged.instance, judged.violated)
+            steps = quantity(checked.trace.depth, "step")
+            guard = f"; refused by {checked.guard}" if checked.guard else ""
+            print(f"violated: {checked.violated.broken}, after {steps} of the saved trace{guard}")
+        show(checked.instance, checked.violated)
         return 1
-    if saved.judge in ("spec", "quorum") or (history and saved.fields["version"].integer() > 2):
+    if saved.checker in ("spec", "quorum") or (history and saved.fields["version"].integer() > 2):
         return report_unknown(saved, arguments, f"no longer applies: the evidence does not violate {saved.broken}")
     if not arguments.json:
         print(*(printable(json.dumps(event.value)) for event in saved.fields["events"].items()), sep="\n")

@@ -112,7 +112,7 @@ async def write_messages(control: Control, messages: Iterable[Message], recordin
         offset = await control.write(topic, index, batch)
         if recording is not None:
             sends = recording.send(recording.key_of(topic, ids[0], index), batch)
-            recording.answer(sends, offset, is_acknowledged=True)
+            recording.complete(sends, offset, is_acknowledged=True)
 
 
 def describe_addresses(servers: str, registry_url: str | None, *, as_json: bool) -> str:
@@ -124,11 +124,11 @@ def describe_addresses(servers: str, registry_url: str | None, *, as_json: bool)
     return json.dumps(fields) if as_json else "\n".join(lines)
 
 
-def tell_steps(steps: Mapping[str, int], unjudged: Iterable[str], *, as_json: bool) -> list[str]:
+def describe_steps(steps: Mapping[str, int], unchecked: Iterable[str], *, as_json: bool) -> list[str]:
     """The verdict on the cluster's own steps, with its account. A violation has ended the program before."""
     examined = tuple(Examined(count, "step", f"of {kind}") for kind, count in steps.items())
     clients = NotExamined("what the clients did", "serve does not check it", "the verdict is about the cluster")
-    scope = Scope(examined, (*(NotExamined("the rest of the steps", reason) for reason in unjudged), clients))
+    scope = Scope(examined, (*(NotExamined("the rest of the steps", reason) for reason in unchecked), clients))
     verdict = Conclusion(scope, is_violated=False).verdict
     if as_json:
         return [json.dumps({"verdict": verdict, **scope.as_json()})]
@@ -162,10 +162,10 @@ async def serve(
     from logproof.systems.wire.recording import Recording  # noqa: PLC0415
 
     control = Control(arguments.transaction_version, parse_settings("--set", arguments.set))
-    tell = partial(print, file=sys.stderr)
+    report = partial(print, file=sys.stderr)
     cluster = control.cluster
-    listeners = Listeners(control.new_endpoints(), complain=tell)
-    cluster.warn = lambda text: tell(f"warning: {text}")
+    listeners = Listeners(control.new_endpoints(), warn=report)
+    cluster.warn = lambda text: report(f"warning: {text}")
     listeners.require_login(parse_settings("--user", arguments.user))
     authority = arguments.tls and listeners.require_tls(arguments.advertise or arguments.host)
     await control.start()
@@ -182,16 +182,16 @@ async def serve(
     gc.set_threshold(10_000)
     stop = next_signal()
     print(describe_addresses(listeners.bootstrap_servers, registry_url, as_json=arguments.json), flush=True)
-    while not (stop.done() or cluster.judges.wrong or isinstance(cluster.failure, UserError)):
+    while not (stop.done() or cluster.checkers.wrong or isinstance(cluster.failure, UserError)):
         await asyncio.wait((stop,), timeout=LOOK_SECONDS)
     await listeners.close()
     if recorder is not None and cluster.failure is not None:
         recorder.close()
-        tell(recorder.partial_notice or "nothing was recorded")
+        report(recorder.partial_notice or "nothing was recorded")
     elif recorder is not None:
         recorder.finish()
         with text_aside(arguments):
             print(f"{len(recorder):,} events are in {arguments.out}" if len(recorder) else "nothing was recorded")
     cluster.close()
-    print("\n".join(tell_steps(cluster.judges.steps, cluster.judges.unjudged, as_json=arguments.json)))
+    print("\n".join(describe_steps(cluster.checkers.steps, cluster.checkers.unchecked, as_json=arguments.json)))
     return stop.result()

@@ -134,7 +134,7 @@ def goal_checks(results: Sequence[Result], effort: str) -> list[Check]:
     from logproof.checkers.evidence.fuzzing import check_of_goals  # noqa: PLC0415 - --help starts without
 
     goals = [result.outcome.goals for result in results if result.outcome.goals is not None]
-    have_passed = all(result.outcome.complaint is None for result in results if result.check.may_examine)
+    have_passed = all(result.outcome.problem is None for result in results if result.check.may_examine)
     has_goals = any(each.reached or each.missed for each in goals)
     return [check_of_goals(goals)] if effort != "quick" and have_passed and has_goals else []
 

@@ -20,7 +20,7 @@ from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.connection import connection_settings
 from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.verify_output import publish
-from logproof.reports import broker_verdicts as told
+from logproof.reports import broker_verdicts as reported
 from logproof.reports.evidence.machine_readable import as_json
 from logproof.specs.guarantees import GUARANTEES
 from logproof.systems.blackbox.expected import Expected, read_expected
@@ -42,7 +42,7 @@ class Checked(NamedTuple):
     results: list[Result]
 
 
-def tell(text: str) -> None:
+def report(text: str) -> None:
     print(printable(text), file=sys.stderr, flush=True)
 
 
@@ -56,13 +56,13 @@ def running(arguments: Namespace, nodes: int = 1) -> Iterator[Runner]:
     target = TargetOptions(arguments.start, arguments.bootstrap, nodes, arguments.in_memory, security).target()
     runner = Runner(target, arguments.patience, getattr(arguments, "max_seconds", None))
     if not runner.is_started:
-        tell(f"all topics, groups and ids begin with {runner.prefix}; the topics and groups are removed afterwards")
+        report(f"all topics, groups and ids begin with {runner.prefix}; the topics and groups are removed afterwards")
     try:
         with interrupt_on_sigterm(), runner:
             yield runner
     finally:
         if runner.left and not runner.is_started:
-            tell(f"not all that begins with {runner.prefix} is removed: {'; '.join(dict.fromkeys(runner.left))}")
+            report(f"not all that begins with {runner.prefix} is removed: {'; '.join(dict.fromkeys(runner.left))}")
 
 
 def target_words(arguments: Namespace) -> list[str]:
@@ -95,15 +95,15 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
     expected = read_expected(arguments.expected_failures) if arguments.expected_failures else ()
     comparison = None
     with running(arguments) as runner:
-        verdicts, random = verify(runner, wanted, arguments.effort, arguments.seed or 0, tell, expected=expected)
+        verdicts, random = verify(runner, wanted, arguments.effort, arguments.seed or 0, report, expected=expected)
         if random:
-            verdicts.append(told.random_verdict(random))
+            verdicts.append(reported.random_verdict(random))
         if arguments.strict or (arguments.effort != "quick" and len(wanted) == len(VISIBLE)):
-            tell("comparing its responses with those of Apache Kafka")
+            report("comparing its responses with those of Apache Kafka")
             comparison = compare_protocol(runner, is_strict=arguments.strict)
-            verdicts.append(told.protocol_verdict(comparison, is_strict=arguments.strict))
-    for line in told.warning_lines(verdicts, expected):
-        tell(line)
+            verdicts.append(reported.protocol_verdict(comparison, is_strict=arguments.strict))
+    for line in reported.warning_lines(verdicts, expected):
+        report(line)
     replays = {
         failure.violation.property: save(failure, arguments) for verdict in verdicts for failure in verdict.failures
     }
@@ -112,17 +112,17 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
         only = [verdict.guarantee] if verdict.guarantee in VISIBLE else []
         again = ["logproof", "verify", *only, *target_words(arguments)]
         command = replays[verdict.failures[0].violation.property] if verdict.failures else shlex.join(again)
-        results.append(told.result_of(verdict, expected, command))
+        results.append(reported.result_of(verdict, expected, command))
     return Checked(verdicts, comparison, expected, replays, results)
 
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
-    """Returns 1 if something is violated or out of date, and 2 if a verdict lacks without an excuse, or all do."""
+    """Returns 1 if something is violated or out of date, and 2 if a verdict lacks without being skipped, or all do."""
     if arguments.executor is not None or arguments.jobs is not None:
         raise UserError("--jobs and --executor don't apply to a broker: one process plays all scripts")
     checked = check_broker(arguments, ids)
     pairs = [pair for pair in zip(checked.verdicts, checked.results, strict=True) if pair[0].guarantee in GUARANTEES]
-    covered = [told.coverage_of(*pair) for pair in pairs]
+    covered = [reported.coverage_of(*pair) for pair in pairs]
     results = checked.results
     if arguments.format == "json":
         rows = [
@@ -137,7 +137,7 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
         lines = [json.dumps({"guarantees": rows, **others})]
     else:
         lines = list(map(printable, text_lines(checked, everything=arguments.verbose)))
-    return publish(arguments, lines, covered, results) or (2 if all(verdict.is_excused for verdict, _ in pairs) else 0)
+    return publish(arguments, lines, covered, results) or (2 if all(verdict.is_skipped for verdict, _ in pairs) else 0)
 
 
 def status_of(verdict: Verdict) -> dict[str, object]:
@@ -147,12 +147,16 @@ def status_of(verdict: Verdict) -> dict[str, object]:
 
 def text_lines(checked: Checked, *, everything: bool) -> Iterator[str]:
     """The verdicts, the violations, the differences and the counts."""
-    yield from told.verdict_lines(checked.verdicts, checked.expected)
+    yield from reported.verdict_lines(checked.verdicts, checked.expected)
     for failure in (failure for verdict in checked.verdicts for failure in verdict.failures):
-        yield from ("", *told.failure_lines(failure), f"  to repeat it: {checked.replays[failure.violation.property]}")
+        yield from (
+            "",
+            *reported.failure_lines(failure),
+            f"  to repeat it: {checked.replays[failure.violation.property]}",
+        )
     if checked.comparison is not None and checked.comparison.differences:
-        yield from ("", *told.difference_lines(checked.comparison, everything=everything))
-    yield from ("", *told.summary_lines(checked.verdicts, checked.expected))
+        yield from ("", *reported.difference_lines(checked.comparison, everything=everything))
+    yield from ("", *reported.summary_lines(checked.verdicts, checked.expected))
 
 
 def replay_script(node: Node, arguments: Namespace) -> int:
@@ -175,5 +179,5 @@ def replay_script(node: Node, arguments: Namespace) -> int:
         print(json.dumps(head | {"steps": list(map(str, saved.script)), "story": played.story}))
     else:
         last = f"{verdict}: {found_text or f'every response is right, in {REPEATS} runs'}"
-        print(*map(printable, (*told.story_lines(saved.script, played.story), *last.splitlines())), sep="\n")
+        print(*map(printable, (*reported.story_lines(saved.script, played.story), *last.splitlines())), sep="\n")
     return {"holds": 0, "violated": 1}.get(verdict, 2)

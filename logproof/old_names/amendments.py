@@ -28,7 +28,12 @@ def add_old_names(module: ModuleType) -> None:
         setattr(module, old, getattr(module, new))
 
 
-def ask_for_old_methods(module: Any) -> None:
+def add_old_simulation_members(module: Any) -> None:
+    module.Simulation.judges = module.Simulation.spec_checkers
+    module.Simulation.judge_of = module.Simulation.spec_checker_of
+
+
+def accept_old_methods(module: Any) -> None:
     """Let a user's client have a method under its old name, unless it has one under the new name too."""
     look_up = module.CustomClient.__getattr__
 
@@ -88,10 +93,11 @@ def arguments_that_fit(element: Any) -> Iterable[str]:
 
 AMENDMENTS: Final[Mapping[str, Callable[[ModuleType], None]]] = {
     "logproof.checkers.history.consistency.violations": add_old_names,
+    "logproof.checkers.simulator.simulation": add_old_simulation_members,
     "logproof.specs.language": add_old_names,
     "logproof.specs.language.spec": take_old_arguments,
     "logproof.specs.replication.properties": add_old_names,
-    "logproof.systems.custom_system": ask_for_old_methods,
+    "logproof.systems.custom_system": accept_old_methods,
     "logproof.systems.system": add_old_names,
 }
 """What is done to a module of today when it has been loaded."""

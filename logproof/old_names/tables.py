@@ -131,10 +131,15 @@ MOVED: Final[Mapping[str, str]] = {
     "checkers.notebook": "checkers.results.notebook",
     "checkers.platforms": "checkers.host.platforms",
     "checkers.printable": "checkers.results.printable",
+    "checkers.prove.proofs.assignor_mutants": "checkers.prove.proofs.assignor_bugs",
     "checkers.quantity": "checkers.results.quantity",
     "checkers.question": "checkers.host.cache_key",
+    "checkers.refinement.groups.coordinator_judge": "checkers.refinement.groups.coordinator_checker",
+    "checkers.refinement.spec_judge": "checkers.refinement.spec_checker",
     "checkers.refinement.steps": "checkers.counterexample.refinement",
     "checkers.simulation": "checkers.environment",
+    "checkers.simulator.scenarios.schedules.client_judgement": "checkers.simulator.scenarios.schedules.client_check",
+    "checkers.simulator.scenarios.schedules.judges": "checkers.simulator.scenarios.schedules.checker_comparison",
     "checkers.state_changes": "checkers.results.state_changes",
     "checkers.verdict": "checkers.results.verdict",
     "checkers.violation": "checkers.results.violation",
@@ -144,6 +149,8 @@ MOVED: Final[Mapping[str, str]] = {
     "reports.cli": "cli",
     "reports.testing": "testing",
     "specs.finding": "specs.findings",
+    "systems.group_coordinator.judged_coordinator": "systems.group_coordinator.checked_coordinator",
+    "systems.wire.judges": "systems.wire.live_checkers",
 }
 """Modules and packages that have moved within `logproof`. The first entry that fits counts."""
 STILL_LISTED: Final = ("log_matching",)

@@ -76,9 +76,9 @@ async def write_and_read(trial: Trial, consumer: Any, reading: asyncio.Task[Any]
             found.append(int(record.value))
         call.ok(found)
     coordinator = consumer._coordinator
-    trial.tell(f"the consumer reads {found}")
+    trial.report(f"the consumer reads {found}")
     if coordinator._coordination_task.cancelled() and coordinator._rejoin_needed_fut.done():
-        trial.tell("it needs to join again, but its coordination task is cancelled")
+        trial.report("it needs to join again, but its coordination task is cancelled")
 
 
 STORY = Story(

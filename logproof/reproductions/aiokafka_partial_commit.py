@@ -46,7 +46,7 @@ async def write_and_read(trial: Trial) -> None:
     async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=trial.servers, **settings) as consumer:
         with trial.history.call("drain", topic, client="consumer") as call:
             call.ok(found := await read_all(trial, consumer))
-    trial.tell(f"a consumer with read_committed reads {sorted(found)}")
+    trial.report(f"a consumer with read_committed reads {sorted(found)}")
 
 
 async def transact(trial: Trial, producer: Any, values: Sequence[int]) -> bool:
@@ -62,10 +62,12 @@ async def transact(trial: Trial, producer: Any, values: Sequence[int]) -> bool:
         except import_module("aiokafka.errors").MessageSizeTooLargeError as error:
             for call in calls:
                 call.fail(error)
-            trial.tell(f"the transaction with {values} is aborted: {type(error).__name__}")
+            trial.report(f"the transaction with {values} is aborted: {type(error).__name__}")
             return False
     errors = [type(delivery.exception()).__name__ for delivery in sent if delivery.exception()]
-    trial.tell(f"the transaction with {values} is committed" + "".join(f"; a send has failed: {one}" for one in errors))
+    trial.report(
+        f"the transaction with {values} is committed" + "".join(f"; a send has failed: {one}" for one in errors)
+    )
     return True
 
 

@@ -84,7 +84,7 @@ async def copy(trial: Trial, worker: str, records: list[Any]) -> None:
         for record in records:
             await producer.send_and_wait(topic(trial, "out"), record.value)
         await producer.send_offsets_to_transaction(offsets, trial.directory.name)
-    trial.tell(f"the {worker} worker commits the copies of {sorted(int(record.value) for record in records)}")
+    trial.report(f"the {worker} worker commits the copies of {sorted(int(record.value) for record in records)}")
 
 
 async def read_output(trial: Trial) -> None:
@@ -95,7 +95,7 @@ async def read_output(trial: Trial) -> None:
             while (record := await reader.getone()).value != b"end":
                 found.append(int(record.value))
             call.ok(found)
-    trial.tell(f"the output has {found}")
+    trial.report(f"the output has {found}")
 
 
 STORY = Story(

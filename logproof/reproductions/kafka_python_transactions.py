@@ -74,14 +74,16 @@ class Worker:
         try:
             self._producer.send_offsets_to_transaction(offsets, group_metadata)
         except self._kafka.errors.CommitFailedError:
-            self._trial.tell("the coordinator refuses the offset")
+            self._trial.report("the coordinator refuses the offset")
             abort = True
         if abort:
             self._producer.abort_transaction()
             self.consumer.seek(key, record.offset)
         else:
             self._producer.commit_transaction()
-        self._trial.tell(f"the {self._name} worker {'aborts' if abort else 'commits'} the copy of {int(record.value)}")
+        self._trial.report(
+            f"the {self._name} worker {'aborts' if abort else 'commits'} the copy of {int(record.value)}"
+        )
 
     def close(self) -> None:
         """Leave the group."""
@@ -122,7 +124,7 @@ def play_unfenced_commit(trial: Trial) -> None:
             with closing(Worker(trial, "second")) as second:
                 second.copy(second.take(0), second.consumer.group_metadata())
         membership = at_poll if trial.case == "remedy" else first.consumer.group_metadata()
-        trial.tell(f"the first worker goes on, with generation {membership.generation_id}")
+        trial.report(f"the first worker goes on, with generation {membership.generation_id}")
         first.copy(record, membership)
     read_output(trial)
 
@@ -130,7 +132,7 @@ def play_unfenced_commit(trial: Trial) -> None:
 def be_slow(trial: Trial) -> None:
     """Take so long over a record that the consumer leaves its group."""
     Event().wait(SLOW_SECONDS)
-    trial.tell("the first worker needs longer than max_poll_interval_ms for record 0")
+    trial.report("the first worker needs longer than max_poll_interval_ms for record 0")
 
 
 def topic(trial: Trial, name: str) -> str:
@@ -169,7 +171,7 @@ def read_output(trial: Trial) -> None:
         else:
             raise NoVerdict("the output could not be read to its end")
         call.ok(found)
-    trial.tell(f"the output has {found}")
+    trial.report(f"the output has {found}")
 
 
 story = partial(

@@ -50,7 +50,7 @@ def play(trial: Trial) -> None:
         for each in trial.cluster.brokers:
             trial.cluster.wait_for_isr((topic, 1), 3, each)
         send(trial, partition=1, value=1)
-        trial.tell("a consumer reads the topic; a partition is added, and gets a record")
+        trial.report("a consumer reads the topic; a partition is added, and gets a record")
         timeout_ms = {"bug": 0, "control": LONG_MILLISECONDS, "remedy": None}[trial.case]
         is_read = read(trial, consumer, {1}, timeout_ms)
         with trial.history.call("drain", topic, client="consumer") as call:
@@ -58,7 +58,7 @@ def play(trial: Trial) -> None:
         how = "iterating" if timeout_ms is None else f"with poll(timeout_ms={timeout_ms})"
         members = len(admin.describe_groups([topic])[topic]["members"])
         outcome = "reads it" if is_read else f"does not read it in {WATCH_SECONDS:.0f} s"
-        trial.tell(f"{how}, the consumer {outcome}; members of its group: {members}")
+        trial.report(f"{how}, the consumer {outcome}; members of its group: {members}")
 
 
 def send(trial: Trial, partition: int, value: int) -> None:

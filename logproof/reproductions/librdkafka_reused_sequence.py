@@ -58,7 +58,7 @@ def commit(trial: Trial, producer: Any, value: int) -> None:
             topic, str(value), on_delivery=lambda error, message: reports.append(error or message.offset())
         )
         producer.commit_transaction(WAIT_SECONDS)
-    trial.tell(f"the transaction with {value} is committed; its delivery report has the offset {reports[0]}")
+    trial.report(f"the transaction with {value} is committed; its delivery report has the offset {reports[0]}")
 
 
 def abort_while_cut_off(trial: Trial, producer: Any, value: int) -> None:
@@ -67,17 +67,17 @@ def abort_while_cut_off(trial: Trial, producer: Any, value: int) -> None:
     topic = trial.directory.name
     leader = trial.cluster.proxies[0]
     with trial.history.call("enqueue", topic, value, client="producer") as call:
-        leader.lose_answers(None if trial.case == "control" else PRODUCE)
+        leader.lose_responses(None if trial.case == "control" else PRODUCE)
         producer.begin_transaction()
         producer.produce(topic, str(value))
         producer.flush(STEP_SECONDS)
-        leader.lose_answers(None)
+        leader.lose_responses(None)
         leader.refuse()
         Event().wait(STEP_SECONDS)
         Timer(STEP_SECONDS, leader.accept).start()  # the leader may also be the coordinator
         producer.abort_transaction(WAIT_SECONDS)
         call.fail("aborted")
-    trial.tell(f"the transaction with {value} is aborted while its leader can't be reached")
+    trial.report(f"the transaction with {value} is aborted while its leader can't be reached")
 
 
 def drain(trial: Trial, consumer: Any, last: int) -> None:
@@ -90,7 +90,7 @@ def drain(trial: Trial, consumer: Any, last: int) -> None:
             if now() > deadline:
                 raise NoVerdict(f"only {found} can be read")
         call.ok(found)
-    trial.tell(f"a consumer with read_committed reads {found}")
+    trial.report(f"a consumer with read_committed reads {found}")
 
 
 STORY = Story(

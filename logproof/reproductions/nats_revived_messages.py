@@ -30,8 +30,8 @@ def installed() -> str:
     program = shutil.which(PROGRAM)
     if program is None:
         raise UserError(f"{PROGRAM} is not on the path: go install github.com/nats-io/nats-server/v2@v2.14.10")
-    answer = subprocess.run([program, "--version"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-    return f"{answer.stdout.strip().replace(':', '')}, one server; {installed_package('nats-py', '2.17.0')}"
+    completed = subprocess.run([program, "--version"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
+    return f"{completed.stdout.strip().replace(':', '')}, one server; {installed_package('nats-py', '2.17.0')}"
 
 
 def play(trial: Trial) -> None:
@@ -58,7 +58,7 @@ def play(trial: Trial) -> None:
         if trial.case == "control":
             server.stop()
         server.kill()
-        trial.tell(f"the server gets {'SIGTERM' if trial.case == 'control' else 'SIGKILL'}, and starts again")
+        trial.report(f"the server gets {'SIGTERM' if trial.case == 'control' else 'SIGKILL'}, and starts again")
         asyncio.run(start_and_read(is_new=False))
     except nats.errors.Error as error:
         raise NoVerdict(str(error)) from error
@@ -73,7 +73,7 @@ async def publish(trial: Trial, jetstream: Any) -> None:
     for subject, value in MESSAGES:
         with trial.history.call("write", subject, value, client="publisher"):
             await jetstream.publish(subject, str(value).encode())
-    trial.tell(f"a stream with discard={discard} acknowledges one message for a subject, and five for another")
+    trial.report(f"a stream with discard={discard} acknowledges one message for a subject, and five for another")
 
 
 async def read(trial: Trial, jetstream: Any) -> None:
@@ -86,7 +86,7 @@ async def read(trial: Trial, jetstream: Any) -> None:
             except import_module("nats.js.errors").NotFoundError:
                 found[subject] = None
             call.ok(found[subject])
-    trial.tell(f"the subjects have {found}")
+    trial.report(f"the subjects have {found}")
 
 
 STORY = Story(play, "register", installed)

@@ -35,29 +35,29 @@ def play(trial: Trial) -> None:
     command = [sys.executable, "-c", WORKER, kind, str(trial.directory / "queue")]
     worker = Service("the worker", command, (), trial.directory / "worker.log", takes_input=True)
 
-    def ask(*call: Json) -> Json:
+    def send_request(*call: Json) -> Json:
         since = worker.log.end()
         worker.write_line(json.dumps(call))
-        answer: Json = json.loads(worker.log.wait_for(r"^returns \S", since).removeprefix("returns "))
-        return answer
+        response: Json = json.loads(worker.log.wait_for(r"^returns \S", since).removeprefix("returns "))
+        return response
 
     def put(item: str) -> None:
         with trial.history.call("enqueue", "queue", item):
-            ask("put", item)
-        trial.tell(f"{kind}.put({item!r}) returns")
+            send_request("put", item)
+        trial.report(f"{kind}.put({item!r}) returns")
 
     with ExitStack() as stack:
         stack.callback(worker.kill)
         worker.start()
         put("first")
-        trial.tell(f"{kind}.get() returns {ask('get')!r}")
+        trial.report(f"{kind}.get() returns {send_request('get')!r}")
         if trial.case != "control":
             put("second")
         worker.kill()
         worker.start()
         with trial.history.call("drain", "queue") as call:
-            call.ok(items := list(iter(partial(ask, "get", False), None)))  # noqa: FBT003 - block
-        trial.tell(f"the process is killed before the item is done; then the queue has {items}")
+            call.ok(items := list(iter(partial(send_request, "get", False), None)))  # noqa: FBT003 - block
+        trial.report(f"the process is killed before the item is done; then the queue has {items}")
 
 
 STORY = Story(play, "at-least-once-queue", partial(installed_package, "persist-queue", "1.1.0"))

@@ -95,7 +95,7 @@ def play(framework: str, trial: Trial) -> None:
                 [str(value).ljust(2 * BYTES_MAX if is_large and value == LARGE else 0).encode() for value in VALUES]
             )
         Event().wait(COMMIT_SECONDS)
-        trial.tell("the process goes on" if pipeline.copies(b"later", process) else "the process has ended")
+        trial.report("the process goes on" if pipeline.copies(b"later", process) else "the process has ended")
         pipeline.raise_the_limit()
         Event().wait(COMMIT_SECONDS)
         process.kill()
@@ -103,7 +103,7 @@ def play(framework: str, trial: Trial) -> None:
             raise NoVerdict(f"the second process has ended: {last_lines(trial.directory / 'output.txt')}")
         with trial.history.call("drain", "pipeline", client="consumer") as call:
             call.ok(found := [int(value) for value in pipeline.copied if value.strip().isdigit()])
-        trial.tell(f"after the limit is raised and the process restarted, the output has {found}")
+        trial.report(f"after the limit is raised and the process restarted, the output has {found}")
 
 
 def story_of(framework: str, package: str, version: str) -> Story:

@@ -1,4 +1,4 @@
-"""What the story of a finding outside Apache Kafka gets, and how its rounds are played and judged."""
+"""What the story of a finding outside Apache Kafka gets, and how its rounds are played and checked."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Trial:
     directory: Path
     """New for each round. Its name also serves as the name of topics and groups."""
     case: Case
-    tell: Callable[[str], None]
+    report: Callable[[str], None]
     cluster: KafkaCluster | None = None
 
     @property
@@ -65,7 +65,7 @@ def installed_package(name: str, seen_with: str) -> str:
         raise UserError(f"{name} is not installed: pip install {name}=={seen_with}") from None
 
 
-def reproduce_story(story: Story, request: Request, tell: Callable[[str], None]) -> Iterator[Round]:
+def reproduce_story(story: Story, request: Request, report: Callable[[str], None]) -> Iterator[Round]:
     """Play the rounds, and yield their results."""
     version = request.version
     settings = story.kafka_settings
@@ -77,7 +77,7 @@ def reproduce_story(story: Story, request: Request, tell: Callable[[str], None])
             path = directory / "history.jsonl" if request.out is None else history_path(request, number)
             history = RecordedHistory(path)
             try:
-                story.play(Trial(history, directory, request.case, tell, cluster))
+                story.play(Trial(history, directory, request.case, report, cluster))
                 result = history.check(story.model)
             except (NoVerdict, Refused, OSError) as error:
                 yield Round(problem=f"{type(error).__name__}: {error}")

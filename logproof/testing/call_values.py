@@ -65,7 +65,7 @@ def replace_position(keys: Sequence[Any]) -> Invocation:
     return Invocation(list(keys), repeat(list(keys)))
 
 
-def ask_offsets(keys: Sequence[Any]) -> Invocation:
+def request_offsets(keys: Sequence[Any]) -> Invocation:
     """`fetch(*keys)` and `end_offset(*keys)` return `{key: offset}`."""
     return Invocation(list(keys), return_result, result="required")
 
@@ -85,8 +85,8 @@ LOGS: Mapping[str, tuple[str, int | None, Callable[[Sequence[Any]], Invocation]]
     "poll": ("", 0, poll),
     "assign": ("*keys", None, replace_position),
     "subscribe": ("*keys", None, replace_position),
-    "fetch": ("*keys", None, ask_offsets),
-    "end_offset": ("*keys", None, ask_offsets),
+    "fetch": ("*keys", None, request_offsets),
+    "end_offset": ("*keys", None, request_offsets),
     "commit": ("{key: offset}", 1, commit),
     "txn": ("micro_operations", 1, transact),
 }

@@ -22,15 +22,15 @@ def draw_crash(program: RecordedProgram, crash: Crash, broken: int | None = None
     where = f"during change {crash.change}" if crash.change <= len(program.changes) else "after the program"
     yield f"\nif power fails {where}:"
     skipped = max(min(crash.change, len(program.changes)) - CHANGES_SHOWN, 0)
-    told = [(changes, value) for changes, value in program.acknowledged if skipped <= changes < crash.change]
+    reported = [(changes, value) for changes, value in program.acknowledged if skipped <= changes < crash.change]
     if skipped:
         earlier = len(program.acknowledged_before(skipped))
         yield f"        ... {quantity(skipped, 'change')} and {quantity(earlier, 'acknowledgement')}"
     for number, change in enumerate(program.changes[skipped : crash.change], skipped + 1):
-        while told and told[0][0] < number:
-            yield f"        acknowledged: {told.pop(0)[1]!r}"
+        while reported and reported[0][0] < number:
+            yield f"        acknowledged: {reported.pop(0)[1]!r}"
         yield f"  {'→' if number == crash.change else ' '} {number:>3} {format_change(change)}"
-    yield from (f"        acknowledged: {value!r}" for _, value in told)
+    yield from (f"        acknowledged: {value!r}" for _, value in reported)
     yield "left on the disk:"
     written = program.files_after(crash.change)
     if broken is not None and program.acknowledged[broken][0] == 0:

@@ -1,4 +1,4 @@
-"""The fixture `crashing_disk`: every crash of a short program that uses files, judged by a function of the test."""
+"""The fixture `crashing_disk`: every crash of a short program that uses files, checked by a function of the test."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ from logproof.checkers.results.verdict import UserError
 from logproof.testing.crash_message import draw_crash
 from logproof.testing.kept_files import shorten_path
 
-Judge = Callable[[list[Any]], object]
+RecoveryCheck = Callable[[list[Any]], object]
 CrashState = tuple[int, Image]
-"""What a judge can tell about a crash: how much was acknowledged, and what is left."""
+"""What a check can tell about a crash: how much was acknowledged, and what is left."""
 SUSPECTS_MAX = 40
 """Among how many of the last acknowledgements the broken one is searched."""
 
 
 class NothingAcknowledged(list[Any]):
-    """What a judge gets if the program never acknowledges anything. A judge that looks at it would check nothing."""
+    """What a check gets if the program never acknowledges anything. A check that looks at it would check nothing."""
 
     def _refuse(self, *_: object) -> NoReturn:
         raise UserError(
-            "the judge asks what was acknowledged, but the program never calls crashing_disk.acknowledge(VALUE)"
+            "the check asks what was acknowledged, but the program never calls crashing_disk.acknowledge(VALUE)"
         )
 
     __iter__ = __len__ = __eq__ = __contains__ = _refuse
@@ -55,28 +55,34 @@ class CrashingDisk:
 
     def __init__(self, folder: Path, kept: Path) -> None:
         self.folder = folder
-        """Where the program and the judge find their files."""
+        """Where the program and the check find their files."""
         self._kept = kept
         self._acknowledge: Callable[[object], None] | None = None
         if kept.exists():
             shutil.rmtree(kept)  # an earlier run left it
 
     def acknowledge(self, value: object) -> None:
-        """Note that the program has promised something, such as that a record is stored. `judge` gets these values."""
+        """Note that the program has promised something, such as that a record is stored. `check` gets these values."""
         if self._acknowledge is None:
             raise UserError("crashing_disk.acknowledge(...) is called by the program, while assert_survives runs it")
         self._acknowledge(value)
 
     def assert_survives(
-        self, program: Callable[[], object], judge: Judge, *, during_recovery: bool = False, journaled: bool = False
+        self,
+        program: Callable[[], object],
+        judge: RecoveryCheck,
+        *,
+        during_recovery: bool = False,
+        journaled: bool = False,
     ) -> Crashes:
-        """Assert that the files of a program survive every crash. The program and the judge may be `async def`.
+        """Assert that the files of a program survive every crash. The program and the check may be `async def`.
 
         Args:
             program: Works on the files in `folder`, and calls `acknowledge` for what must not get lost. It runs once.
-            judge: Finds in `folder` what is left after a crash, and gets a list of what had been acknowledged before.
-                It should open the files as after a restart, and raise an AssertionError if something is wrong.
-            during_recovery: Whether power also fails a second time, while the judge works.
+            judge: The check. It finds in `folder` what is left after a crash, and gets a list of what had been
+                acknowledged before. It should open the files as after a restart, and raise an AssertionError if
+                something is wrong.
+            during_recovery: Whether power also fails a second time, while the check works.
             journaled: Whether the file system has a journal, as ext4 and XFS do. Then names change in their order, the
                 flush of a file makes those durable that changed before the file last did, and a file is not extended
                 without its data. By default, the disk guarantees only what POSIX does.
@@ -86,7 +92,7 @@ class CrashingDisk:
 
         Raises:
             UserError: The program changed no file, or in a way that can't be recorded (mmap, C code), or too many.
-                Or the judge never looks at the folder.
+                Or the check never looks at the folder.
 
         """
         __tracebackhide__ = True
@@ -98,10 +104,10 @@ class CrashingDisk:
         media = JOURNALED if journaled else MEDIA
         watched = WatchedFolder(self.folder)
         with without_flushes(), watched.patched():
-            crashes = self._try_crashes(recorded, media, set(), partial(self._judge_watched, watched, judge, recorded))
+            crashes = self._try_crashes(recorded, media, set(), partial(self._check_watched, watched, judge, recorded))
         if not watched.was_read and not self._needs_folder(judge, recorded):
             raise UserError(
-                f"no verdict: the judge never looks at the files in {self.folder}, so it can't see a crash; let it "
+                f"no verdict: the check never looks at the files in {self.folder}, so it can't see a crash; let it "
                 "open them anew, as after a restart, and keep all files of the program there"
             )
         if during_recovery:
@@ -109,101 +115,109 @@ class CrashingDisk:
         return crashes
 
     def _try_crashes(
-        self, program: RecordedProgram, media: Sequence[Medium], judged: set[CrashState], judge: Callable[[Crash], None]
+        self,
+        program: RecordedProgram,
+        media: Sequence[Medium],
+        checked: set[CrashState],
+        check: Callable[[Crash], None],
     ) -> Crashes:
-        """Judge the simple crashes of a program, and then all, except those that are in `judged` already.
+        """Check the simple crashes of a program, and then all, except those that are in `checked` already.
 
-        If even that takes a coarser disk than the first, or is refused, some random crashes of the first are judged.
+        If even that takes a coarser disk than the first, or is refused, some random crashes of the first are checked.
         """
         __tracebackhide__ = True
 
-        def judge_new(crashes: Iterable[Crash]) -> None:
+        def check_new(crashes: Iterable[Crash]) -> None:
             __tracebackhide__ = True
             for crash in crashes:
-                if outcome_of(crash) not in judged:
-                    judged.add(outcome_of(crash))
+                if outcome_of(crash) not in checked:
+                    checked.add(outcome_of(crash))
                     write_folder(self.folder, crash.left)
-                    judge(crash)
+                    check(crash)
 
-        judge_new(simple_crashes(program, media[0]))
+        check_new(simple_crashes(program, media[0]))
         refusal = None
         try:
             found = find_crashes(program, media)
         except UserError as error:
             refusal = error
         else:
-            judge_new(found.crashes)
+            check_new(found.crashes)
         if refusal is not None or found.medium != media[0]:
-            judge_new(random_crashes(program, media[0]))
+            check_new(random_crashes(program, media[0]))
         if refusal is not None:
-            raise UserError(f"no verdict: the judge accepts some simple and random crashes, but {refusal}")
+            raise UserError(f"no verdict: the check accepts some simple and random crashes, but {refusal}")
         return found
 
-    def _judge_watched(self, watched: WatchedFolder, judge: Judge, program: RecordedProgram, crash: Crash) -> None:
+    def _check_watched(
+        self, watched: WatchedFolder, check: RecoveryCheck, program: RecordedProgram, crash: Crash
+    ) -> None:
         __tracebackhide__ = True
         with watched.watching():
-            self._judge(judge, ((program, crash),))
+            self._check(check, ((program, crash),))
 
-    def _needs_folder(self, judge: Judge, program: RecordedProgram) -> bool:
-        """Whether a judge fails without the folder. Then it reads the folder in a way that can't be watched."""
+    def _needs_folder(self, check: RecoveryCheck, program: RecordedProgram) -> bool:
+        """Whether a check fails without the folder. Then it reads the folder in a way that can't be watched."""
         shutil.rmtree(self.folder)
         try:
-            ask(judge, program, program.acknowledged_before(len(program.changes) + 1))
-        except Exception:  # noqa: BLE001 - any complaint will do
+            run_check(check, program, program.acknowledged_before(len(program.changes) + 1))
+        except Exception:  # noqa: BLE001 - any exception will do
             return True
         finally:
             self.folder.mkdir(exist_ok=True)
             write_folder(self.folder, program.files_after(len(program.changes)))
         return False
 
-    def _crash_again(self, program: RecordedProgram, crashes: Crashes, judge: Judge, media: Sequence[Medium]) -> None:
-        """Let power fail during the recovery from each crash. What was judged before is not judged again."""
+    def _crash_again(
+        self, program: RecordedProgram, crashes: Crashes, check: RecoveryCheck, media: Sequence[Medium]
+    ) -> None:
+        """Let power fail during the recovery from each crash. What was checked before is not checked again."""
         __tracebackhide__ = True
-        judged = set(map(outcome_of, crashes.crashes))
+        checked = set(map(outcome_of, crashes.crashes))
         for first in crashes.crashes:
             write_folder(self.folder, first.left)
-            recovery = record_program(self.folder, partial(self._recover, judge, (program, first)))
+            recovery = record_program(self.folder, partial(self._recover, check, (program, first)))
             recovery = replace(recovery, acknowledged=[(0, value) for value in first.acknowledged])
             with without_flushes():
                 self._try_crashes(
-                    recovery, media, judged, partial(self._judge_second, judge, (program, first), recovery)
+                    recovery, media, checked, partial(self._check_second_crash, check, (program, first), recovery)
                 )
 
-    def _judge_second(
-        self, judge: Judge, first: tuple[RecordedProgram, Crash], recovery: RecordedProgram, second: Crash
+    def _check_second_crash(
+        self, check: RecoveryCheck, first: tuple[RecordedProgram, Crash], recovery: RecordedProgram, second: Crash
     ) -> None:
         __tracebackhide__ = True
-        self._judge(judge, (first, (recovery, second)))
+        self._check(check, (first, (recovery, second)))
 
-    def _recover(self, judge: Judge, crash: tuple[RecordedProgram, Crash], _acknowledge: object) -> None:
-        """Judge, while the changes of the judge are recorded."""
-        self._judge(judge, (crash,))
+    def _recover(self, check: RecoveryCheck, crash: tuple[RecordedProgram, Crash], _acknowledge: object) -> None:
+        """Run the check, and record the changes that it makes."""
+        self._check(check, (crash,))
 
-    def _judge(self, judge: Judge, crashes: Sequence[tuple[RecordedProgram, Crash]]) -> None:
-        """Judge what some crashes, one after the other, have left in the folder."""
+    def _check(self, check: RecoveryCheck, crashes: Sequence[tuple[RecordedProgram, Crash]]) -> None:
+        """Check what some crashes, one after the other, have left in the folder."""
         __tracebackhide__ = True
         last = crashes[-1][1]
         try:
-            ask(judge, crashes[0][0], last.acknowledged)
+            run_check(check, crashes[0][0], last.acknowledged)
         except Exception as error:
             self._kept.mkdir(exist_ok=True)
             write_folder(self._kept, last.left)
-            broken = self._find_broken(judge, *crashes[0]) if len(crashes) == 1 else None
+            broken = self._find_broken(check, *crashes[0]) if len(crashes) == 1 else None
             drawings = [line for program, crash in crashes for line in draw_crash(program, crash, broken)]
             more = f"see more: the files that are left are in {shorten_path(self._kept)}"
             error.add_note("\n".join([*drawings, more]))
             raise
 
-    def _find_broken(self, judge: Judge, program: RecordedProgram, crash: Crash) -> int | None:
-        """The index of the latest acknowledgement before which the judge would accept what a crash leaves."""
+    def _find_broken(self, check: RecoveryCheck, program: RecordedProgram, crash: Crash) -> int | None:
+        """The index of the latest acknowledgement before which the check would accept what a crash leaves."""
         write_folder(self.folder, crash.left)
         for index in reversed(range(len(crash.acknowledged))[-SUSPECTS_MAX:]):
             try:
                 with suppress(Exception):
-                    ask(judge, program, crash.acknowledged[:index])
+                    run_check(check, program, crash.acknowledged[:index])
                     return index
             finally:
-                write_folder(self.folder, crash.left)  # the judge may have repaired the files
+                write_folder(self.folder, crash.left)  # the check may have repaired the files
         return None
 
     def _run(self, program: Callable[[], object], acknowledge: Callable[[object], None]) -> None:
@@ -215,11 +229,11 @@ class CrashingDisk:
             self._acknowledge = None
 
 
-def ask(judge: Judge, program: RecordedProgram, acknowledged: Sequence[object]) -> None:
-    """Let a judge look at the folder. Raises its complaint."""
+def run_check(check: RecoveryCheck, program: RecordedProgram, acknowledged: Sequence[object]) -> None:
+    """Let a check look at the folder. Raises its exception."""
     __tracebackhide__ = True
-    if run_to_end("the judge", judge, list(acknowledged) if program.acknowledged else NothingAcknowledged()) is False:
-        raise AssertionError("the judge returned False")
+    if run_to_end("the check", check, list(acknowledged) if program.acknowledged else NothingAcknowledged()) is False:
+        raise AssertionError("the check returned False")
 
 
 def outcome_of(crash: Crash) -> CrashState:

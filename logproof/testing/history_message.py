@@ -18,7 +18,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.reports.account_story import suggestions
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.reports.history_verdict.json_form import doubts, losses_in
-from logproof.reports.history_verdict.text import LOST, format_evidence, tell_account, tell_losses
+from logproof.reports.history_verdict.text import LOST, describe_account, describe_losses, format_evidence
 from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.loss_story import headline
 from logproof.reports.timeline import Timeline, draw_timeline
@@ -107,18 +107,18 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
     losses = None if LOST.isdisjoint(found) else losses_in(result)
     if losses is not None:
         yield headline(losses)
-        yield from tell_losses(history, losses, is_headline=False)
+        yield from describe_losses(history, losses, is_headline=False)
     involved: set[int] = set()
-    told = []
+    reported = []
     if losses is not None and (lost := losses.example) is not None:
-        told = [name for name in found if name in LOST]
-        yield "Found as " + ", ".join(f"{name} ({len(found[name]):,})" for name in told) + "."
+        reported = [name for name in found if name in LOST]
+        yield "Found as " + ", ".join(f"{name} ({len(found[name]):,})" for name in reported) + "."
         poll = lost.later_polled if lost.successor_polled is None else lost.successor_polled
         events = (lost.acknowledged, lost.polled, lost.successor_sent, poll)
         involved = {operation_at(history, int(history.index[event])) for event in events if event is not None}
-    rest = {name: evidence for name, evidence in found.items() if name not in told}
+    rest = {name: evidence for name, evidence in found.items() if name not in reported}
     if result.account is not None and not {*OF_ACCOUNTS, "lost_write"}.isdisjoint(rest):
-        yield from map(printable, tell_account(result.account, everything=False))
+        yield from map(printable, describe_account(result.account, everything=False))
     yield from map(printable, suggestions(result)) if found else ()
     for name, evidence in rest.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
@@ -139,7 +139,7 @@ def unseen_warning(result: CheckResult) -> str:
 
 
 def check_command(path: Path, model: str | None, initial: Json, options: LogOptions | None = None) -> str:
-    """The command that judges a kept history again and shows everything."""
+    """The command that checks a kept history again and shows everything."""
     words = ["logproof", "check", shorten_path(path)]
     if model is not None:
         words += ["--model", model]

@@ -65,12 +65,12 @@ class KafkaCluster:
         """What the brokers were sent and have served, with the assertions of the fixture `history`."""
         self._recording = Recording(self.history.record)
         self._planned: dict[str, list[int]] = defaultdict(list)
-        self._complaints: list[str] = []
+        self._problems: list[str] = []
         self._driver = driver or BrokerThread(port)
         try:
-            self._control: Control = self._run(lambda: Control(1, settings, is_judged=driver is None))
-            self._control.cluster.warn = self._complaints.append
-            self._listeners = Listeners(self._control.new_endpoints(), self._intercept, self._complaints.append)
+            self._control: Control = self._run(lambda: Control(1, settings, is_checked=driver is None))
+            self._control.cluster.warn = self._problems.append
+            self._listeners = Listeners(self._control.new_endpoints(), self._intercept, self._problems.append)
             self._listeners.require_login(users or {})
             if self.ca_file:
                 Path(self.ca_file).write_bytes(self._listeners.require_tls())
@@ -102,7 +102,7 @@ class KafkaCluster:
             batch = self._control.batch_of(entries)
             sends = self._recording.send(self._recording.key_of(topic, ids[0], index), batch)
             offset = await self._control.write(topic, index, batch)
-            self._recording.answer(sends, offset, is_acknowledged=True)
+            self._recording.complete(sends, offset, is_acknowledged=True)
             return offset
 
         return int(self._run(write))
@@ -161,7 +161,7 @@ class KafkaCluster:
         self._plan(api, [known.name for known in APIS.values()], LOSE)
 
     def refuse_next(self, api: str = "Produce", error: str | int = "NOT_ENOUGH_REPLICAS") -> None:
-        """Answer the next request of a kind with an error, by its name or its code, and do not carry it out."""
+        """Respond to the next request of a kind with an error, by its name or its code, and do not carry it out."""
         self._plan(api, REFUSABLE, error_code(error))
 
     def rebalance(self, group: str) -> None:
@@ -179,7 +179,7 @@ class KafkaCluster:
 
     def describe_warnings(self) -> str:
         """The malformed requests so far, settings without effect, and unread records that retention has deleted."""
-        return "\n".join(dict.fromkeys(self._complaints))
+        return "\n".join(dict.fromkeys(self._problems))
 
     def close(self, *, keep: bool = False) -> None:
         """Stop the brokers. Unless the history is kept, it gives its warnings, also of faults that never happened."""
@@ -191,7 +191,7 @@ class KafkaCluster:
         if keep:
             return
         unused = [f"no {api} came for a fault that was planned" for api, faults in self._planned.items() if faults]
-        for text in dict.fromkeys((*unused, *self._complaints)):
+        for text in dict.fromkeys((*unused, *self._problems)):
             warnings.warn(f"kafka_cluster: {text}", stacklevel=2)
 
     def _release(self, *, keep: bool) -> None:
@@ -232,7 +232,7 @@ class KafkaCluster:
             return await self._recording.intercept(call, serve)
         call.refusal = planned.pop(0)
         call.is_carried_out = call.refusal == LOSE
-        response = await self._recording.intercept(call, serve, is_answered=call.refusal != LOSE)
+        response = await self._recording.intercept(call, serve, has_response=call.refusal != LOSE)
         if call.refusal == LOSE:
             raise Disconnect
         return response

@@ -35,7 +35,7 @@ PASSED = pytest.StashKey[bool]()
 """Whether the body of a test has ended without an exception."""
 HISTORY = pytest.StashKey["RecordedHistory"]()
 SHARED = pytest.StashKey[bool]()
-"""Whether a fixture or a finalizer can reach the history, and so may still judge it after the body of the test."""
+"""Whether a fixture or a finalizer can reach the history, and so may still check it after the body of the test."""
 SHARED_CLUSTER = pytest.StashKey["KafkaCluster"]()
 UNWRAPPED = pytest.StashKey[dict[object, Callable[..., Any]]]()
 """The functions of a test with the marker `interleave`, and of its fixtures."""
@@ -68,7 +68,7 @@ def pytest_fixture_setup(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    """Fail a test whose history nobody has judged. If somebody still can, the end of the fixture decides."""
+    """Fail a test whose history nobody has checked. If somebody still can, the end of the fixture decides."""
     __tracebackhide__ = True
     yield
     is_alone = HISTORY in item.stash and SHARED not in item.stash
@@ -150,12 +150,12 @@ def kept_file(request: pytest.FixtureRequest, ending: str) -> Path:
 
 @pytest.fixture
 def history(request: pytest.FixtureRequest) -> Iterator[RecordedHistory]:
-    """Record the calls of any client, from any thread or asyncio task, and judge them at the end.
+    """Record the calls of any client, from any thread or asyncio task, and check them at the end.
 
     with history.call("write", "x", 1) as call: ...; call.ok()
     history.assert_linearizable("register")
 
-    A test fails if it records a history and neither judges nor saves it.
+    A test fails if it records a history and neither checks nor saves it.
     """
     from logproof.testing.recorded_history import RecordedHistory  # noqa: PLC0415 - see the module
 

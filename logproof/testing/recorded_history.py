@@ -1,4 +1,4 @@
-"""A history that a test records while it uses any client, from any thread or asyncio task, and then judges.
+"""A history that a test records while it uses any client, from any thread or asyncio task, and then checks.
 
     with history.call("send", "orders", 17) as call:
         call.ok(client.send("orders", 17))
@@ -176,7 +176,7 @@ class RecordedHistory:
         self.processes = Processes()
         self._recorder = Recorder(path)
         self.on_event: Callable[[Event], None] = lambda _event: None
-        self._has_told = False
+        self._has_reported = False
         self._is_used = False
         self._misfit: UserError | None = None
         """The first call whose arguments only a class of the user's can take."""
@@ -225,8 +225,8 @@ class RecordedHistory:
         **options: Unpack[LogOptions],
     ) -> CheckResult:
         """Check what was recorded so far. The arguments are those of `logproof.check_history`."""
-        asked = resolve_model(model)
-        return self._check(self._read(asked), asked, level, initial, options)
+        requested = resolve_model(model)
+        return self._check(self._read(requested), requested, level, initial, options)
 
     def assert_linearizable(
         self, model: str | Spec | type | None = None, *, initial: Json = None, **options: Unpack[LogOptions]
@@ -237,9 +237,9 @@ class RecordedHistory:
         it follows from the functions. Raises AssertionError also if there is no verdict.
         """
         __tracebackhide__ = True
-        asked = resolve_model(model)
-        history = self._read(asked)
-        found = self._check(history, asked, None, initial, options)
+        requested = resolve_model(model)
+        history = self._read(requested)
+        found = self._check(history, requested, None, initial, options)
         self._fail_if(linearizability_failure(history, found), model, initial, options)
 
     def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
@@ -268,7 +268,7 @@ class RecordedHistory:
             warnings.warn(unseen_warning(found), stacklevel=2)
 
     def save(self, path: str | Path) -> None:
-        """Copy what was recorded so far to a file of JSON lines, which `logproof check` can judge later."""
+        """Copy what was recorded so far to a file of JSON lines, which `logproof check` can check later."""
         try:
             shutil.copyfile(self._recorder.partial, path)
         except OSError as error:
@@ -276,15 +276,15 @@ class RecordedHistory:
         self._is_used = True
 
     def require_use(self) -> None:
-        """Raise AssertionError if something was recorded, but neither judged nor saved."""
+        """Raise AssertionError if something was recorded, but neither checked nor saved."""
         __tracebackhide__ = True
         if len(self._recorder) and not self._is_used:
             right = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
-            self._fail_if(f"no verdict: the history was recorded, but never judged; {right}")
+            self._fail_if(f"no verdict: the history was recorded, but never checked; {right}")
 
     def describe(self) -> str:
         """Where the history of a failed test is, unless the message of an assertion has said so."""
-        return "" if self._has_told or not len(self._recorder) else check_command(self.path, None, None)
+        return "" if self._has_reported or not len(self._recorder) else check_command(self.path, None, None)
 
     def close(self, *, keep: bool) -> None:
         """End the recording. The file stays only if it is kept."""
@@ -321,7 +321,7 @@ class RecordedHistory:
     ) -> None:
         __tracebackhide__ = True
         if message:
-            self._has_told = True
+            self._has_reported = True
             if isinstance(model, type):
                 model = subject_of_class(model)
             name = subject_of(model) if isinstance(model, Spec) else model

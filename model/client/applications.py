@@ -160,7 +160,7 @@ class Sender(NetworkClient):
             for number, broker, connection, partition, batch in producer.poll(now, self.draw(now)):
                 request = ProduceRequest(settings.acks, settings.request_timeout_ms, ((partition, batch.data),))
                 done = partial(self.take_result, number) if settings.acks else None
-                self.ask(Exchange(broker, request, done, connection), now)
+                self.send_request(Exchange(broker, request, done, connection), now)
             left = left if self.unsent else 0
         for delivery in producer.deliveries:
             self.pending -= len(delivery.tickets)
@@ -174,7 +174,7 @@ class Sender(NetworkClient):
             self.is_in_doubt = False
         if self.producer.producer_id == NO_ID and settings.enable_idempotence and not self.awaits_id:
             self.awaits_id = True
-            self.ask(Exchange(self.next_broker(), InitProducerIdRequest(), self.take_id), now)
+            self.send_request(Exchange(self.next_broker(), InitProducerIdRequest(), self.take_id), now)
         return self.producer.next_poll_ms(now)
 
     def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
@@ -234,7 +234,7 @@ class Consumer(NetworkClient):
             return wake_ms
         for broker, request in self.fetcher.next_requests(now):
             done = partial(self.take_records, broker, request, (now, len(self.shared.seen)))
-            self.ask(Exchange(broker, request, done), now, self.settings.fetch_max_wait_ms)
+            self.send_request(Exchange(broker, request, done), now, self.settings.fetch_max_wait_ms)
         return min(wake_ms, self.fetcher.wake_ms)
 
     def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
@@ -284,7 +284,9 @@ class Consumer(NetworkClient):
         for request in member.requests:
             named = structs.replace(request, group_id=settings.group_id)
             extra_ms = settings.max_poll_interval_ms if isinstance(request, JoinGroupRequest) else 0
-            number = self.ask(Exchange(max(self.coordinator, 0), named, self.take_group_response), now, extra_ms)
+            number = self.send_request(
+                Exchange(max(self.coordinator, 0), named, self.take_group_response), now, extra_ms
+            )
             member.awaited[number] = named
             member.observer.send(member, number, named)
         member.requests.clear()
@@ -292,7 +294,7 @@ class Consumer(NetworkClient):
             if now < self.look_ms:
                 return self.look_ms
             self.is_looking = True
-            self.ask(
+            self.send_request(
                 Exchange(self.next_broker(), FindCoordinatorRequest(settings.group_id), self.take_coordinator), now
             )
         return NEVER
@@ -394,11 +396,11 @@ class Operator(NetworkClient):
     def __init__(self, number: int, shared: Applications) -> None:
         """The operator needs no metadata."""
         super().__init__(number, shared.brokers, shared.effects, NEVER, NEVER)
-        self.is_asking = True
+        self.is_requesting = True
 
     def request(self, broker: int, request: Request, now: int) -> bool:
         """Send a request."""
-        return bool(self.ask(Exchange(broker, request, lambda *_: None), now))
+        return bool(self.send_request(Exchange(broker, request, lambda *_: None), now))
 
     def create_topic(self, topic: Topic, now: int) -> bool:
         """Create a topic."""

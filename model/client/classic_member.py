@@ -86,7 +86,7 @@ class ClassicMember(GroupMember):
 
     @property
     def forgets_commits(self) -> bool:
-        """Whether each poll sends the last commit anew, and no answer to an earlier one counts."""
+        """Whether each poll sends the last commit anew, and no response to an earlier one counts."""
         return self.settings.switches.new_commit_with_each_poll and not self.is_closing
 
     # -- the application

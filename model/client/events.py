@@ -33,7 +33,7 @@ class HandleRequest(ClientEvent, frozen=True):
         return self.broker
 
 
-class TakeAnswer(ClientEvent, frozen=True):
+class ReceiveResponse(ClientEvent, frozen=True, tag="take_answer"):
     """The response to a request arrives."""
 
     correlation_id: Number

@@ -132,7 +132,7 @@ class PositionObserver:
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
         """The consumer was told of a leader, which it may have known."""
 
-    def ask(self, position: Position, broker: int, query: Query) -> None:
+    def send_request(self, position: Position, broker: int, query: Query) -> None:
         """A query is sent."""
 
     def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
@@ -164,10 +164,10 @@ class Position:
         self.preferred_until_ms = self.retry_ms = 0
         self.query: Query | None = None
         """The one that is under way."""
-        self.asks_follower = False
+        self.fetches_from_follower = False
         """Whether that has gone to a read replica. News of a leader may come before its response."""
         self.uncertain_checks: list[tuple[int, int]] = []
-        """The checks of the position that a leader answered with an earlier epoch, and where the consumer went on.
+        """The checks of the position that a leader responded to with an earlier epoch, and where the consumer went on.
 
         The leader's log may differ even before this offset, and the consumer doesn't notice. It never uses this list.
         """
@@ -235,11 +235,11 @@ class Position:
         if now > self.preferred_until_ms:
             self.preferred_read_replica = None
         replica = self.preferred_read_replica
-        self.asks_follower = replica is not None
+        self.fetches_from_follower = replica is not None
         return broker if replica is None else replica, FetchPartition(self.partition, self.offset, epoch)
 
     def handle_result(self, query: Query, result: Fetched | FoundOffset, now: int) -> None:
-        """Take the answer to the query that was under way."""
+        """Take the response to the query that was under way."""
         self.query = None
         if result.error is Error.OFFSET_OUT_OF_RANGE:
             self.handle_out_of_range(now)
@@ -265,7 +265,7 @@ class Position:
         """Read from the leader if a follower doesn't have the position. If the leader doesn't have it, it is gone."""
         if self.state is not FetchState.FETCHING:
             return
-        if self.asks_follower and not self.settings.switches.follower_out_of_range_resets:
+        if self.fetches_from_follower and not self.settings.switches.follower_out_of_range_resets:
             self.preferred_read_replica = None
             return
         self.retry_ms = now + self.settings.retry_backoff_ms
@@ -351,7 +351,7 @@ class Fetcher:
         return [Records(position.partition, taken) for position in ready if (taken := position.take(count))]
 
     def next_requests(self, now: int) -> list[tuple[int, ReadRequest]]:
-        """The requests that are due, with their brokers. A leader from before the position can't judge it."""
+        """The requests that are due, with their brokers. A leader from before the position can't validate it."""
         queries = dict[tuple[int, type], list[Any]]()
         self.wake_ms = NEVER
         for position in self.positions.values():
@@ -365,7 +365,7 @@ class Fetcher:
                 broker, query = position.next_query(now)
                 if (broker, type(query)) not in self.busy:
                     position.query = query
-                    self.observer.ask(position, broker, query)
+                    self.observer.send_request(position, broker, query)
                     queries.setdefault((broker, type(query)), []).append(query)
         self.busy.update(queries)
         return [(broker, self.request_of(tuple(parts))) for (broker, _), parts in queries.items()]

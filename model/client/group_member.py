@@ -90,13 +90,13 @@ class MemberObserver:
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """A consumer has dealt with a response, or has given up waiting for it."""
 
-    def ask_former_coordinator(self, request_id: RequestId) -> None:
+    def reach_former_coordinator(self, request_id: RequestId) -> None:
         """A request has reached a coordinator that has been replaced, and does not know it.
 
-        It can't commit anything, but it answers whoever asks for offsets.
+        It can't commit anything, but it responds to whoever asks for offsets.
         """
 
-    def ask_in_vain(self, request: Request) -> None:
+    def request_in_vain(self, request: Request) -> None:
         """A request that its consumer has given up is about to reach a coordinator. It is no commit."""
 
     def stop(self, consumer: GroupMember) -> None:

@@ -16,7 +16,7 @@ CLIENT_HANDLERS: Final = Handlers[NetworkClient]()
 on = CLIENT_HANDLERS.on
 
 on(events.Wake, lambda client, _, now: client.wake(now))
-on(events.TakeAnswer, lambda client, e, now: client.take_answer(e.correlation_id, now))
+on(events.ReceiveResponse, lambda client, e, now: client.receive_response(e.correlation_id, now))
 on(events.GiveUp, lambda client, e, now: client.give_up(e.correlation_id, now))
 on(events.Disconnect, lambda client, e, now: client.disconnect(e.broker, now))
 

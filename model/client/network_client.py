@@ -5,7 +5,7 @@ names the same request, even if earlier events are left out. Produce requests ke
 client has given a request up, it may still arrive.
 
 Source: org.apache.kafka.clients.NetworkClient of Apache Kafka.
-Left out: brokers that answer one request of a connection before they read the next; requests that arrive twice.
+Left out: brokers that respond to one request of a connection before they read the next; requests that arrive twice.
 """
 
 from __future__ import annotations
@@ -61,8 +61,8 @@ class NetworkClient:
     def forget(self) -> None:
         """Begin as a new process."""
         self.metadata = ClientMetadata()
-        self.is_asking = False
-        self.wake_ms = self.refresh_ms = self.ask_ms = -NEVER
+        self.is_requesting = False
+        self.wake_ms = self.refresh_ms = self.request_ms = -NEVER
         """When the timer ends, when the metadata is too old, and when the client may ask for it again."""
         self.backoff_ms = METADATA_BACKOFF_MS
         for number in tuple(self.exchanges):
@@ -79,11 +79,11 @@ class NetworkClient:
     # -- requests
 
     def next_broker(self) -> int:
-        """A broker for a request that any one can answer."""
+        """A broker for a request that any one can serve."""
         self.turn += 1
         return self.turn % self.brokers
 
-    def ask(self, exchange: Exchange, now: int, extra_ms: int = 0) -> int:
+    def send_request(self, exchange: Exchange, now: int, extra_ms: int = 0) -> int:
         """Send a request. Returns its correlation id. One with a connection has a time limit of its own."""
         self.last_id = number = max(now * IDS_PER_MS, self.last_id + 1)
         self.exchanges[number] = exchange
@@ -112,7 +112,7 @@ class NetworkClient:
         if self.exchanges[number].has_arrived:
             del self.exchanges[number]
 
-    def take_answer(self, correlation_id: int, now: int) -> bool:
+    def receive_response(self, correlation_id: int, now: int) -> bool:
         """Take a response."""
         if correlation_id not in self.exchanges or self.exchanges[correlation_id].response is None:
             return False
@@ -155,11 +155,11 @@ class NetworkClient:
     def run(self, now: int) -> bool:
         """Send what is due, ask for metadata if that is needed, and set the timer."""
         wake_ms = self.work(now)
-        if not self.is_asking:
-            due_ms = self.ask_ms if self.metadata.is_needed else self.refresh_ms
+        if not self.is_requesting:
+            due_ms = self.request_ms if self.metadata.is_needed else self.refresh_ms
             if due_ms <= now:
-                self.is_asking = True
-                self.ask(Exchange(self.next_broker(), MetadataRequest(), self.take_metadata), now)
+                self.is_requesting = True
+                self.send_request(Exchange(self.next_broker(), MetadataRequest(), self.take_metadata), now)
             else:
                 wake_ms = min(wake_ms, due_ms)
         if wake_ms < self.wake_ms or self.wake_ms == -NEVER:
@@ -169,10 +169,10 @@ class NetworkClient:
 
     def take_metadata(self, _number: int, response: Response | None, now: int) -> None:
         """Learn of topics and leaders. While there is no news, the client asks less and less often."""
-        self.is_asking = False
+        self.is_requesting = False
         if isinstance(response, MetadataResponse):
             news = self.metadata.update(response)
             self.learn(news)
             self.backoff_ms = METADATA_BACKOFF_MS if news else min(2 * self.backoff_ms, METADATA_BACKOFF_MAX_MS)
-            self.ask_ms = now + self.backoff_ms
+            self.request_ms = now + self.backoff_ms
             self.refresh_ms = now + self.metadata_max_age_ms

@@ -47,7 +47,7 @@ class ProcessorObserver:
         """The read-committed consumer has handed records to its application."""
 
 
-class Told(NamedTuple):
+class ProcessorReport(NamedTuple):
     """Something that an application has done or seen, when those of `Applications.seen` had `place` items."""
 
     place: int
@@ -69,11 +69,11 @@ class Supervisor:
     meant: dict[str, int] = field(default_factory=dict)
     """The client that is meant to have each transactional id."""
     attempts: list[Attempt] = field(default_factory=list)
-    told: list[Told] = field(default_factory=list)
+    reported: list[ProcessorReport] = field(default_factory=list)
 
-    def tell(self, now: int, client: int, what: str, item: Attempt | Polled | None = None) -> None:
+    def report(self, now: int, client: int, what: str, item: Attempt | Polled | None = None) -> None:
         """Note something for the history."""
-        self.told.append(Told(len(self.shared.seen), now, client, what, item))
+        self.reported.append(ProcessorReport(len(self.shared.seen), now, client, what, item))
 
     def consumer_settings(self, topics: tuple[str, ...]) -> ConsumerSettings:
         """The configuration of a consumer that reads committed records."""
@@ -103,7 +103,7 @@ class Reader(Consumer):
         super().take_records(broker, request, since, _id, response, now)
         for polled in self.shared.seen:
             assert isinstance(polled, Polled)
-            self.supervisor.tell(now, self.number, "poll", polled)
+            self.supervisor.report(now, self.number, "poll", polled)
             self.supervisor.observer.read(polled.partition, polled.records)
         self.shared.seen.clear()
 
@@ -153,7 +153,7 @@ class Processor(Consumer):
             self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(records, offsets, keys=keys))
             self.supervisor.attempts.append(self.attempt)
             self.producer.begin(self.attempt.transaction, now)
-            self.supervisor.tell(now, self.number, "begin", self.attempt)
+            self.supervisor.report(now, self.number, "begin", self.attempt)
         return self.run(now)
 
     def work(self, now: int) -> int:
@@ -163,7 +163,7 @@ class Processor(Consumer):
         if self.attempt is not None and self.attempt.transaction.outcome is not None:
             self.end(self.attempt, now)
         if self.producer.phase is Phase.FENCED:
-            self.supervisor.tell(now, self.number, "fenced")
+            self.supervisor.report(now, self.number, "fenced")
             if self.supervisor.meant[self.transactional_id] != self.number:
                 self.vanish(now)
                 return super().work(now)
@@ -178,7 +178,7 @@ class Processor(Consumer):
     def end(self, attempt: Attempt, now: int) -> None:
         """Go back to the committed offsets, unless the transaction is known to be committed."""
         self.attempt = None
-        self.supervisor.tell(now, self.number, "end", attempt)
+        self.supervisor.report(now, self.number, "end", attempt)
         self.supervisor.observer.end(attempt)
         is_kept = self.supervisor.settings.switches.position_kept_after_abort
         if attempt.transaction.outcome is not SendOutcome.ACKNOWLEDGED and not is_kept:
@@ -213,7 +213,7 @@ class Processor(Consumer):
     def start_again(self, why: str, now: int) -> bool:
         """Be a new process."""
         self.leave_attempt(now)
-        self.supervisor.tell(now, self.number, why)
+        self.supervisor.report(now, self.number, why)
         self.replace_producer()
         self.stall_end = -NEVER
         return super().restart_client(now)

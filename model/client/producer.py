@@ -36,7 +36,7 @@ NOTHING_APPENDED: Final = frozenset(
     }
 )
 """After these errors, the batch is certainly not in the log. A leader that is deposed while it waits for its followers
-answers NOT_LEADER_OR_FOLLOWER, and the next one may have the batch."""
+responds with NOT_LEADER_OR_FOLLOWER, and the next one may have the batch."""
 FATAL: Final = frozenset({Error.INVALID_PRODUCER_EPOCH, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD})
 """After these errors, a batch is not sent again."""
 OUTDATED_METADATA: Final = frozenset(
@@ -301,7 +301,7 @@ class Producer:
             self.handle_response(number, Produced(Error.NETWORK_EXCEPTION), now, draw)
 
     def time_out_requests(self, now: int, draw: int) -> None:
-        """Close the connections to brokers that have not answered for request.timeout.ms."""
+        """Close the connections to brokers that have not responded for request.timeout.ms."""
         late = [request.broker for request in self.requests.values() if now >= request.deadline_ms]
         for broker in dict.fromkeys(late):
             self.disconnect(broker, now, draw)

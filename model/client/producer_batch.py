@@ -71,7 +71,7 @@ class ProducerBatch:
     request: int | None = None
     """The number of the request that is under way."""
     is_doubtful: bool = False
-    """Whether it may have been appended by a request that has no clear answer."""
+    """Whether it may have been appended by a request that has no clear response."""
     is_resequenced: bool = False
     """Whether it got a new sequence number since it was last sent."""
 

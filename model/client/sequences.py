@@ -5,9 +5,9 @@ recognises them. If the broker refuses the oldest batch as out of sequence, reco
 producer raises its epoch, and all its unfinished batches start again from sequence number 0.
 
 That is safe if no batch was given up: the broker remembers as many batches as can be unfinished, so one that it refuses
-is not in its log. It is not safe after a batch was given up without an answer. The refused ones behind it may have been
-sent earlier, and these copies may still arrive, together with the missing one. So from then on, a batch without a clear
-answer to each of its requests is given up as well, instead of being written again.
+is not in its log. It is not safe after a batch was given up without a response. The refused ones behind it may have
+been sent earlier, and these copies may still arrive, together with the missing one. So from then on, a batch without a
+clear response to each of its requests is given up as well, instead of being written again.
 
 Source: org.apache.kafka.clients.producer.internals.TransactionManager and TxnPartitionEntry.
 Left out: transactions; the error UNKNOWN_PRODUCER_ID, which brokers no longer send.
@@ -36,7 +36,7 @@ class Sequences:
     numbered: int = 0
     """How many batches got a sequence number."""
     unresolved_sequence: int | None = None
-    """After a batch was given up without an answer: the sequence number that follows it."""
+    """After a batch was given up without a response: the sequence number that follows it."""
 
     def number(self, batch: ProducerBatch) -> None:
         """Give a batch the next sequence number."""
@@ -69,7 +69,7 @@ class Sequences:
         return self.is_next(self.next_sequence)
 
     def reveals_gap(self, batch: ProducerBatch) -> bool:
-        """Whether the broker's answer that a batch is out of sequence means that records before it are missing.
+        """Whether the broker's response that a batch is out of sequence means that records before it are missing.
 
         It means nothing for a batch that has others before it or has just got a new number. It is sent again.
         """

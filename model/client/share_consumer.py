@@ -40,12 +40,12 @@ class ShareConsumer(NetworkClient):
     """One member. It has at most one request about records under way."""
 
     def __init__(
-        self, number: int, group_id: str, settings: ShareSettings, shared: Applications, told: list[Shared]
+        self, number: int, group_id: str, settings: ShareSettings, shared: Applications, reported: list[Shared]
     ) -> None:
-        """It has no records yet. All members of a system note what they see in `told`."""
+        """It has no records yet. All members of a system note what they see in `reported`."""
         self.group_id = group_id
         self.settings = settings
-        self.told = told
+        self.reported = reported
         self.polls = number
         timeout_ms = 2 * settings.request_timeout_ms  # a leader may have to wait for a coordinator
         super().__init__(number, shared.brokers, shared.effects, timeout_ms, settings.metadata_max_age_ms)
@@ -88,13 +88,15 @@ class ShareConsumer(NetworkClient):
         request = ShareAcknowledgeRequest(self.group_id, self.number, partition, offsets, released, gaps)
         self.acquired = None
         self.gives_up = False
-        self.told.append(acquired._replace(what="accepted", records=accepted))
+        self.reported.append(acquired._replace(what="accepted", records=accepted))
         self.send(acquired.response.current_leader.broker, request, accepted, now)
 
     def send(self, broker: int, request: ShareRequest, accepted: tuple[ConsumedRecord, ...], now: int) -> None:
         """Send a request, and wait for it."""
         self.is_waiting = True
-        self.ask(Exchange(broker, request, partial(self.take_response, request, accepted, len(self.told))), now)
+        self.send_request(
+            Exchange(broker, request, partial(self.take_response, request, accepted, len(self.reported))), now
+        )
 
     def take_response(
         self,
@@ -110,7 +112,7 @@ class ShareConsumer(NetworkClient):
         if not isinstance(response, ShareResponse) or response.error:
             self.metadata.is_needed = True
         elif isinstance(request, ShareAcknowledgeRequest):
-            self.told.append(Shared("confirmed", request, response, accepted, since))
+            self.reported.append(Shared("confirmed", request, response, accepted, since))
         else:
             found = (
                 record for data in response.batches if not read_header(data).is_control for record in records(data)
@@ -120,8 +122,8 @@ class ShareConsumer(NetworkClient):
                 for record in found
                 if record.offset in response.acquired
             )
-            self.told.append(Shared("acquired", request, response, got, since))
-            self.acquired = self.told[-1] if response.acquired else None
+            self.reported.append(Shared("acquired", request, response, got, since))
+            self.acquired = self.reported[-1] if response.acquired else None
 
     # -- events
 

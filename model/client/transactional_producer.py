@@ -1,7 +1,7 @@
 """A transactional producer: it gets its epoch, and carries out one transaction at a time.
 
 With version 1, it adds the partitions and the group to the transaction first. Then it sends the records, stages the
-offsets, and asks to commit. It repeats each request until it has a clear answer. If a record or an offset is refused,
+offsets, and asks to commit. It repeats each request until it has a clear response. If a record or an offset is refused,
 it aborts; with version 1 it then gets a new epoch, since sequence numbers may be missing (KIP-360). A producer that
 is fenced tries once to recover, which succeeds if only a timeout has fenced it (KIP-588). One whose transactional
 id has expired or has another producer id does not try (KAFKA-18019).
@@ -54,7 +54,7 @@ RETRIED: Final = OUTDATED_METADATA | {
     Error.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
     Error.REQUEST_TIMED_OUT,
 }
-"""The answers to a batch after which its transaction can go on."""
+"""The responses to a batch after which its transaction can go on."""
 
 
 class Phase(Enum):
@@ -104,7 +104,7 @@ class TransactionalProducer:
         self.additions: list[Request] = []
         self.unacknowledged = 0
         self.needs_epoch = self.is_in_doubt = False
-        """Whether sequence numbers may be missing, and whether a request of this phase has had no answer."""
+        """Whether sequence numbers may be missing, and whether a request of this phase has had no response."""
         self.coordinators: dict[bool, int] = {}
         """The brokers that it takes for the coordinator of the group (True) and of the transactional id (False)."""
         self.awaited: int | None = None
@@ -180,11 +180,11 @@ class TransactionalProducer:
         if is_of_group in self.coordinators:
             exchange = Exchange(self.coordinators[is_of_group], request, partial(self.take_response, is_of_group))
         else:
-            question: Request = FindTransactionCoordinatorRequest(self.transactional_id)
+            lookup: Request = FindTransactionCoordinatorRequest(self.transactional_id)
             if isinstance(request, TxnOffsetCommitRequest):
-                question = FindCoordinatorRequest(request.group_id)
-            exchange = Exchange(self.client.next_broker(), question, partial(self.take_response, is_of_group))
-        self.awaited = self.client.ask(exchange, now)
+                lookup = FindCoordinatorRequest(request.group_id)
+            exchange = Exchange(self.client.next_broker(), lookup, partial(self.take_response, is_of_group))
+        self.awaited = self.client.send_request(exchange, now)
         return NEVER
 
     def next_request(self) -> Request | None:
@@ -223,7 +223,7 @@ class TransactionalProducer:
             request = TransactionalProduceRequest(
                 self.transactional_id, client.timeout_ms, partition, batch.data, version=self.settings.version
             )
-            client.ask(Exchange(broker, request, partial(self.take_result, records, number)), now)
+            client.send_request(Exchange(broker, request, partial(self.take_result, records, number)), now)
         if self.unacknowledged:
             return records.next_poll_ms(now)
         self.enter(Phase.ENDING if self.transaction.offsets is None else Phase.STAGING)
@@ -278,7 +278,7 @@ class TransactionalProducer:
         self.enter(Phase.FENCED if is_fatal or self.phase is Phase.STARTING else Phase.STARTING)
 
     def take_success(self, response: TransactionResponse) -> None:
-        """Go on after an answer of the transaction's coordinator. Sequence numbers begin anew with each epoch."""
+        """Go on after a response of the transaction's coordinator. Sequence numbers begin anew with each epoch."""
         if self.phase is Phase.ADDING:
             del self.additions[0]
             self.enter(Phase.ADDING if self.additions else Phase.WRITING)

@@ -1,7 +1,7 @@
 """What runs with transactions assume of the network, because Kafka can't enforce it.
 
 Version 1 holds only if no request to end a transaction, no marker and no offset arrives after its sender has given it
-up, and if no replaced coordinator answers; see `specs.transactions.version_1`. Switches let the first two arrive.
+up, and if no replaced coordinator responds; see `specs.transactions.version_1`. Switches let the first two arrive.
 In both versions, a replaced coordinator of a group tells no processor an offset; see
 `specs.groups.replaced_group_coordinator`.
 
@@ -33,8 +33,8 @@ def may_arrive_late(settings: TransactionSettings, request: Request) -> bool:
     return not isinstance(request, TxnOffsetCommitRequest)
 
 
-def may_answer(cluster: Cluster, broker: int, request: Request) -> bool:
-    """Whether the answer of a broker to a request for a transaction coordinator may arrive."""
+def may_respond(cluster: Cluster, broker: int, request: Request) -> bool:
+    """Whether the response of a broker to a request for a transaction coordinator may arrive."""
     service = cluster.brokers[broker].transactions
     if service is None or not isinstance(request, TransactionRequest):
         return True

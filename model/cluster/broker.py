@@ -1,6 +1,6 @@
 """A broker: its replicas of many partitions, its coordinators, and the handlers of requests.
 
-A request goes into `Broker.handle` with its id. Its response comes out in `answers`, at once or, if the request is
+A request goes into `Broker.handle` with its id. Its response comes out in `responses`, at once or, if the request is
 parked, in a later event. A broker that stops forgets the requests that wait.
 
 Source: kafka.server.BrokerServer, KafkaApis, ReplicaManager (applyDelta) and ForwardingManager of Apache Kafka.
@@ -30,7 +30,6 @@ from logproof.model.protocol import (
     GROUP_RESPONSES,
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
-    Answer,
     DeleteRecordsRequest,
     Error,
     FetchRequest,
@@ -41,6 +40,7 @@ from logproof.model.protocol import (
     MetadataRequest,
     MetadataResponse,
     OffsetForLeaderEpochRequest,
+    OutgoingResponse,
     PartitionId,
     PartitionMetadata,
     ProduceRequest,
@@ -53,12 +53,12 @@ from logproof.model.protocol import (
 )
 
 FORWARDING_SESSIONS: Final = 2
-"""A broker waits for the controller's answer to a forwarded request for so many session timeouts."""
+"""A broker waits for the controller's response to a forwarded request for so many session timeouts."""
 
 
 @dataclass(slots=True)
 class Forwarded:
-    """A request that a broker has sent on to the controller, and the answer once that is committed."""
+    """A request that a broker has sent on to the controller, and the response once that is committed."""
 
     request: TopicsRequest
     has_arrived: bool = False
@@ -69,13 +69,18 @@ class Broker:
     """One broker. The methods that take `now` last are those of the `BrokerEvent`s."""
 
     def __init__(
-        self, number: int, context: ClusterContext, observer: Observer, storage: Storage, answers: list[Answer]
+        self,
+        number: int,
+        context: ClusterContext,
+        observer: Observer,
+        storage: Storage,
+        responses: list[OutgoingResponse],
     ) -> None:
         """Create a broker, which does nothing until it is started."""
         self.number = number
         self.context = context
         self.storage = storage
-        self.answers = answers
+        self.responses = responses
         self.settings = context.settings
         self.effects = context.effects
         self.observer = observer
@@ -96,16 +101,16 @@ class Broker:
     # -- requests
 
     def handle(self, request_id: RequestId, request: Request, now: int) -> None:
-        """Take a request of a client. A broker that has stopped never answers."""
+        """Take a request of a client. A broker that has stopped never responds."""
         if not self.has_stopped:
             self.observer.receive_request(self.number, request_id, request, now)
             self.handlers[type(request)](request_id, request, now)
             self.observer.finish_request(self.number, request_id)
 
-    def answer(self, request_id: RequestId, response: Response) -> None:
+    def respond(self, request_id: RequestId, response: Response) -> None:
         """Send a response."""
         self.observer.send_response(self.number, request_id, response)
-        self.answers.append(Answer(self.number, request_id, response))
+        self.responses.append(OutgoingResponse(self.number, request_id, response))
 
     def handle_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
         """Tell what the broker has read of topics and brokers."""
@@ -117,11 +122,11 @@ class Broker:
                 topics.append(TopicMetadata(name, ids[0], tuple(parts)))
             brokers = tuple(number for number in range(self.settings.brokers) if number not in self.metadata.fenced)
             self.described = MetadataResponse(Error.NONE, brokers, tuple(topics))
-        self.answer(request_id, self.described)
+        self.respond(request_id, self.described)
 
     def init_producer_id(self, request_id: RequestId, _request: InitProducerIdRequest, _now: int) -> None:
         """Give out a producer id."""
-        self.answer(request_id, InitProducerIdResponse(Error.NONE, self.new_producer_id()))
+        self.respond(request_id, InitProducerIdResponse(Error.NONE, self.new_producer_id()))
 
     def new_producer_id(self) -> int:
         """An id that no producer has had."""
@@ -133,22 +138,22 @@ class Broker:
         if request_id not in self.forwarded:
             self.forwarded[request_id] = Forwarded(request)
             controller = self.context.controllers[self.number]
-            end = events.AnswerForwarded(self.number, *request_id)
+            end = events.RelayResponse(self.number, *request_id)
             arrival = events.Forward(self.number, *request_id, controller)
             self.effects.append(Message(self.number, controller, arrival, end))
             self.effects.append(Timer(self.number, FORWARDING_SESSIONS * self.settings.broker_session_timeout_ms, end))
 
-    def answer_forwarded(self, client: int, correlation_id: int, _now: int) -> bool:
-        """Tell a client what the controller has answered, or that it has not."""
+    def relay_response(self, client: int, correlation_id: int, _now: int) -> bool:
+        """Tell a client what the controller has returned, or that it has not."""
         request_id = RequestId(client, correlation_id)
         forwarded = self.forwarded.pop(request_id, None)
         if forwarded is not None and client != NOBODY:
             errors = forwarded.errors or (Error.REQUEST_TIMED_OUT,) * len(forwarded.request.topics)
-            self.answer(request_id, TopicsResponse(Error.NONE, errors))
+            self.respond(request_id, TopicsResponse(Error.NONE, errors))
         return forwarded is not None
 
     def expire_requests(self, now: int) -> bool:
-        """Answer the parked requests whose time is up."""
+        """Respond to the parked requests whose time is up."""
         return self.records.expire(now)
 
     # -- metadata
@@ -317,9 +322,7 @@ BROKER_HANDLERS.on(events.ExpireRequests, lambda broker, _, now: broker.expire_r
 BROKER_HANDLERS.on(events.CheckLogs, lambda broker, _, now: broker.check_logs(now))
 BROKER_HANDLERS.on(events.CleanLog, lambda broker, e, now: broker.clean_log(e.partition, now))
 BROKER_HANDLERS.on(events.FailDisk, lambda broker, e, now: broker.fail_disk(e.fault, now))
-BROKER_HANDLERS.on(
-    events.AnswerForwarded, lambda broker, e, now: broker.answer_forwarded(e.client, e.correlation_id, now)
-)
+BROKER_HANDLERS.on(events.RelayResponse, lambda broker, e, now: broker.relay_response(e.client, e.correlation_id, now))
 BROKER_HANDLERS.on(events.LoadGroups, lambda broker, e, now: broker.groups.load_groups(e.index, e.epoch, now))
 BROKER_HANDLERS.on(events.UpdateHighWatermark, lambda broker, e, now: broker.groups.update_high_watermark(e.index, now))
 BROKER_HANDLERS.on(events.CheckGroups, lambda broker, e, now: broker.groups.check_groups(e.index, now))

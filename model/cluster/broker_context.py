@@ -25,7 +25,7 @@ class BrokerContext(Protocol):
     """What it has read of the metadata log."""
     replicas: dict[PartitionId, Replica]
 
-    def answer(self, request_id: RequestId, response: Response) -> None:
+    def respond(self, request_id: RequestId, response: Response) -> None:
         """Send a response."""
 
     def forward(self, request_id: RequestId, request: TopicsRequest) -> None:

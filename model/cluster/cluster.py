@@ -2,7 +2,7 @@
 
 `perform` carries out an event if it is possible, and returns whether it was. So parts of a run can be repeated, which
 is needed for shrinking. `handle` takes the request of a client to a broker. The caller is responsible for
-randomness, time and faults; `effects` tells it what is on its way, and `answers` what brokers have answered.
+randomness, time and faults; `effects` tells it what is on its way, and `responses` what brokers have returned.
 
 An active controller decides, and a change takes effect when it is committed. Brokers read of it later.
 
@@ -36,10 +36,10 @@ from logproof.model.protocol import (
     INTERNAL_TOPICS,
     AlterConfigsRequest,
     AlterPartitionReassignmentsRequest,
-    Answer,
     CreatePartitionsRequest,
     CreateTopicsRequest,
     Error,
+    OutgoingResponse,
     PartitionId,
     Request,
     RequestId,
@@ -58,7 +58,7 @@ class Cluster:
         self.settings = settings
         self.observer = observer or Observer()
         self.effects: list[Effect] = []
-        self.answers: list[Answer] = []
+        self.responses: list[OutgoingResponse] = []
         """The responses that have left the brokers. The caller removes what it has read."""
         self.context = ClusterContext(settings, self.observer, self.effects)
         self.partitions = self.context.partitions
@@ -69,7 +69,7 @@ class Cluster:
         self.sent_offsets = [0] * settings.brokers
         """For each broker, up to where it was sent the metadata log."""
         self.brokers = [
-            Broker(number, self.context, self.observer, storage(), self.answers) for number in range(settings.brokers)
+            Broker(number, self.context, self.observer, storage(), self.responses) for number in range(settings.brokers)
         ]
         for topic in settings.first_topics:
             if topic.name in INTERNAL_TOPICS and topic not in settings.internal_topics:
@@ -245,7 +245,7 @@ class Cluster:
     # -- topics and leaders
 
     def forward(self, broker: int, client: int, correlation_id: int, controller: int, _now: int = 0) -> bool:
-        """Deliver a request about topics to a controller. It answers when its decisions are committed."""
+        """Deliver a request about topics to a controller. It responds when its decisions are committed."""
         forwarded = self.brokers[broker].forwarded.get(RequestId(client, correlation_id))
         if forwarded is None or forwarded.has_arrived:
             return False
@@ -255,7 +255,7 @@ class Cluster:
 
         def reply() -> None:
             forwarded.errors = tuple(errors) or (Error.NOT_CONTROLLER,) * len(forwarded.request.topics)
-            self.effects.append(Message(controller, broker, events.AnswerForwarded(broker, client, correlation_id)))
+            self.effects.append(Message(controller, broker, events.RelayResponse(broker, client, correlation_id)))
 
         if active is None:
             self.find_controller(broker)
@@ -267,7 +267,7 @@ class Cluster:
                 self.controllers.append(
                     controller, decision, events.Forward(broker, client, correlation_id, controller)
                 )
-        self.controllers.answer(controller, reply)
+        self.controllers.respond(controller, reply)
         return True
 
     def elect_first_leaders(self, controller: int, _now: int = 0) -> bool:
@@ -291,29 +291,29 @@ class Cluster:
         return not self.brokers[broker].has_stopped and self.decide(newest, cause, lambda c: c.readd(partition, broker))
 
     def alter_partition(self, partition: PartitionId, leader: int, controller: int = CONTROLLER, _now: int = 0) -> bool:
-        """Deliver a request to change the ISR to a controller. Without an answer, the leader repeats it."""
+        """Deliver a request to change the ISR to a controller. Without a response, the leader repeats it."""
         asking = self.partitions.get(partition)
-        request = None if asking is None else asking.unanswered(leader)
+        request = None if asking is None else asking.pending_request(leader)
         if asking is None or request is None:
             return False
         if self.controllers.retry_ms is not None:
             self.effects.append(Timer(leader, self.controllers.retry_ms, events.SendAlterPartition(partition, leader)))
         asking.attempts[leader] = attempt = asking.attempts[leader] + 1
         active = self.controllers.active(controller)
-        answer = Error.NOT_CONTROLLER if active is None else active.alter_partition(partition, request)
+        response = Error.NOT_CONTROLLER if active is None else active.alter_partition(partition, request)
 
         def refuse(error: Error) -> None:
-            is_awaited = asking.unanswered(leader) == request and attempt == asking.attempts[leader]
+            is_awaited = asking.pending_request(leader) == request and attempt == asking.attempts[leader]
             if is_awaited and (error is Error.INVALID_UPDATE_VERSION or self.controllers.is_up_to_date(controller)):
                 asking.refuse(request, error, controller)
 
-        if answer is Error.NOT_CONTROLLER:
+        if response is Error.NOT_CONTROLLER:
             self.find_controller(leader)
-        elif isinstance(answer, Error):
-            self.controllers.answer(controller, partial(refuse, answer))
+        elif isinstance(response, Error):
+            self.controllers.respond(controller, partial(refuse, response))
         else:
             cause = events.AlterPartition(partition, leader, controller)
-            self.controllers.append(controller, answer, cause)
+            self.controllers.append(controller, response, cause)
             self.decide(controller, cause, lambda active: active.complete_reassignment(partition))
         return True
 

@@ -1,7 +1,7 @@
 """Who decides on the metadata, and when a decision is committed: a quorum of controllers, or a single one.
 
 The active controller of a quorum decides on its newest state, whether that is committed or not, and writes its decision
-to the log. It answers once this is committed. The other controllers replay what is committed. One that is deposed
+to the log. It responds once this is committed. The other controllers replay what is committed. One that is deposed
 returns to its last committed state, and nobody hears of the rest. Brokers then ask again.
 
 Source: org.apache.kafka.controller.QuorumController of Apache Kafka (appendWriteEvent, handleCommit, claim,
@@ -31,14 +31,14 @@ LEADER: Final = Role.LEADER
 Commit = Callable[[Records, Event], None]
 """What the cluster does when records are committed. The event is what has caused them."""
 Reply = Callable[[], object]
-"""Sends an answer."""
+"""Sends a response."""
 
 
 class Controllers(Protocol):
     """The controllers of a cluster, as its brokers see them."""
 
     retry_ms: int | None
-    """After so long, a broker repeats a request that was not answered. None: every request is answered."""
+    """After so long, a broker repeats a request that was not served. None: every request is served."""
     newest: int
     """The newest active controller."""
     addresses: list[int]
@@ -62,8 +62,8 @@ class Controllers(Protocol):
     def append(self, number: int, records: Records, cause: Event) -> None:
         """Let an active controller write a decision to the metadata log."""
 
-    def answer(self, number: int, reply: Reply) -> None:
-        """Answer a request for an active controller, as soon as everything that it has written is committed."""
+    def respond(self, number: int, reply: Reply) -> None:
+        """Respond to a request for an active controller, as soon as everything that it has written is committed."""
 
 
 class SoleController:
@@ -110,8 +110,8 @@ class SoleController:
         del number
         self.commit(records, cause)
 
-    def answer(self, number: int, reply: Reply) -> None:
-        """Answer at once."""
+    def respond(self, number: int, reply: Reply) -> None:
+        """Respond at once."""
         del number
         reply()
 
@@ -214,7 +214,7 @@ class ControllerQuorum:
                 self.effects.append(Timer(number, 0, event))
 
     def send_replies(self, member: Member) -> None:
-        """Send the answers for which a controller has waited."""
+        """Send the responses for which a controller has waited."""
         while member.replies and member.replies[0][0] <= member.offset:
             member.replies.popleft()[1]()
 
@@ -246,8 +246,8 @@ class ControllerQuorum:
         now = max((known.fetched_ms for known in member.node.progress.values()), default=0)  # by its own clock
         self.perform(Append(number), now)
 
-    def answer(self, number: int, reply: Reply) -> None:
-        """Answer a request for an active controller, as soon as everything that it has written is committed."""
+    def respond(self, number: int, reply: Reply) -> None:
+        """Respond to a request for an active controller, as soon as everything that it has written is committed."""
         member = self.members[number]
         member.replies.append((member.node.log.end_offset, reply))
         self.send_replies(member)

@@ -54,7 +54,7 @@ class Fetch(PartitionEvent, frozen=True):
     follower: Number
 
 
-class AnswerFetch(PartitionEvent, frozen=True):
+class ServeFetch(PartitionEvent, frozen=True, tag="answer_fetch"):
     """The fetch of a follower arrives at the leader."""
 
     follower: Number
@@ -66,8 +66,8 @@ class CheckParked(PartitionEvent, frozen=True):
     leader: Number
 
 
-class AnswerParkedFetch(PartitionEvent, frozen=True):
-    """A leader answers a fetch that it has held back."""
+class CompleteParkedFetch(PartitionEvent, frozen=True, tag="answer_parked_fetch"):
+    """A leader responds to a fetch that it has held back."""
 
     follower: Number
 
@@ -136,8 +136,8 @@ class FailDisk(BrokerEvent, frozen=True):
     fault: Number
 
 
-class AnswerForwarded(BrokerEvent, frozen=True):
-    """The controller's answer to a client's request arrives, or the broker gives up waiting for it."""
+class RelayResponse(BrokerEvent, frozen=True, tag="answer_forwarded"):
+    """The controller's response to a client's request arrives, or the broker gives up waiting for it."""
 
     client: int
     correlation_id: Number

@@ -74,7 +74,7 @@ class GroupService:
     def find_coordinator(self, request_id: RequestId, request: FindCoordinatorRequest, _now: int) -> None:
         """Tell who leads the partition of a group. If there is no `__consumer_offsets`, have it created."""
         leader = locate_coordinator(self.broker, self.settings.offsets_topic, request.key)
-        self.broker.answer(request_id, name_coordinator(leader))
+        self.broker.respond(request_id, name_coordinator(leader))
 
     def coordinator_of(self, group_id: str) -> Coordinator | None:
         """The coordinator of a group, if this broker has it."""
@@ -88,15 +88,15 @@ class GroupService:
             self.contexts[index].coordinator.handle(request_id, request, now)
             self.follow_up(index, now)
         else:
-            self.broker.answer(request_id, GROUP_RESPONSES[type(request)](Error.NOT_COORDINATOR))
+            self.broker.respond(request_id, GROUP_RESPONSES[type(request)](Error.NOT_COORDINATOR))
 
     def follow_up(self, index: int, now: int) -> None:
-        """Send the answers of a coordinator, and wake it in time."""
+        """Send the responses of a coordinator, and wake it in time."""
         context = self.contexts[index]
         number = self.broker.number
         coordinator = context.coordinator
-        for request_id, response in coordinator.take_answers():
-            self.broker.answer(request_id, response)
+        for request_id, response in coordinator.take_responses():
+            self.broker.respond(request_id, response)
         deadline = coordinator.next_deadline()
         if coordinator.is_active and not now < context.wake_ms <= deadline:
             context.wake_ms = max(deadline, now + 1)
@@ -120,8 +120,8 @@ class GroupService:
         coordinator = self.contexts.pop(index).coordinator
         number = self.broker.number
         replica.watchers.pop(self, None)
-        for request_id, response in coordinator.refuse_unanswered():
-            self.broker.answer(request_id, response)
+        for request_id, response in coordinator.refuse_pending():
+            self.broker.respond(request_id, response)
         bugs = [group.settings.switches for group in coordinator.groups.values()]
         if any(switches.load_activates_any_coordinator for switches in bugs) and not coordinator.is_loaded:
             left_ms = (coordinator.end_offset - coordinator.position) // self.settings.load_batches + 1

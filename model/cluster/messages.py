@@ -58,7 +58,7 @@ class OutOfRangeResponse(Struct, frozen=True, gc=False):
     log_start_offset: int
 
 
-FetchAnswer = FetchResponse | DivergingResponse | OutOfRangeResponse
+AnyFetchResponse = FetchResponse | DivergingResponse | OutOfRangeResponse
 
 
 class AlterPartitionRequest(Struct, frozen=True, gc=False):

@@ -14,7 +14,13 @@ from functools import lru_cache
 from typing import Final
 
 from logproof.model.cluster import events
-from logproof.model.cluster.messages import AlterPartitionRequest, FetchAnswer, FetchRequest, FetchResponse, ParkedFetch
+from logproof.model.cluster.messages import (
+    AlterPartitionRequest,
+    AnyFetchResponse,
+    FetchRequest,
+    FetchResponse,
+    ParkedFetch,
+)
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.replica import Replica, ReplicaObserver
 from logproof.model.cluster.settings import Settings
@@ -102,10 +108,10 @@ class Partition:
         self.is_deleted = False
         self.replicas = {n: Replica(number, n, state, self.settings, context.observer) for n in sorted(state.replicas)}
         """A replica that is moved away stays here. It is empty, and does nothing but learn of later states."""
-        self.fetches: dict[int, FetchRequest | ParkedFetch | FetchAnswer | None] = dict.fromkeys(self.replicas)
+        self.fetches: dict[int, FetchRequest | ParkedFetch | AnyFetchResponse | None] = dict.fromkeys(self.replicas)
         """For each follower, its pending fetch request, or the response to it."""
         self.requests: dict[int, tuple[AlterPartitionRequest, Error | None] | None] = dict.fromkeys(self.replicas)
-        """For each leader, its last request to change the ISR, with the controller's answer."""
+        """For each leader, its last request to change the ISR, with the controller's response."""
         self.attempts = dict.fromkeys(self.replicas, 0)
         """How often each leader's requests have reached a controller."""
         self.checks_parked, self.checks_isr = set[int](), set[int]()
@@ -121,7 +127,7 @@ class Partition:
     # -- records
 
     def produce(self, leader: int, acks: int = ACKS_ALL, now: int = 0) -> bool:
-        """Write a record to a broker that believes to be the leader. Nobody waits for an answer."""
+        """Write a record to a broker that believes to be the leader. Nobody waits for a response."""
         replica = self.replicas[leader]
         if not replica.leads or (acks == ACKS_ALL and not replica.accepts_acks_all()):
             return False
@@ -140,7 +146,7 @@ class Partition:
             self.observer.append_with_acks_1(leader.number)
         if not self.settings.one_step_per_event:
             self.advance_high_watermark(leader.number)
-            self.answer_parked(leader.number)
+            self.complete_parked(leader.number)
 
     def follow_up(self, leader: Replica) -> None:
         """Let a leader raise its high watermark after a change, unless that is an event of its own."""
@@ -183,12 +189,12 @@ class Partition:
             return False
         self.fetches[follower] = replica.fetch()
         self.observer.fetch(follower)
-        arrival = events.AnswerFetch(self.id, follower)
+        arrival = events.ServeFetch(self.id, follower)
         loss = events.LoseFetch(self.id, follower)
         self.effects.append(Message(follower, leader, arrival, loss))
         return True
 
-    def answer_fetch(self, follower: int, now: int = 0) -> bool:
+    def serve_fetch(self, follower: int, now: int = 0) -> bool:
         """Deliver a fetch request to the leader. If the leader refuses it, the follower tries again later."""
         request = self.fetches[follower]
         if not isinstance(request, FetchRequest):
@@ -197,16 +203,16 @@ class Partition:
         if leader is None or follower not in leader.state.replicas:
             return self.lose_fetch(follower)
         start_offset = leader.followers[follower].log_start_offset
-        self.fetches[follower] = answer = leader.handle_fetch(request, now)
-        self.observer.answer_fetch(leader.number, follower)
-        if isinstance(answer, FetchResponse | ParkedFetch):
+        self.fetches[follower] = response = leader.handle_fetch(request, now)
+        self.observer.serve_fetch(leader.number, follower)
+        if isinstance(response, FetchResponse | ParkedFetch):
             self.context.observer.count_fetch(leader, request, now)
-        if not isinstance(answer, ParkedFetch):
+        if not isinstance(response, ParkedFetch):
             self.send_response(leader.number, follower)
         elif leader.number not in self.checks_parked:
             self.checks_parked.add(leader.number)
             check = events.CheckParked(self.id, leader.number)
-            self.effects.append(Timer(leader.number, answer.deadline_ms - now, check))
+            self.effects.append(Timer(leader.number, response.deadline_ms - now, check))
         if follower not in leader.state.isr and not self.settings.one_step_per_event:
             self.expand_isr(leader.number, follower)
         self.follow_up(leader)
@@ -220,19 +226,19 @@ class Partition:
         loss = events.LoseFetch(self.id, follower)
         self.effects.append(Message(leader, follower, arrival, loss))
 
-    def answer_parked(self, leader: int, now: int = ALL) -> int:
-        """Let a leader answer the fetches that it holds back until `now`. Returns the next deadline."""
+    def complete_parked(self, leader: int, now: int = ALL) -> int:
+        """Let a leader respond to the fetches that it holds back until `now`. Returns the next deadline."""
         next_ms = NEVER
         for follower, parked in self.fetches.items():
             if isinstance(parked, ParkedFetch) and parked.leader == leader:
                 if parked.deadline_ms <= now:
-                    self.answer_parked_fetch(follower)
+                    self.complete_parked_fetch(follower)
                 else:
                     next_ms = min(next_ms, parked.deadline_ms)
         return next_ms
 
-    def answer_parked_fetch(self, follower: int, _now: int = 0) -> bool:
-        """Let the leader answer a fetch that it has held back. It refuses the fetch if it no longer leads."""
+    def complete_parked_fetch(self, follower: int, _now: int = 0) -> bool:
+        """Let the leader respond to a fetch that it has held back. It refuses the fetch if it no longer leads."""
         parked = self.fetches[follower]
         if not isinstance(parked, ParkedFetch):
             return False
@@ -241,13 +247,13 @@ class Partition:
         if not leader.leads or leader.state.leader_epoch != request.leader_epoch:
             return self.lose_fetch(follower)
         self.fetches[follower] = leader.respond(request)
-        self.observer.answer_parked_fetch(leader.number, follower)
+        self.observer.complete_parked_fetch(leader.number, follower)
         self.send_response(leader.number, follower)
         return True
 
     def check_parked(self, leader: int, now: int = 0) -> bool:
-        """Let a leader answer the fetches that have waited for long."""
-        next_ms = self.answer_parked(leader, now)
+        """Let a leader respond to the fetches that have waited for long."""
+        next_ms = self.complete_parked(leader, now)
         if next_ms == NEVER:
             self.checks_parked.discard(leader)
         else:
@@ -267,7 +273,7 @@ class Partition:
         """Deliver the response to a fetch. An outdated response is lost."""
         response = self.fetches[follower]
         replica = self.replicas[follower]
-        if not isinstance(response, FetchAnswer):
+        if not isinstance(response, AnyFetchResponse):
             return False
         if not replica.take_response(response):
             return self.lose_fetch(follower)
@@ -327,7 +333,7 @@ class Partition:
             return
         leader_epoch = replica.state.leader_epoch
         replica.read_metadata(state, now)
-        self.drop_answer(number)
+        self.drop_response(number)
         self.observer.read_metadata(number)
         if state.leader_epoch != leader_epoch and not self.settings.one_step_per_event:
             self.end_parked_fetches(number)
@@ -341,15 +347,15 @@ class Partition:
         replica.wake()
 
     def start_anew(self, number: int) -> None:
-        """Start a replica with all metadata and the log that it has now, and without pending answers."""
+        """Start a replica with all metadata and the log that it has now, and without pending responses."""
         self.replicas[number].start(self.state)
-        self.drop_answer(number)
+        self.drop_response(number)
         if not isinstance(self.fetches[number], FetchRequest):
             self.fetches[number] = None
         self.effects.append(Timer(number, 0, events.Fetch(self.id, number)))
 
-    def drop_answer(self, number: int) -> None:
-        """Discard the controller's answer to a replica that has read newer metadata."""
+    def drop_response(self, number: int) -> None:
+        """Discard the controller's response to a replica that has read newer metadata."""
         request = self.requests[number]
         epoch = self.replicas[number].state.partition_epoch
         if request and request[1] in (Error.NONE, Error.INELIGIBLE_REPLICA) and request[0].partition_epoch != epoch:
@@ -391,14 +397,14 @@ class Partition:
         self.observer.expand_isr(leader, follower)
         return self.send_alter_partition(leader)
 
-    def unanswered(self, leader: int) -> AlterPartitionRequest | None:
-        """The request of a leader that no controller has answered yet."""
+    def pending_request(self, leader: int) -> AlterPartitionRequest | None:
+        """The request of a leader that no controller has responded to yet."""
         request = self.requests[leader]
         return request[0] if request is not None and request[1] is None else None
 
     def send_alter_partition(self, leader: int, _now: int = 0) -> bool:
         """Send a leader's request to the controller, or send it again."""
-        if self.unanswered(leader) is None:
+        if self.pending_request(leader) is None:
             return False
         controller = self.context.controllers[leader]
         again = events.SendAlterPartition(self.id, leader)
@@ -438,10 +444,10 @@ PARTITION_HANDLERS.on(
     events.AdvanceHighWatermark, lambda partition, e, now: partition.advance_high_watermark(e.leader, e.count, now)
 )
 PARTITION_HANDLERS.on(events.Fetch, lambda partition, e, now: partition.fetch(e.follower, now))
-PARTITION_HANDLERS.on(events.AnswerFetch, lambda partition, e, now: partition.answer_fetch(e.follower, now))
+PARTITION_HANDLERS.on(events.ServeFetch, lambda partition, e, now: partition.serve_fetch(e.follower, now))
 PARTITION_HANDLERS.on(events.CheckParked, lambda partition, e, now: partition.check_parked(e.leader, now))
 PARTITION_HANDLERS.on(
-    events.AnswerParkedFetch, lambda partition, e, now: partition.answer_parked_fetch(e.follower, now)
+    events.CompleteParkedFetch, lambda partition, e, now: partition.complete_parked_fetch(e.follower, now)
 )
 PARTITION_HANDLERS.on(events.TakeResponse, lambda partition, e, now: partition.take_response(e.follower, now))
 PARTITION_HANDLERS.on(events.LoseFetch, lambda partition, e, now: partition.lose_fetch(e.follower, now))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logproof.model.cluster.messages import FetchAnswer
+from logproof.model.cluster.messages import AnyFetchResponse
 
 
 class PartitionObserver:
@@ -20,13 +20,13 @@ class PartitionObserver:
     def fetch(self, follower: int) -> None:
         """A follower has sent a fetch request."""
 
-    def answer_fetch(self, leader: int, follower: int) -> None:
-        """A leader has counted a fetch request, and has answered it or holds it back."""
+    def serve_fetch(self, leader: int, follower: int) -> None:
+        """A leader has counted a fetch request, and has responded to it or holds it back."""
 
-    def answer_parked_fetch(self, leader: int, follower: int) -> None:
-        """A leader has answered a fetch request that it had held back."""
+    def complete_parked_fetch(self, leader: int, follower: int) -> None:
+        """A leader has responded to a fetch request that it had held back."""
 
-    def take_response(self, follower: int, response: FetchAnswer) -> None:
+    def take_response(self, follower: int, response: AnyFetchResponse) -> None:
         """A follower has adopted the response to its fetch."""
 
     def lose_fetch(self, follower: int) -> None:

@@ -46,7 +46,7 @@ class ProducerStateSwitches:
     last_batch_only: bool = False
     """Apache Kafka up to 4.4: a snapshot has only the last batch of each producer."""
     old_batch_confirmed_at_once: bool = False
-    """A snapshot has only the last batch, and a leader answers older ones with DUPLICATE_SEQUENCE_NUMBER at once."""
+    """A snapshot has only the last batch, and a leader refuses older ones with DUPLICATE_SEQUENCE_NUMBER at once."""
     any_first_sequence: bool = False
     """KAFKA-15591: a leader that doesn't know a producer accepts any of its batches as the first one."""
     one_batch_remembered: bool = False
@@ -54,7 +54,7 @@ class ProducerStateSwitches:
     state_kept_on_truncation: bool = False
     """KAFKA-6683: the state is ahead of the log after a truncation, so that removed batches count as duplicates."""
     aborted_list_missing: bool = False
-    """KAFKA-5376: the answer to a read_committed fetch does not list the aborted transactions."""
+    """KAFKA-5376: the response to a read_committed fetch does not list the aborted transactions."""
     stable_before_replication: bool = False
     """A transaction is stable as soon as its marker is appended."""
 

@@ -1,7 +1,7 @@
 """How a broker serves the requests about records: Produce, Fetch, DeleteRecords, and those for offsets.
 
-It appends the batches of producers and answers once they are replicated. Consumers can read up to the high watermark.
-A request that can't be answered yet is parked: it watches its replicas until it can, or until its time is up.
+It appends the batches of producers and responds once they are replicated. Consumers can read up to the high watermark.
+A request that can't be served yet is parked: it watches its replicas until it can, or until its time is up.
 
 Source: kafka.server.KafkaApis, kafka.server.ReplicaManager with DelayedProduce, DelayedFetch and DelayedDeleteRecords,
 and kafka.cluster.Partition of Apache Kafka; KIP-32, KIP-107, KIP-207, KIP-320, KIP-392, KIP-951.
@@ -89,14 +89,14 @@ class RecordService:
             self.broker.effects.append(Timer(number, deadline_ms - now, ExpireRequests(number)))
 
     def complete(self, request_id: RequestId) -> None:
-        """Answer a parked request."""
+        """Respond to a parked request."""
         parked = self.parked.pop(request_id)
         for replica in parked.replicas:
             replica.watchers.pop(request_id, None)
-        self.broker.answer(request_id, parked.respond())
+        self.broker.respond(request_id, parked.respond())
 
     def expire(self, now: int) -> bool:
-        """Answer the requests whose time is up. Only the timer that was started last counts."""
+        """Respond to the requests whose time is up. Only the timer that was started last counts."""
         if now < self.wake_ms:
             return False
         self.wake_ms = NEVER
@@ -105,7 +105,7 @@ class RecordService:
         self.wake_at(min((parked.deadline_ms for parked in self.parked.values()), default=NEVER), now)
         return True
 
-    def answer_when_done(
+    def respond_when_done(
         self,
         request_id: RequestId,
         results: list[Result],
@@ -113,13 +113,13 @@ class RecordService:
         outcome: Callable[[Replica, Result], Result | None],
         times_ms: tuple[int, int],
     ) -> None:
-        """Answer when the results at some places have their outcomes. `times_ms` are now and the timeout."""
+        """Respond when the results at some places have their outcomes. `times_ms` are now and the timeout."""
 
         def respond() -> Response:
-            told = tuple(
+            reported = tuple(
                 [type(result)(Error.REQUEST_TIMED_OUT) if n in waiting else result for n, result in enumerate(results)]
             )
-            return kind(Error.NONE, told)
+            return kind(Error.NONE, reported)
 
         def look() -> None:
             for place, replica in tuple(waiting.items()):
@@ -136,7 +136,7 @@ class RecordService:
                 replica.watchers[request_id] = look
             self.park(request_id, Parked(sum(times_ms), tuple(waiting.values()), respond), times_ms[0])
         else:
-            self.broker.answer(request_id, respond())
+            self.broker.respond(request_id, respond())
 
     # -- who may be asked
 
@@ -164,9 +164,9 @@ class RecordService:
             self.append(partition, data, request.acks, now, is_verified=is_verified)
             for partition, data in request.batches
         ]
-        self.answer_when_replicated(request_id, request, results, now)
+        self.respond_when_replicated(request_id, request, results, now)
 
-    def answer_when_replicated(
+    def respond_when_replicated(
         self, request_id: RequestId, request: ProduceRequest, results: list[Produced], now: int
     ) -> None:
         """Tell what became of batches: with acks=all, when all that were appended are below the high watermark."""
@@ -176,7 +176,7 @@ class RecordService:
             if request.acks == ACKS_ALL and results[place].error is Error.NONE
         }
         if request.acks:
-            self.answer_when_done(request_id, results, waiting, replicated, (now, request.timeout_ms))
+            self.respond_when_done(request_id, results, waiting, replicated, (now, request.timeout_ms))
 
     def append(
         self, partition: PartitionId, data: bytes, acks: int, now: int, *, is_verified: bool = False
@@ -223,11 +223,11 @@ class RecordService:
     # -- operators
 
     def delete_records(self, request_id: RequestId, request: DeleteRecordsRequest, now: int) -> None:
-        """Move the starts of logs, and answer when the followers that are not fenced have done the same."""
+        """Move the starts of logs, and respond when the followers that are not fenced have done the same."""
         results = list(map(self.delete_before, request.partitions))
         parts = enumerate(request.partitions)
         waiting = {place: self.broker.replicas[part.partition] for place, part in parts if not results[place].error}
-        self.answer_when_done(request_id, results, waiting, self.deleted, (now, request.timeout_ms))
+        self.respond_when_done(request_id, results, waiting, self.deleted, (now, request.timeout_ms))
 
     def delete_before(self, part: DeletePartition) -> FoundOffset:
         """Move the start of a leader's log. The result has the offset that was asked for."""
@@ -243,21 +243,21 @@ class RecordService:
         if not 0 <= offset <= replica.high_watermark:
             return FoundOffset(Error.OFFSET_OUT_OF_RANGE)
         replica.delete_before(offset)
-        self.broker.context.partitions[part.partition].answer_parked(replica.number)
+        self.broker.context.partitions[part.partition].complete_parked(replica.number)
         replica.wake()
         return FoundOffset(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)
 
-    def deleted(self, replica: Replica, asked: FoundOffset) -> FoundOffset | None:
+    def deleted(self, replica: Replica, requested: FoundOffset) -> FoundOffset | None:
         """The result of a deletion, or None while it must wait."""
         if not replica.leads:
             return FoundOffset(Error.NOT_LEADER_OR_FOLLOWER)
         low_watermark = replica.low_watermark(self.broker.metadata.fenced)
-        return FoundOffset(Error.NONE, low_watermark) if low_watermark >= asked.offset else None
+        return FoundOffset(Error.NONE, low_watermark) if low_watermark >= requested.offset else None
 
     # -- consumers
 
     def fetch(self, request_id: RequestId, request: FetchRequest, now: int) -> None:
-        """Answer with batches or errors as soon as there are any, or else after `max_wait_ms`."""
+        """Respond with batches or errors as soon as there are any, or else after `max_wait_ms`."""
 
         def respond() -> Response:
             return FetchResponse(Error.NONE, tuple([self.read(part, request) for part in request.partitions]))
@@ -267,7 +267,7 @@ class RecordService:
                 self.complete(request_id)
 
         if request.max_wait_ms <= 0 or any(self.has_news(part, request) for part in request.partitions):
-            self.broker.answer(request_id, respond())
+            self.broker.respond(request_id, respond())
             return
         replicas = [self.broker.replicas[part.partition] for part in request.partitions]
         for replica, part in zip(replicas, request.partitions, strict=True):
@@ -314,14 +314,14 @@ class RecordService:
 
     def offset_for_leader_epoch(self, request_id: RequestId, request: OffsetForLeaderEpochRequest, _now: int) -> None:
         """Tell where leader epochs end."""
-        self.broker.answer(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
+        self.broker.respond(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
 
     def list_offsets(self, request_id: RequestId, request: ListOffsetsRequest, _now: int) -> None:
         """Tell offsets by time."""
-        self.broker.answer(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
+        self.broker.respond(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
 
     def find_offset(self, query: EpochQuery | OffsetQuery) -> FoundOffset:
-        """The answer of a leader to one query."""
+        """The response of a leader to one query."""
         if error := self.check(query.partition, query.current_leader_epoch):
             return FoundOffset(error, current_leader=self.leader_of(query.partition))
         replica = self.broker.replicas[query.partition]

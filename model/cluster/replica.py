@@ -5,7 +5,7 @@ clock or draws a random number; where time matters, `now` is the time in ms by t
 
 Source: kafka.cluster.Partition, kafka.cluster.Replica, kafka.server.AbstractFetcherThread of Apache Kafka; KIP-101,
 KIP-320, KIP-497, KIP-595, KIP-903.
-Left out: a leader learns its new ISR from the metadata log, not from the controller's answer.
+Left out: a leader learns its new ISR from the metadata log, not from the controller's response.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from logproof.model.cluster.log import Log
 from logproof.model.cluster.messages import (
     AlterPartitionRequest,
+    AnyFetchResponse,
     DivergingResponse,
-    FetchAnswer,
     FetchRequest,
     FetchResponse,
     OutOfRangeResponse,
@@ -218,8 +218,8 @@ class Replica:
         reached = max(others) if self.switches.high_watermark_is_furthest else min(others)
         return max(self.high_watermark, min(reached, self.log.end_offset))
 
-    def handle_fetch(self, request: FetchRequest, now: int) -> FetchAnswer | ParkedFetch:
-        """Count and answer a fetch of the broker's own leader epoch, or hold it back if there is nothing to send."""
+    def handle_fetch(self, request: FetchRequest, now: int) -> AnyFetchResponse | ParkedFetch:
+        """Count and serve a fetch of the broker's own leader epoch, or hold it back if there is nothing to send."""
         log = self.log
         if request.offset < log.start_offset or (request.offset > log.end_offset and request.last_epoch == NO_EPOCH):
             return OutOfRangeResponse(request, log.start_offset)
@@ -301,7 +301,7 @@ class Replica:
             self.number, self.state.leader_epoch, self.broker_epoch, log.end_offset, epoch, log.start_offset
         )
 
-    def take_response(self, response: FetchAnswer) -> bool:
+    def take_response(self, response: AnyFetchResponse) -> bool:
         """Append the fetched batches, truncate the log where it diverges, or begin where the leader's log starts.
 
         Returns False if the response is outdated.

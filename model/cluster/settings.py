@@ -49,7 +49,7 @@ class Settings:
     replica_lag_time_max_ms: int = 200
     replica_fetch_backoff_ms: int = 10
     replica_fetch_wait_max_ms: int | None = None
-    """So long a leader holds a fetch back when it has no records for it. None: it answers at once."""
+    """So long a leader holds a fetch back when it has no records for it. None: it responds at once."""
     fetch_size: int = 1
     """So many batches fit the response to a follower."""
     broker_heartbeat_interval_ms: int = 50

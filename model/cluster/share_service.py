@@ -84,7 +84,7 @@ class ShareService:
             return
         if index in self.coordinators and self.coordinators[index].epoch != epoch:
             for _, request_id, _ in self.coordinators.pop(index).waiting:
-                self.broker.answer(request_id, ShareGroupStateResponse(Error.NOT_COORDINATOR))
+                self.broker.respond(request_id, ShareGroupStateResponse(Error.NOT_COORDINATOR))
             replica.watchers.pop(self, None)
         if replica.leads and index not in self.coordinators:
             log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
@@ -98,27 +98,27 @@ class ShareService:
         """Hand a request to its coordinator."""
         coordinator = self.coordinators.get(index_of(key_of(request), self.settings.topic.partitions))
         if error := Error.NOT_COORDINATOR if coordinator is None else coordinator.handle(request_id, request, now):
-            self.broker.answer(request_id, ShareGroupStateResponse(error))
+            self.broker.respond(request_id, ShareGroupStateResponse(error))
 
     def work(self, now: int) -> int:
         """Let the coordinators read on in their logs, and send what they have ready."""
         for coordinator in self.coordinators.values():
             coordinator.load(self.broker.settings.load_batches)
-            for request_id, response in coordinator.take_answers():
-                self.broker.answer(request_id, response)
+            for request_id, response in coordinator.take_responses():
+                self.broker.respond(request_id, response)
         return NEVER if all(coordinator.is_loaded for coordinator in self.coordinators.values()) else now + 1
 
     # -- as the leader of a partition
 
-    def answer(self, request_id: RequestId, request: ShareRequest, error: Error) -> None:
-        """Answer a member without records."""
+    def respond(self, request_id: RequestId, request: ShareRequest, error: Error) -> None:
+        """Respond to a member without records."""
         leader = self.broker.records.leader_of(request.partition)
-        self.broker.answer(request_id, ShareResponse(error, leader))
+        self.broker.respond(request_id, ShareResponse(error, leader))
 
     def fetch(self, request_id: RequestId, request: ShareFetchRequest, now: int) -> None:
         """Give a member records below the high watermark that nobody else has, once the group's state is loaded."""
         if error := self.broker.records.check(request.partition, NO_EPOCH):
-            return self.answer(request_id, request, error)
+            return self.respond(request_id, request, error)
         key = (request.group_id, request.partition)
         replica = self.broker.replicas[request.partition]
         share = self.shares.get(key)
@@ -128,11 +128,11 @@ class ShareService:
             self.load(request, replica, now)
         share.used_ms = now
         if share.start_offset == NO_OFFSET:
-            return self.answer(request_id, request, Error.COORDINATOR_LOAD_IN_PROGRESS)
+            return self.respond(request_id, request, Error.COORDINATOR_LOAD_IN_PROGRESS)
         lock = Lock(request.member_id, now + self.settings.record_lock_duration_ms)
         response = self.acquire(share, replica, lock, request.max_records, now)
         self.observe(*key).acquire(self.broker.number, share, request, response.acquired, now)
-        return self.broker.answer(request_id, response)
+        return self.broker.respond(request_id, response)
 
     def end_offset(self, leader: Replica) -> int:
         """Up to where members may read."""
@@ -172,17 +172,17 @@ class ShareService:
         share = self.shares.get(key)
         observer = self.observe(*key)
         if error := self.broker.records.check(request.partition, NO_EPOCH):
-            return self.answer(request_id, request, error)
+            return self.respond(request_id, request, error)
         if share is None:
-            return self.answer(request_id, request, Error.INVALID_RECORD_STATE)
+            return self.respond(request_id, request, Error.INVALID_RECORD_STATE)
         if not share.is_held_by(request.member_id, (*accepted, *request.released)):
             observer.hold(self.broker.number, share, request, Error.INVALID_RECORD_STATE)
-            return self.answer(request_id, request, Error.INVALID_RECORD_STATE)
+            return self.respond(request_id, request, Error.INVALID_RECORD_STATE)
 
         def proceed(error: Error, _now: int) -> None:
             share.release(accepted)
             observer.confirm(self.broker.number, share, request, error)
-            self.answer(request_id, request, error)
+            self.respond(request_id, request, error)
 
         share.release(request.released)
         share.hold(accepted)
@@ -194,7 +194,7 @@ class ShareService:
         return self.persist(state, proceed, now)
 
     def persist(self, request: ShareGroupStateRequest, proceed: Proceed, now: int) -> None:
-        """Ask a coordinator. Its answer counts only if the leader has not forgotten the group meanwhile."""
+        """Ask a coordinator. Its response counts only if the leader has not forgotten the group meanwhile."""
         key = request.group_id, request.partition
         share = self.shares[key]
         coordinator = locate_coordinator(self.broker, self.settings.topic, key_of(request))
@@ -213,4 +213,4 @@ class ShareService:
         if coordinator is None:
             take(0, None, now)
         else:
-            self.client.ask(Exchange(coordinator, request, take), now, self.settings.request_timeout_ms)
+            self.client.send_request(Exchange(coordinator, request, take), now, self.settings.request_timeout_ms)

@@ -50,7 +50,7 @@ class Switches:
     last_epoch_lost_after_empty_response: bool = False
     """A follower does not ask whether its log diverges after a response without records (KAFKA-15510)."""
     unfenced_fetch: bool = False
-    """A leader answers a fetch of another leader epoch (KIP-320)."""
+    """A leader responds to a fetch of another leader epoch (KIP-320)."""
     diverging_fetch_counts: bool = False
     """A leader notes the offset of a follower whose log diverges (KAFKA-13141)."""
     offset_kept_from_earlier_session: bool = False

@@ -1,7 +1,7 @@
 """How a broker serves transactions: as the coordinator of some ids, and as the leader of partitions that they write to.
 
 Before a leader appends the first batch of a transaction, it asks the coordinator: with version 1 whether the partition
-is a part of the transaction, with version 2 to add it. The answer counts only if the producer's state is still the
+is a part of the transaction, with version 2 to add it. The response counts only if the producer's state is still the
 same, since a marker may have come in between. For these requests and for markers, the broker is a client of the others.
 
 Source: kafka.server.AddPartitionsToTxnManager, KafkaApis (handleWriteTxnMarkersRequest) and ReplicaManager
@@ -57,7 +57,7 @@ from logproof.model.transactions.metadata import Rules
 from logproof.model.transactions.settings import TransactionSettings
 
 FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.TRANSACTION_ABORTABLE})
-"""What a coordinator may answer to a leader that is no reason to ask again."""
+"""What a coordinator may return to a leader that is no reason to ask again."""
 Proceed = Callable[[Error, int], None]
 """Takes the result of a verification, and the time."""
 
@@ -88,9 +88,9 @@ class TransactionService:
             WriteTxnMarkerRequest: self.write_marker,
         }
 
-    def ask(self, exchange: Exchange, now: int) -> None:
+    def send_request(self, exchange: Exchange, now: int) -> None:
         """Send a request to a broker."""
-        self.client.ask(exchange, now, self.settings.request_timeout_ms)
+        self.client.send_request(exchange, now, self.settings.request_timeout_ms)
 
     # -- as a coordinator
 
@@ -109,7 +109,7 @@ class TransactionService:
 
     def find_coordinator(self, request_id: RequestId, request: FindTransactionCoordinatorRequest, _now: int) -> None:
         """Tell who coordinates an id."""
-        self.broker.answer(request_id, name_coordinator(self.broker_of(request.key)))
+        self.broker.respond(request_id, name_coordinator(self.broker_of(request.key)))
 
     def follow(self, replica: Replica, now: int, *, is_deleted: bool) -> None:
         """Have a coordinator for a replica that leads in a new epoch, and none for one that does not lead."""
@@ -118,7 +118,7 @@ class TransactionService:
         if index in self.coordinators and (is_deleted or self.coordinators[index].epoch != epoch):
             former = self.coordinators.pop(index)
             former.refuse_waiting()
-            self.send_answers(former)
+            self.send_responses(former)
             replica.watchers.pop(self, None)
         if replica.leads and index not in self.coordinators:
             log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
@@ -131,7 +131,7 @@ class TransactionService:
         """Hand a request to the coordinator of its id."""
         coordinator = self.coordinators.get(self.index_of(request.transactional_id))
         if coordinator is None:
-            self.broker.answer(request_id, TransactionResponse(Error.NOT_COORDINATOR))
+            self.broker.respond(request_id, TransactionResponse(Error.NOT_COORDINATOR))
         else:
             coordinator.handle(request_id, request, now)
             self.client.run(now)
@@ -140,7 +140,7 @@ class TransactionService:
         """Add the partition of `__consumer_offsets` that has a group."""
         partition = partition_of_group(self.broker.metadata, request.group_id)
         if partition is None:
-            self.broker.answer(request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE))
+            self.broker.respond(request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE))
         else:
             name = request.transactional_id
             producer = request.producer
@@ -148,11 +148,11 @@ class TransactionService:
                 request_id, AddPartitionsToTxnRequest(name, producer, partition, version=request.version), now
             )
 
-    def send_answers(self, coordinator: TransactionCoordinator) -> None:
+    def send_responses(self, coordinator: TransactionCoordinator) -> None:
         """Send what a coordinator has ready."""
-        for request_id, response in coordinator.answers:
-            self.broker.answer(request_id, response)
-        coordinator.answers.clear()
+        for request_id, response in coordinator.responses:
+            self.broker.respond(request_id, response)
+        coordinator.responses.clear()
 
     def work(self, now: int) -> int:
         """Let the coordinators do what is due, and send their markers. A deleted partition needs none."""
@@ -165,8 +165,10 @@ class TransactionService:
                     is_deleted = self.broker.metadata.is_deleted(marker.partition)
                     coordinator.note_marker(name, marker.partition, now, is_written=is_deleted)
                 else:
-                    self.ask(Exchange(leader, marker, partial(take_confirmation, coordinator, name, marker)), now)
-            self.send_answers(coordinator)
+                    self.send_request(
+                        Exchange(leader, marker, partial(take_confirmation, coordinator, name, marker)), now
+                    )
+            self.send_responses(coordinator)
             wake_ms = min((wake_ms, *map(coordinator.due_ms, coordinator.entries.values())))
         return max(wake_ms, now)
 
@@ -201,7 +203,7 @@ class TransactionService:
             else:
                 proceed(Error.NONE, later)
 
-        self.ask(Exchange(coordinator, request, take), now)
+        self.send_request(Exchange(coordinator, request, take), now)
         return None
 
     def produce(self, request_id: RequestId, request: TransactionalProduceRequest, now: int) -> None:
@@ -212,7 +214,7 @@ class TransactionService:
         def proceed(error: Error, later: int) -> None:
             if error:
                 refusal = Produced(error, current_leader=broker.records.leader_of(partition))
-                broker.answer(request_id, ProduceResponse(Error.NONE, (refusal,)))
+                broker.respond(request_id, ProduceResponse(Error.NONE, (refusal,)))
             else:
                 plain = ProduceRequest(ACKS_ALL, request.timeout_ms, ((partition, request.batch),))
                 broker.records.produce(request_id, plain, later, is_verified=True)
@@ -224,7 +226,7 @@ class TransactionService:
             proceed(found, now)
         else:
             producer = found.header.producer_id, found.header.producer_epoch
-            self.verify(self.question(request, producer, partition), proceed, now)
+            self.verify(self.verification_request(request, producer, partition), proceed, now)
 
     def commit_offsets(self, request_id: RequestId, request: TxnOffsetCommitRequest, now: int) -> None:
         """Let the coordinator of a group stage offsets."""
@@ -232,7 +234,7 @@ class TransactionService:
         def proceed(error: Error, later: int) -> None:
             if error:
                 is_elsewhere = error is Error.NOT_LEADER_OR_FOLLOWER
-                self.broker.answer(request_id, OffsetCommitResponse(Error.NOT_COORDINATOR if is_elsewhere else error))
+                self.broker.respond(request_id, OffsetCommitResponse(Error.NOT_COORDINATOR if is_elsewhere else error))
             else:
                 self.broker.groups.handle(request_id, request, later)
 
@@ -240,9 +242,9 @@ class TransactionService:
         if partition is None:
             proceed(Error.NOT_COORDINATOR, now)
         else:
-            self.verify(self.question(request, request.producer, partition), proceed, now)
+            self.verify(self.verification_request(request, request.producer, partition), proceed, now)
 
-    def question(
+    def verification_request(
         self,
         request: TransactionalProduceRequest | TxnOffsetCommitRequest,
         producer: tuple[int, int],
@@ -254,13 +256,13 @@ class TransactionService:
         return AddPartitionsToTxnRequest(name, producer, partition, verify_only=version == 1, version=version)
 
     def write_marker(self, request_id: RequestId, request: WriteTxnMarkerRequest, now: int) -> None:
-        """Append a marker, and answer like a producer's batch: once it is replicated."""
+        """Append a marker, and respond like a producer's batch: once it is replicated."""
         broker = self.broker
         partition = request.partition
         error = broker.records.check(partition, NO_EPOCH)
         result = Produced(error) if error else self.append_marker(broker.replicas[partition], request, now)
         awaited = ProduceRequest(ACKS_ALL, self.settings.request_timeout_ms, ((partition, b""),))
-        broker.records.answer_when_replicated(request_id, awaited, [result], now)
+        broker.records.respond_when_replicated(request_id, awaited, [result], now)
 
     def append_marker(self, replica: Replica, request: WriteTxnMarkerRequest, now: int) -> Produced:
         """Append a marker, unless it is of a former coordinator or transaction. A group's coordinator hears of it."""
@@ -300,6 +302,6 @@ def take_confirmation(
     response: Response | None,
     now: int,
 ) -> None:
-    """Tell a coordinator what a leader has answered to its marker."""
+    """Tell a coordinator what a leader has returned to its marker."""
     is_written = isinstance(response, ProduceResponse) and not response.partitions[0].error
     coordinator.note_marker(name, marker.partition, now, is_written=is_written)

@@ -14,7 +14,7 @@ class Switches:
 
     # the log of the group, and who reads it
     answered_before_commit: bool = False
-    """The coordinator answers before the followers have what it has written."""
+    """The coordinator responds before the followers have what it has written."""
     offsets_of_lagging_high_watermark: bool = False
     """A new coordinator tells the offsets that it knows as committed, which may lack acknowledged ones."""
     load_activates_any_coordinator: bool = False
@@ -66,7 +66,7 @@ class Switches:
     generation_of_user_data_ignored: bool = False
     """A sticky leader believes members that name partitions of a generation before the last one (KAFKA-7026)."""
     new_commit_with_each_poll: bool = False
-    """Each poll sends the last commit anew, and no answer to an earlier one counts (KAFKA-14024)."""
+    """Each poll sends the last commit anew, and no response to an earlier one counts (KAFKA-14024)."""
     assigned_at_once: bool = False
     """A partition goes to its new owner in the same generation that takes it from the old one."""
     # KIP-848
@@ -83,9 +83,9 @@ class Switches:
     returning_member_needs_room: bool = False
     """A full group refuses a static member that returns, as if it were a new one (KAFKA-20601)."""
     any_answer_ends_leaving: bool = False
-    """A consumer that joins again takes the answer to its leaving for its new epoch (KAFKA-19335)."""
+    """A consumer that joins again takes the response to its leaving for its new epoch (KAFKA-19335)."""
     previous_epoch_refused: bool = False
-    """A member that has missed the answer with its new epoch is fenced (KAFKA-16367)."""
+    """A member that has missed the response with its new epoch is fenced (KAFKA-16367)."""
     deleted_topic_keeps_offsets: bool = False
     """A coordinator keeps the committed offsets of a topic that was deleted."""
 

@@ -103,7 +103,7 @@ class LeaderEpochs:
         """The end of the log for a replica whose last epoch is `epoch`.
 
         None if `epoch` is -1 or later than all known epochs. The latest epoch ends at the end of the log. If the log
-        doesn't have the requested epoch, the answer is the largest epoch below it, which ends where the next one
+        doesn't have the requested epoch, the response is the largest epoch below it, which ends where the next one
         starts, and the replica must ask again with that epoch. If there is no epoch below it, it ends where the first
         one starts.
         """

@@ -2,7 +2,7 @@
 
 The indexes can be derived entirely from the batches, and both `append` and a rebuild after a crash use the same
 function to update them. An index entry is used only if its batch exists; otherwise the segment is read from its start.
-So a damaged index costs time, but never leads to a wrong answer (see also index_checks.py).
+So a damaged index costs time, but never leads to a wrong result (see also index_checks.py).
 
 Source: Apache Kafka's LogSegment, FileRecords.
 Left out: segments whose offsets are too far apart for their indexes, which Apache Kafka splits (they were written by

@@ -22,8 +22,8 @@ class Poll(QuorumEvent, frozen=True):
     wake: int
 
 
-class AskLeader(QuorumEvent, frozen=True):
-    """Another node's question for the leader arrives."""
+class FindLeader(QuorumEvent, frozen=True, tag="quorum_ask_leader"):
+    """Another node's request for the leader arrives."""
 
     asker: Number
 
@@ -41,7 +41,7 @@ class HandleVote(QuorumEvent, frozen=True):
 
 
 class TakeVote(QuorumEvent, frozen=True):
-    """The answer to a request for a vote arrives."""
+    """The response to a request for a vote arrives."""
 
     voter: Number
 
@@ -78,7 +78,7 @@ class HandleFetch(QuorumEvent, frozen=True):
     """The fetch of the node arrives at its leader."""
 
 
-class AnswerParked(QuorumEvent, frozen=True):
+class CompleteParked(QuorumEvent, frozen=True, tag="quorum_answer_parked"):
     """A leader has held a fetch back for long enough."""
 
     follower: Number

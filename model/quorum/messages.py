@@ -50,10 +50,10 @@ class VoteRequest(NamedTuple):
 
 @dataclass(slots=True)
 class Ballot:
-    """The last vote request of a node, which it has sent to all voters, and their answers."""
+    """The last vote request of a node, which it has sent to all voters, and their responses."""
 
     request: VoteRequest
-    answers: dict[int, bool] = field(default_factory=dict)
+    votes: dict[int, bool] = field(default_factory=dict)
     """Whether each voter has granted its vote."""
 
 

@@ -52,7 +52,7 @@ class Observer:
         """A follower has sent a fetch."""
 
     def handle_fetch(self, leader: int, follower: int) -> None:
-        """A leader has answered a fetch, or has counted it and answers it later."""
+        """A leader has responded to a fetch, or has counted it and responds to it later."""
 
     def park_fetch(self, leader: int, follower: int) -> None:
         """A leader holds a fetch back. This is no step of the spec."""

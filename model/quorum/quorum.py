@@ -139,13 +139,13 @@ class Quorum:
         node.notice_ms = now + interval
         for voter in sorted(node.log.voters - {node.number}):
             if not node.leads:
-                self.send(node.number, voter, events.AskLeader(voter, node.number))
+                self.send(node.number, voter, events.FindLeader(voter, node.number))
             elif voter not in node.progress or node.progress[voter].fetched_ms <= now - interval:
                 self.send(node.number, voter, events.LearnLeader(voter, node.epoch))
 
-    def ask_leader(self, asked: int, number: int, _now: int = 0) -> bool:
+    def find_leader(self, requested: int, number: int, _now: int = 0) -> bool:
         """Let a node tell another one which leader it knows."""
-        self.inform(asked, number)
+        self.inform(requested, number)
         return True
 
     def end_role(self, node: Node, now: int) -> None:
@@ -183,10 +183,10 @@ class Quorum:
             node.become_candidate(now)
         else:
             node.become_prospective(now)
-        self.ask_for_votes(node, now)
+        self.request_votes(node, now)
         self.observer.start_election(node.number)
 
-    def ask_for_votes(self, node: Node, now: int) -> None:
+    def request_votes(self, node: Node, now: int) -> None:
         """Send the requests of a round of votes or pre-votes, unless the node wins without the others."""
         self.ballots[node.number] = Ballot(elections.request_vote(node))
         if elections.has_won(node):
@@ -200,7 +200,7 @@ class Quorum:
         self.leave_role(node.number)
         if node.role is Role.PROSPECTIVE:
             node.become_candidate(now)
-            self.ask_for_votes(node, now)
+            self.request_votes(node, now)
         else:
             replication.start_epoch(node, now)
             self.leaders[node.epoch] = node.number
@@ -216,7 +216,7 @@ class Quorum:
             elections.back_off(node, now)
 
     def send_vote(self, candidate: int, voter: int, _now: int = 0) -> bool:
-        """Send the request for a vote, again if it or its answer was lost."""
+        """Send the request for a vote, again if it or its response was lost."""
         if not self.awaits_vote(candidate, voter):
             return False
         again = events.SendVote(candidate, voter)
@@ -224,7 +224,7 @@ class Quorum:
         return True
 
     def awaits_vote(self, candidate: int, voter: int) -> bool:
-        """Whether an answer to a node's last vote request would count."""
+        """Whether a response to a node's last vote request would count."""
         ballot = self.ballots.get(candidate)
         node = self.nodes[candidate]
         if node.role not in (Role.PROSPECTIVE, Role.CANDIDATE) or voter in node.granted or voter in node.refused:
@@ -242,12 +242,12 @@ class Quorum:
             self.inform(voter, candidate)
             return False
         is_new = request.epoch > node.epoch
-        had_vote = ballot.answers.get(voter)
+        had_vote = ballot.votes.get(voter)
         if is_new:
             self.leave_role(voter)
             node.become_unattached(request.epoch, now)
-        ballot.answers[voter] = had_vote or elections.handle_vote(node, candidate, request, now)
-        if is_new or ballot.answers[voter] != bool(had_vote):
+        ballot.votes[voter] = had_vote or elections.handle_vote(node, candidate, request, now)
+        if is_new or ballot.votes[voter] != bool(had_vote):
             self.observer.handle_vote(voter, candidate)
         if node.leader is not None:
             self.inform(voter, candidate)
@@ -257,12 +257,12 @@ class Quorum:
         return True
 
     def take_vote(self, candidate: int, voter: int, now: int) -> bool:
-        """Deliver the answer to a request for a vote. A candidate that hears of a leader follows it instead."""
+        """Deliver the response to a request for a vote. A candidate that hears of a leader follows it instead."""
         ballot = self.ballots.get(candidate)
         node = self.nodes[candidate]
-        if ballot is None or voter not in ballot.answers or not self.awaits_vote(candidate, voter):
+        if ballot is None or voter not in ballot.votes or not self.awaits_vote(candidate, voter):
             return False
-        if ballot.answers[voter]:
+        if ballot.votes[voter]:
             node.granted.add(voter)
             if elections.has_won(node):
                 self.win(node, now)
@@ -339,10 +339,10 @@ class Quorum:
         return True
 
     def publish(self, node: Node, now: int) -> None:
-        """Flush what a leader has appended, and answer the fetches that have waited for it."""
+        """Flush what a leader has appended, and respond to the fetches that have waited for it."""
         self.effects.append(Timer(node.number, 1, events.Flush(node.number)))
         for follower in sorted(self.parked[node.number]):
-            self.answer_parked(node.number, follower, now)
+            self.complete_parked(node.number, follower, now)
 
     def flush(self, leader: int, now: int) -> bool:
         """Let a leader flush its log."""
@@ -382,7 +382,7 @@ class Quorum:
     # -- fetches
 
     def handle_fetch(self, follower: int, now: int) -> bool:
-        """Deliver a fetch. If there is nothing to fetch yet, the leader counts it, and answers later."""
+        """Deliver a fetch. If there is nothing to fetch yet, the leader counts it, and responds later."""
         fetch = self.fetches.get(follower)
         if fetch is None or fetch.response is not None:
             return False
@@ -393,7 +393,7 @@ class Quorum:
             self.send(leader.number, follower, events.RefuseFetch(follower))
             return False
         if replication.has_news(leader, fetch.request):
-            return self.answer_parked(leader.number, follower, now)
+            return self.complete_parked(leader.number, follower, now)
         known = leader.progress.get(follower, NO_PROGRESS).end_offset
         replication.count_fetch(leader, follower, fetch.request, now)
         self.parked[leader.number].add(follower)
@@ -401,12 +401,12 @@ class Quorum:
         if fetch.request.offset != known and not fetch.request.is_impostor:
             self.observer.handle_fetch(leader.number, follower)
         wait_ms = self.settings.fetch_wait_max_ms
-        self.effects.append(Timer(leader.number, wait_ms, events.AnswerParked(leader.number, follower)))
+        self.effects.append(Timer(leader.number, wait_ms, events.CompleteParked(leader.number, follower)))
         self.follow_commit(leader, now)
         return True
 
-    def answer_parked(self, number: int, follower: int, now: int) -> bool:
-        """Answer a fetch, with what there is."""
+    def complete_parked(self, number: int, follower: int, now: int) -> bool:
+        """Respond to a fetch, with what there is."""
         fetch = self.fetches.get(follower)
         leader = self.nodes[number]
         if fetch is None or fetch.response is not None or fetch.receiver != number or not leader.leads:
@@ -414,7 +414,7 @@ class Quorum:
         if fetch.request.epoch != leader.epoch:
             return False
         self.parked[number].discard(follower)
-        fetch.response = replication.answer_fetch(leader, follower, fetch.request, now)
+        fetch.response = replication.serve_fetch(leader, follower, fetch.request, now)
         self.observer.handle_fetch(number, follower)
         self.effects.append(Message(number, follower, events.TakeResponse(follower), events.SendFetch(follower)))
         self.follow_commit(leader, now)
@@ -463,7 +463,7 @@ class Quorum:
             elections.start(node, now)
         self.wakes[number] = NEVER
         if node.role is Role.CANDIDATE:
-            self.ask_for_votes(node, now)
+            self.request_votes(node, now)
         self.observer.restart(number, kept)
         self.follow_up(node, now)
         return True
@@ -487,7 +487,7 @@ class Quorum:
 
 QUORUM_HANDLERS: Final = Handlers[Quorum]()
 QUORUM_HANDLERS.on(events.Poll, lambda quorum, e, now: quorum.poll(e.node, e.wake, now))
-QUORUM_HANDLERS.on(events.AskLeader, lambda quorum, e, now: quorum.ask_leader(e.node, e.asker, now))
+QUORUM_HANDLERS.on(events.FindLeader, lambda quorum, e, now: quorum.find_leader(e.node, e.asker, now))
 QUORUM_HANDLERS.on(events.SendVote, lambda quorum, e, now: quorum.send_vote(e.node, e.voter, now))
 QUORUM_HANDLERS.on(events.HandleVote, lambda quorum, e, now: quorum.handle_vote(e.node, e.candidate, now))
 QUORUM_HANDLERS.on(events.TakeVote, lambda quorum, e, now: quorum.take_vote(e.node, e.voter, now))
@@ -500,7 +500,7 @@ QUORUM_HANDLERS.on(
 )
 QUORUM_HANDLERS.on(events.SendFetch, lambda quorum, e, now: quorum.send_fetch(e.node, now))
 QUORUM_HANDLERS.on(events.HandleFetch, lambda quorum, e, now: quorum.handle_fetch(e.node, now))
-QUORUM_HANDLERS.on(events.AnswerParked, lambda quorum, e, now: quorum.answer_parked(e.node, e.follower, now))
+QUORUM_HANDLERS.on(events.CompleteParked, lambda quorum, e, now: quorum.complete_parked(e.node, e.follower, now))
 QUORUM_HANDLERS.on(events.RefuseFetch, lambda quorum, e, now: quorum.refuse_fetch(e.node, now))
 QUORUM_HANDLERS.on(events.TakeResponse, lambda quorum, e, now: quorum.take_response(e.node, now))
 QUORUM_HANDLERS.on(events.Append, lambda quorum, e, now: quorum.append(e.node, now))

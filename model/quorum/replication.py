@@ -74,13 +74,13 @@ def find_mismatch(node: Node, request: FetchRequest) -> Response | None:
 
 
 def has_news(node: Node, request: FetchRequest) -> bool:
-    """Whether a leader can answer a fetch at once: it has entries, or the follower must do something else first."""
+    """Whether a leader can respond to a fetch at once: it has entries, or the follower must do something else first."""
     has_entries = request.offset < node.log.end_offset
     return has_entries or find_mismatch(node, request) is not None
 
 
-def answer_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> Response:
-    """Answer a fetch in the leader's epoch.
+def serve_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> Response:
+    """Respond to a fetch in the leader's epoch.
 
     The follower has everything before the offset on disk, so this may raise the high watermark. A node with another
     disk than the voters name does not count.
@@ -132,7 +132,7 @@ def request_fetch(node: Node) -> FetchRequest:
 
 
 def take_response(node: Node, response: Response) -> None:
-    """Do what the leader's answer asks for."""
+    """Do what the leader's response asks for."""
     if isinstance(response, FetchResponse):
         take_entries(node, response)
     elif isinstance(response, DivergingResponse):
@@ -159,7 +159,7 @@ def truncation_offset(node: Node, response: DivergingResponse) -> int:
 
 
 def can_take(node: Node, response: Response) -> bool:
-    """Whether a follower does what the leader's answer asks for. It refuses to truncate committed entries.
+    """Whether a follower does what the leader's response asks for. It refuses to truncate committed entries.
 
     Only a leader without committed entries asks for this, so there never is one unless there is another bug.
     """
@@ -169,7 +169,7 @@ def can_take(node: Node, response: Response) -> bool:
 
 
 def note_fetched(node: Node, now: int) -> None:
-    """The leader has answered: restart the time that the node waits for it."""
+    """The leader has responded: restart the time that the node waits for it."""
     node.has_fetched = True
     node.timer = now + node.settings.fetch_timeout_ms
 

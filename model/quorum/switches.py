@@ -37,7 +37,7 @@ class Switches:
     removed_leader_counts_itself: bool = False
     """A leader counts itself as a voter, though it has removed itself (KAFKA-16530, KAFKA-16531)."""
     removed_voter_is_refused: bool = False
-    """A leader answers no fetch of a node that is not a voter."""
+    """A leader responds to no fetch of a node that is not a voter."""
     directory_id_ignored: bool = False
     """A voter that has lost its disk counts as the voter that it was (KAFKA-12181, before KIP-853)."""
     observer_fetch_before_flush: bool = False

@@ -2,8 +2,8 @@
 
 For each group and partition, it keeps where the group starts, which records from there on are acknowledged, and the
 newest leader epoch that has asked. Leaders of older epochs are refused. It reads its log first, and refuses all
-requests meanwhile. Every request that it accepts is a record, and is answered once that is committed. This holds for
-reads, too, so a coordinator that was replaced tells nobody an outdated state.
+requests meanwhile. Every request that it accepts is a record, and gets a response once that is committed. This holds
+for reads, too, so a coordinator that was replaced tells nobody an outdated state.
 
 Source: ShareCoordinatorShard and CoordinatorRuntime of Apache Kafka; KIP-932.
 Left out: delivery counts; state epochs, and the deletion of groups; updates that are smaller than a snapshot;
@@ -70,7 +70,7 @@ class ShareCoordinator:
         self.states: dict[str, Snapshot] = {}
         """With all that is appended, whether that is committed or not."""
         self.waiting = deque[tuple[int, RequestId, ShareGroupStateResponse]]()
-        """Answers, each with the end offset of its record."""
+        """Responses, each with the end offset of its record."""
 
     @property
     def is_loaded(self) -> bool:
@@ -87,7 +87,7 @@ class ShareCoordinator:
                 self.states[(record.key or b"").decode()] = SNAPSHOTS.decode(record.value or b"")
 
     def handle(self, request_id: RequestId, request: ShareGroupStateRequest, now: int) -> Error:
-        """Write the record that the answer to a request waits for. Returns why it is refused, if it is."""
+        """Write the record that the response to a request waits for. Returns why it is refused, if it is."""
         key = key_of(request)
         old = self.states.get(key, Snapshot())
         if not self.is_loaded and not self.switches.coordinator_answers_while_loading:
@@ -104,8 +104,8 @@ class ShareCoordinator:
         self.waiting.append((self.log.append(data), request_id, response))
         return Error.NONE
 
-    def take_answers(self) -> list[tuple[RequestId, ShareGroupStateResponse]]:
-        """The answers whose records are committed. The caller sends them."""
+    def take_responses(self) -> list[tuple[RequestId, ShareGroupStateResponse]]:
+        """The responses whose records are committed. The caller sends them."""
         ready = []
         while self.waiting and self.waiting[0][0] <= self.log.high_watermark:
             ready.append(self.waiting.popleft()[1:])

@@ -83,6 +83,6 @@ class SharePartition:
             self.locks.pop(offset, None)
 
     def learn(self, start_offset: int, acknowledged: Iterable[int]) -> None:
-        """Take over what the coordinator has committed. Its answers may overtake each other."""
+        """Take over what the coordinator has committed. Its responses may overtake each other."""
         self.start_offset = max(self.start_offset, start_offset)
         self.acknowledged = {offset for offset in (*self.acknowledged, *acknowledged) if offset >= self.start_offset}

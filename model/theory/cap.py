@@ -1,7 +1,7 @@
-"""The CAP theorem: replicas that can't hear each other can't both answer every request and look like one copy.
+"""The CAP theorem: replicas that can't hear each other can't both serve every request and look like one copy.
 
 Two replicas hold one value. Clients read and write it at either of them, one operation after the other. A protocol says
-how a replica changes with what it sees, and what it answers. Nothing else is known of it: states can be anything. After
+how a replica changes with what it sees, and what it returns. Nothing else is known of it: states can be anything. After
 each operation, the replica tells the other one its state, and a partition begins after some number of these messages.
 
 The functions take any type of state. So the same code runs protocols that are small tables, and proves the theorem for
@@ -46,7 +46,7 @@ class Replicas(Generic[State]):
     """The state after a client has read."""
     hear: Callable[[State, State], State]
     """The state after a message, which tells the state of the other replica."""
-    answer: Callable[[State], Any]
+    respond: Callable[[State], Any]
     """The value that a client reads in a state."""
 
 

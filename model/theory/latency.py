@@ -103,7 +103,7 @@ def batching_time(load: Load) -> float:
 
 
 def share_away(cycle: float, gap: float, rate: float) -> float:
-    """How often a batch finds somebody away who is so for a cycle after each answer.
+    """How often a batch finds somebody away who is so for a cycle after each response.
 
     After a batch, the next one needs `gap`, and then a time that is exponentially distributed with `rate`.
     """
@@ -117,12 +117,12 @@ def wait_for_fetch(cycle: float, gap: float, rate: float) -> float:
     return away * (cycle - (1 - away) * gap) / 2
 
 
-def share_without_place(answer_time: float, gap: float, load: Load) -> float:
+def share_without_place(response_time: float, gap: float, load: Load) -> float:
     """How often a batch that is due finds all places for requests taken."""
     places = load.in_flight
     if places == 1:
-        return share_away(answer_time, gap, load.rate)
-    offered = min(load.rate * max(answer_time - places * gap, 0.0), 1e18)
+        return share_away(response_time, gap, load.rate)
+    offered = min(load.rate * max(response_time - places * gap, 0.0), 1e18)
     weights = [offered**taken / factorial(taken) for taken in range(places + 1)]
     return weights[-1] / sum(weights)
 
@@ -135,36 +135,36 @@ def latency_of(load: Load, hardware: Hardware) -> Latency:
     due = records = records_per_batch(rate, load.linger, load.room)
     gap = (due - 1) / rate
     batching = batching_time(load)
-    answer_time = 0.0
+    response_time = 0.0
     for _ in range(30):
         size = load.bytes_of(records)
         transfer = size / hardware.network_rate
         write = size / hardware.disk_rate
         spacing = gap
         if load.in_flight == 1:
-            spacing = max(gap, answer_time if load.acks_all and followers else answer_time / 2)
+            spacing = max(gap, response_time if load.acks_all and followers else response_time / 2)
         fetched = max(1.0, rate / records * round_trip)
         cycle = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, 2)
         cycle += fetched * (followers * transfer + write)
         replication = cycle + wait_for_fetch(cycle, spacing, rate) if followers else 0.0
-        answer_time = round_trip + transfer + write + (replication if load.acks_all else 0.0)
-        blocked = share_without_place(answer_time, gap, load)
-        waiting = blocked * max(answer_time / (load.in_flight + 1) - batching, 0.0)
-        records = min(max(due + rate * waiting, rate * answer_time / load.in_flight), load.room)
+        response_time = round_trip + transfer + write + (replication if load.acks_all else 0.0)
+        blocked = share_without_place(response_time, gap, load)
+        waiting = blocked * max(response_time / (load.in_flight + 1) - batching, 0.0)
+        records = min(max(due + rate * waiting, rate * response_time / load.in_flight), load.room)
     exposure = share_away(cycle, spacing, rate) ** IN_STEP if followers else 1.0
     reading = exposure * wait_for_fetch(round_trip + transfer, spacing, rate)
     parts = Parts(batching, waiting, 0.0, round_trip + (1 + fetched) * transfer + write + reading, replication)
     byte_rate = load.bytes_of(load.room) / load.room * rate
     busy = max(
-        rate * answer_time / load.in_flight / load.room,
+        rate * response_time / load.in_flight / load.room,
         byte_rate * load.replicas / hardware.network_rate,
         byte_rate / hardware.disk_rate,
     )
     found = Latency(parts, records, min(busy, 1.0))
-    return with_retries(found, load, answer_time, round_trip) if load.refused and busy < 1 else found
+    return with_retries(found, load, response_time, round_trip) if load.refused and busy < 1 else found
 
 
-def with_retries(found: Latency, load: Load, answer_time: float, round_trip: float) -> Latency:
+def with_retries(found: Latency, load: Load, response_time: float, round_trip: float) -> Latency:
     """The latency if some requests are refused and sent again.
 
     A stall lasts from sending a batch in vain until the partition sends as usual. An idempotent producer must also
@@ -174,7 +174,7 @@ def with_retries(found: Latency, load: Load, answer_time: float, round_trip: flo
     behind = min(load.in_flight - 1, load.rate / records * round_trip) if load.acks_all else 0.0
     failures = np.arange(1, 40)
     lengths = np.cumsum(round_trip + load.backoff * np.minimum(2.0 ** (failures - 1), BACKOFF_GROWTH_MAX))
-    lengths += behind * answer_time
+    lengths += behind * response_time
     shares = (1 - load.refused) * load.refused ** (failures - 1)
     stall = float(shares @ lengths)
     square = float(shares @ lengths**2)

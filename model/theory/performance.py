@@ -2,9 +2,9 @@
 
 Units are free, as long as all times have one and all sizes have one: a rate is then in bytes per that time.
 
-A producer keeps a number of batches under way, and sends the next one when it has the answer to one of them. So its
-rate is that number divided by the time from sending a batch to its answer, unless a link or a disk is always busy. This
-is the law of a closed system, Little's law once more. With acks=all, the answer waits for the slowest follower:
+A producer keeps a number of batches under way, and sends the next one when it has the response to one of them. So its
+rate is that number divided by the time from sending a batch to its response, unless a link or a disk is always busy.
+This is the law of a closed system, Little's law once more. With acks=all, the response waits for the slowest follower:
 
 - If one batch is under way, all followers already wait at the leader for it. They get it after one latency, and their
   next fetch, which confirms it, arrives after another one.
@@ -44,7 +44,7 @@ class Hardware:
 
     @property
     def round_trip(self) -> float:
-        """The mean time until the answer to a small message."""
+        """The mean time until the response to a small message."""
         return 2 * (self.latency + self.jitter)
 
 
@@ -88,7 +88,7 @@ def slowest_jitter(followers: int, messages: int) -> float:
 
 
 def acknowledgement_time(pipeline: Pipeline, hardware: Hardware, batch_rate: float = 0.0) -> float:
-    """The mean time from sending a batch to its answer, while batches are acknowledged at a rate."""
+    """The mean time from sending a batch to its response, while batches are acknowledged at a rate."""
     transfer = pipeline.batch_bytes / hardware.network_rate
     write = pipeline.batch_bytes / hardware.disk_rate
     time = hardware.round_trip + transfer + write
@@ -129,10 +129,10 @@ def fetch_rate(response_bytes: float, hardware: Hardware) -> float:
 
 
 def latency_percentile(share: float, hardware: Hardware, followers: int, linger: float = 0.0) -> float:
-    """The time from sending a record until its answer, which this share of the records does not exceed.
+    """The time from sending a record until its response, which this share of the records does not exceed.
 
     This is for acks=all and a partition that is not busy. It is also the time until a consumer has the record. The
-    jitter of the batch and of the answer are added to that of the slowest follower, which needs two messages.
+    jitter of the batch and of the response are added to that of the slowest follower, which needs two messages.
     """
     step = 0.01
     times = np.arange(0, 40, step)

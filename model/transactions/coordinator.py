@@ -66,7 +66,7 @@ class Entry:
     pending: Pending | None = None
     confirmed: PartitionSet = 0
     """The partitions that have the marker of the transaction that is ending."""
-    asked: PartitionSet = 0
+    requested: PartitionSet = 0
     retry_ms: int = -NEVER
 
 
@@ -87,7 +87,7 @@ class TransactionCoordinator:
             for name, found in decode_records(stored.data):
                 is_forgotten = self.settings.switches.previous_id_not_stored
                 self.entries[name] = Entry(replace(found, previous_id=NO_PRODUCER_ID) if is_forgotten else found, now)
-        self.answers: list[tuple[RequestId, TransactionResponse]] = []
+        self.responses: list[tuple[RequestId, TransactionResponse]] = []
         """Those that are ready. The caller removes what it has sent."""
         self.active_offset = self.append(Record(0, max(now, 0), b"", b"%d" % self.epoch), acks=1)
 
@@ -103,9 +103,9 @@ class TransactionCoordinator:
     # -- requests
 
     def handle(self, request_id: RequestId, request: TransactionRequest, now: int) -> None:
-        """Answer a request, or write the record that its answer waits for."""
+        """Respond to a request, or write the record that its response waits for."""
         if not self.is_active:
-            self.answers.append((request_id, TransactionResponse(Error.COORDINATOR_LOAD_IN_PROGRESS)))
+            self.responses.append((request_id, TransactionResponse(Error.COORDINATOR_LOAD_IN_PROGRESS)))
             return
         entry = self.entries.setdefault(request.transactional_id, Entry(DEAD, now))
         decision = BUSY
@@ -114,9 +114,9 @@ class TransactionCoordinator:
             change = Change(request.transactional_id, entry.current, request, decision, self.settings.checks_id_mapping)
             self.observer.decide(change)
         if decision.record is None:
-            self.answers.append((request_id, TransactionResponse(decision.error, *entry.current.producer)))
+            self.responses.append((request_id, TransactionResponse(decision.error, *entry.current.producer)))
         elif not self.write(request.transactional_id, decision, now, request_id):
-            self.answers.append((request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE)))
+            self.responses.append((request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE)))
 
     def decide(self, old: TransactionMetadata, request: TransactionRequest) -> Decision:
         """Apply the rule for a request."""
@@ -144,10 +144,10 @@ class TransactionCoordinator:
         return True
 
     def refuse_waiting(self) -> None:
-        """Answer the requests that still wait when the coordinator ends."""
+        """Respond to the requests that still wait when the coordinator ends."""
         for entry in self.entries.values():
             if entry.pending is not None and entry.pending.request_id is not None:
-                self.answers.append((entry.pending.request_id, TransactionResponse(Error.NOT_COORDINATOR)))
+                self.responses.append((entry.pending.request_id, TransactionResponse(Error.NOT_COORDINATOR)))
 
     # -- what it does by itself
 
@@ -161,10 +161,10 @@ class TransactionCoordinator:
                 entry.current = pending.record
                 entry.pending = None
                 entry.confirmed = 0
-                entry.asked = 0
+                entry.requested = 0
                 if pending.request_id is not None:
                     response = TransactionResponse(pending.error, *pending.record.producer)
-                    self.answers.append((pending.request_id, response))
+                    self.responses.append((pending.request_id, response))
 
     def due_ms(self, entry: Entry) -> int:
         """When there is something to write or to send for an id."""
@@ -173,7 +173,7 @@ class TransactionCoordinator:
         if entry.pending is not None or current.state is State.DEAD or not self.is_active:
             return NEVER
         if current.is_ending:
-            is_waiting = entry.asked and not current.partitions & ~entry.confirmed & ~entry.asked
+            is_waiting = entry.requested and not current.partitions & ~entry.confirmed & ~entry.requested
             return NEVER if is_waiting else entry.retry_ms
         is_open = current.state is State.ONGOING
         timeout_ms = current.timeout_ms or settings.transaction_timeout_ms
@@ -187,8 +187,8 @@ class TransactionCoordinator:
             old = entry.current
             if now < self.due_ms(entry):
                 continue
-            if old.is_ending and (missing := old.partitions & ~entry.confirmed & ~entry.asked):
-                entry.asked |= missing
+            if old.is_ending and (missing := old.partitions & ~entry.confirmed & ~entry.requested):
+                entry.requested |= missing
                 commits = old.state is State.PREPARE_COMMIT
                 producer = (old.producer_id, old.epoch)
                 version = self.rules.version_of(old)
@@ -207,7 +207,7 @@ class TransactionCoordinator:
     def note_marker(self, name: str, partition: int, now: int, *, is_written: bool) -> None:
         """Hear what has become of a marker. One that is not written is sent again."""
         entry = self.entries[name]
-        entry.asked &= ~(1 << partition)
+        entry.requested &= ~(1 << partition)
         if is_written:
             entry.confirmed |= 1 << partition
         else:

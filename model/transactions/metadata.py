@@ -1,6 +1,6 @@
 """What a coordinator knows of a transactional id, and how each request changes that.
 
-Each rule is a function from the metadata to a `Decision`: the answer, and the record to write before it is given.
+Each rule is a function from the metadata to a `Decision`: the response, and the record to write before it is given.
 
 Source: kafka.coordinator.transaction.TransactionCoordinator and TransactionMetadata of Apache Kafka; KIP-98, KIP-360,
 KIP-588, KIP-890.
@@ -82,7 +82,7 @@ DEAD: Final = TransactionMetadata()
 
 
 class Decision(NamedTuple):
-    """An answer. If there is a record, the answer waits until that is committed."""
+    """A response. If there is a record, the response waits until that is committed."""
 
     error: Error
     record: TransactionMetadata | None = None
@@ -114,7 +114,7 @@ class Rules:
         return replace(old, version=version if version < self.settings.version else UNSET)
 
     def refuse(self, old: TransactionMetadata, producer_id: int) -> Decision:
-        """The answer to a producer that is not the present one."""
+        """The response to a producer that is not the present one."""
         is_mapped = old.state is not State.DEAD and producer_id == old.producer_id
         return FENCED if is_mapped or not self.settings.checks_id_mapping else UNMAPPED
 

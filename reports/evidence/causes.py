@@ -13,7 +13,7 @@ from logproof.specs.language import Eventually, Refinement
 
 Place = tuple[Path, int]
 RAISED_AT = re.compile(r"\(([^()]+), line (\d+)\)$")
-"""How the complaint about an internal error ends."""
+"""How the problem about an internal error ends."""
 
 
 def cause_of(result: Result) -> str:
@@ -21,14 +21,14 @@ def cause_of(result: Result) -> str:
     if result.outcome.failing_seed is not None:
         return f"{result.outcome.breaks} {result.outcome.failing_seed.broken}"
     if result.outcome.exit_code == 2 or not result.check.evidence:
-        return str(result.outcome.complaint)
+        return str(result.outcome.problem)
     first = result.check.evidence[0]
     return first.property if first.kind == "P" else first.subject
 
 
 def place_of(result: Result) -> Place:
     """Where an error was raised, or else the property that is concerned, or else the function of the check."""
-    raised = RAISED_AT.search(result.outcome.complaint or "")
+    raised = RAISED_AT.search(result.outcome.problem or "")
     if raised:
         return Path(raised[1]), int(raised[2])
     for candidate in (property_of(result), *functions_of(result.check.run)):
@@ -38,12 +38,12 @@ def place_of(result: Result) -> Place:
 
 
 def property_of(result: Result) -> object:
-    """The function of the property that a complaint names, or of the check's first. None if it is of no spec."""
+    """The function of the property that a problem names, or of the check's first. None if it is of no spec."""
     explored = [one for one in result.check.evidence if one.kind == "E" and one.subject in NAMES]
     if not explored:
         return None
     declared = properties(find_spec(explored[0].subject))
-    named = (name for name in declared if re.search(rf"\b{name}\b", result.outcome.complaint or ""))
+    named = (name for name in declared if re.search(rf"\b{name}\b", result.outcome.problem or ""))
     source = declared[next(named, explored[0].property)].source
     return (
         source.goal if isinstance(source, Eventually) else source.mapping if isinstance(source, Refinement) else source

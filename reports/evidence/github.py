@@ -35,7 +35,7 @@ def annotate(results: Sequence[Result]) -> Iterator[str]:
                 causes.setdefault(cause_of(result), []).append(result)
         for first, *others in causes.values():
             file, line = place_of(first)
-            lines = [str(first.outcome.complaint), f"to reproduce: {first.check.command}"]
+            lines = [str(first.outcome.problem), f"to reproduce: {first.check.command}"]
             if others:
                 lines.append(f"likewise: {', '.join(other.check.name for other in others)}")
             named = {"file": in_workspace(file), "line": str(line), "title": first.check.name}
@@ -57,13 +57,13 @@ def escape(text: str, replacements: dict[str, str]) -> str:
 
 def job_summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """The summary of the job in Markdown: the counts, the checks that failed, and a row for each guarantee."""
-    wrong = [result for result in results if result.outcome.complaint is not None]
+    wrong = [result for result in results if result.outcome.problem is not None]
     lines = ["## logproof verify", "", summary(covered, results), ""]
     if wrong:
         lines += ["| check | verdict | problem | to reproduce |", "|---|---|---|---|"]
         lines += [
             f"| {cell(r.check.name)} | {'unknown' if r.outcome.exit_code == 2 else 'failed'} "
-            f"| {cell(r.outcome.complaint or '')} | {code_cell(r.check.command)} |"
+            f"| {cell(r.outcome.problem or '')} | {code_cell(r.check.command)} |"
             for r in wrong
         ]
         lines.append("")

@@ -29,9 +29,7 @@ def as_json(one: Coverage, results: Sequence[Result]) -> dict[str, Any]:
         "missing": list(one.missing),
         "broken_by": [result.check.name for result in results if result.outcome.breaks == one.guarantee.id],
         "not_passed": [
-            check_as_json(result)
-            for result in results
-            if result.outcome.complaint and result.concerns(one.guarantee.id)
+            check_as_json(result) for result in results if result.outcome.problem and result.concerns(one.guarantee.id)
         ],
         "evidence": [evidence_as_json(e, results, counts=e in one.evidence) for e in (*one.evidence, *one.refuted)],
     }
@@ -51,13 +49,13 @@ def evidence_as_json(evidence: Evidence, results: Sequence[Result], *, counts: b
 
 def check_as_json(result: Result) -> dict[str, Any]:
     """A check with its result."""
-    as_expected = result.outcome.complaint is None
+    as_expected = result.outcome.problem is None
     return {
         "name": result.check.name,
         "command": result.check.command,
         "verdict": result.outcome.verdict,
         "as_expected": as_expected,
-        **({} if as_expected else {"complaint": result.outcome.complaint}),
+        **({} if as_expected else {"complaint": result.outcome.problem}),
         **({"breaks": result.outcome.breaks} if result.outcome.breaks else {}),
         **({"story": result.outcome.story} if result.outcome.story else {}),
         **result.outcome.figures,
@@ -82,17 +80,17 @@ def as_junit(results: Sequence[Result]) -> bytes:
         case = SubElement(
             suite, "testcase", classname=f"logproof.{area}", name=result.check.name, time=f"{result.seconds:.3f}"
         )
-        complaint = result.outcome.complaint
-        if complaint is None:
+        message = result.outcome.problem
+        if message is None:
             if result.outcome.figures.get("is_skipped"):
                 SubElement(case, "skipped", message=allowed_in_xml(result.outcome.summary))
             SubElement(case, "system-out").text = allowed_in_xml(result.outcome.summary)
             continue
         kind = "error" if result.outcome.exit_code == 2 else "failure"
-        first_line = allowed_in_xml(complaint).partition("\n")[0]
+        first_line = allowed_in_xml(message).partition("\n")[0]
         problem = SubElement(case, kind, type=result.outcome.verdict, message=first_line)
         problem.text = allowed_in_xml(
-            "\n".join((complaint, *result.outcome.story, f"to reproduce: {result.check.command}"))
+            "\n".join((message, *result.outcome.story, f"to reproduce: {result.check.command}"))
         )
     indent(suites)
     written: bytes = tostring(suites, encoding="utf-8", xml_declaration=True)

@@ -53,15 +53,15 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
     for result in results:
         if result.outcome.failing_seed is not None:
             causes.setdefault(cause_of(result), []).append(result)
-        elif (complaint := result.outcome.complaint) is not None:
+        elif (problem := result.outcome.problem) is not None:
             is_consequence = has_story and result.outcome.caught is not None
-            causes.setdefault("" if is_consequence else result.outcome.breaks or complaint, []).append(result)
+            causes.setdefault("" if is_consequence else result.outcome.breaks or problem, []).append(result)
     for first, *others in sorted(causes.values(), key=lambda same: bool(same[0].outcome.story)):
         yield ""
         if first.outcome.story:
             yield from (f"{verdict_on(first)}:", *first.outcome.story)
         else:
-            yield from indented(f"{verdict_on(first)}: {first.outcome.complaint}", 0, width)
+            yield from indented(f"{verdict_on(first)}: {first.outcome.problem}", 0, width)
         if others:
             names = ", ".join(other.check.name for other in others[:NAMED_MAX])
             more = f" and {len(others) - NAMED_MAX} more" if len(others) > NAMED_MAX else ""
@@ -71,7 +71,7 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
 
 def describe_lacks(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
     """Why there is no verdict although all checks have passed."""
-    if all(result.outcome.complaint is None for result in results):
+    if all(result.outcome.problem is None for result in results):
         for one in covered:
             if verdict_of(one, results) == "unknown":
                 kinds = " and ".join(one.lacking or one.missing)
@@ -119,19 +119,19 @@ def summarise(evidence: Evidence, results: Sequence[Result]) -> str:
     """The results of the checks that provide a piece of evidence."""
     behind = [result for result in results if evidence in result.evidence]
     fixed = [
-        r.outcome.summary if r.outcome.complaint is None else verdict_on(r)
+        r.outcome.summary if r.outcome.problem is None else verdict_on(r)
         for r in behind
-        if evidence not in r.cases and (r.outcome.caught is None or r.outcome.complaint is not None)
+        if evidence not in r.cases and (r.outcome.caught is None or r.outcome.problem is not None)
     ]
     if cases := sum(result.cases.get(evidence, 0) for result in behind):
         fixed.insert(0, f"examined {quantity(cases, 'time')}")
-    caught = [r.outcome.caught for r in behind if r.outcome.caught is not None and r.outcome.complaint is None]
+    caught = [r.outcome.caught for r in behind if r.outcome.caught is not None and r.outcome.problem is None]
     return "; ".join([*fixed, f"catches {', '.join(caught)}"] if caught else fixed)
 
 
 def failures(results: Sequence[Result]) -> list[str]:
     """A line for each check that did not have the expected result."""
-    return [f"{r.check.name} {describe(r.check, r.outcome)}" for r in results if r.outcome.complaint is not None]
+    return [f"{r.check.name} {describe(r.check, r.outcome)}" for r in results if r.outcome.problem is not None]
 
 
 def verdict_on(result: Result) -> str:
@@ -142,10 +142,10 @@ def verdict_on(result: Result) -> str:
 
 def describe(check: Check, outcome: CheckOutcome) -> str:
     """The result of a check in a few words. If it failed, also the reason and the command to repeat it."""
-    if outcome.complaint is None:
+    if outcome.problem is None:
         return outcome.summary
     said = "UNKNOWN" if outcome.verdict == "unknown" else "FAILED"
-    return f"{said}: {outcome.complaint}; see {check.command}"
+    return f"{said}: {outcome.problem}; see {check.command}"
 
 
 def count_problems(results: Sequence[Result]) -> str:

@@ -11,7 +11,7 @@ from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.metrics import consume_counts, unseen_over_time, worst_realtime_lag
 from logproof.checkers.history.check_history import LOG, CheckResult
-from logproof.checkers.history.findings.failure_rule import Judgement
+from logproof.checkers.history.findings.failure_rule import Assessment
 from logproof.checkers.history.findings.losses import Losses, losses_of
 from logproof.checkers.history.history import History
 from logproof.checkers.history.labels import label
@@ -29,16 +29,16 @@ def doubts(found: CheckResult) -> Iterator[str]:
 
 
 def as_json(
-    history: History | None, found: CheckResult, judgement: Judgement, losses: Losses | None, arguments: Namespace
+    history: History | None, found: CheckResult, assessment: Assessment, losses: Losses | None, arguments: Namespace
 ) -> dict[str, Any]:
     """What --json prints. There is no history for several files, or for the output of tools."""
     shown = None if arguments.verbose else SHOWN_JSON
     result: dict[str, Any] = {
-        "verdict": judgement.verdict,
-        **judgement.scope(found).as_json(),
-        "fail_on": str(judgement.rule),
-        "failures": [asdict(finding) for finding in judgement.failures],
-        "tolerated": [asdict(finding) for finding in judgement.tolerated],
+        "verdict": assessment.verdict,
+        **assessment.scope(found).as_json(),
+        "fail_on": str(assessment.rule),
+        "failures": [asdict(finding) for finding in assessment.failures],
+        "tolerated": [asdict(finding) for finding in assessment.tolerated],
         "acknowledged": acknowledged(history, losses),
         "account": account_as_json(found.account, shown),
         "partial": found.settings.partial,

@@ -15,8 +15,8 @@ from logproof.checkers.history.findings.failure_rule import (
     OTHERS,
     SHORTENED_LOG,
     STALE_END_OFFSET,
+    Assessment,
     HistoryFinding,
-    Judgement,
 )
 from logproof.checkers.history.findings.faults import announced_faults, faults_of
 from logproof.checkers.history.findings.losses import Losses
@@ -26,7 +26,7 @@ from logproof.checkers.history.missing_faults import describe_missing, missing_f
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
-from logproof.reports.account_story import explain_table, suggestions, table_of, tell_sources, worst_group
+from logproof.reports.account_story import describe_sources, explain_table, suggestions, table_of, worst_group
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.history_clock import clock_of
 from logproof.reports.history_verdict.explanation import explain_cores
@@ -48,33 +48,33 @@ LEVEL_REMARK = (
 )
 
 
-def report(history: History | None, found: CheckResult, judgement: Judgement, *, everything: bool) -> Iterator[str]:
+def report(history: History | None, found: CheckResult, assessment: Assessment, *, everything: bool) -> Iterator[str]:
     """Yield the result as lines of text. Without `everything`, only some evidence is shown for each finding.
 
     There is no history for several files, or for the output of tools.
     """
-    yield from map(printable, summary(history, found, judgement, everything=everything))
+    yield from map(printable, summary(history, found, assessment, everything=everything))
     losses = losses_in(found)
-    has_story = losses is not None and losses.example is not None and tells_of_losses(judgement, losses)
+    has_story = losses is not None and losses.example is not None and reports_losses(assessment, losses)
     if has_story and not everything:
-        names = [title(finding) for finding in judgement.failures if finding.name in OF_STORY]
+        names = [title(finding) for finding in assessment.failures if finding.name in OF_STORY]
         yield from ("", f"Found as {', '.join(dict.fromkeys(names))}; --verbose shows the evidence.")
         found = replace(
             found,
             anomalies={name: evidence for name, evidence in found.anomalies.items() if name not in names},
             cores={model: cores for model, cores in found.cores.items() if model != LOG},
         )
-    yield from map(printable, findings(found, judgement, None if everything else SHOWN))
+    yield from map(printable, findings(found, assessment, None if everything else SHOWN))
     yield from () if history is None else explain_cores(history, found, everything=everything)
-    yield from ("", *judgement.scope(found).lines(everything=everything))
+    yield from ("", *assessment.scope(found).lines(everything=everything))
 
 
-def summary(history: History | None, found: CheckResult, judgement: Judgement, *, everything: bool) -> Iterator[str]:
+def summary(history: History | None, found: CheckResult, assessment: Assessment, *, everything: bool) -> Iterator[str]:
     """Yield the verdict, what would change it, the table of the account, and what became of the messages."""
     losses = losses_in(found)
     account = found.account
-    yield verdict_line(found, judgement, losses)
-    options = f"{'--partial, ' if found.settings.partial else ''}--fail-on {judgement.rule}"
+    yield verdict_line(found, assessment, losses)
+    options = f"{'--partial, ' if found.settings.partial else ''}--fail-on {assessment.rule}"
     if history is not None:
         operations = quantity(found.operations, "operation")
         processes = quantity(len(history.processes.names), "process", "processes")
@@ -84,14 +84,14 @@ def summary(history: History | None, found: CheckResult, judgement: Judgement, *
         yield f"{quantity(len(account.sources), 'file')}, {options}"
     yield from suggestions(found)
     if account is not None:
-        yield from tell_account(account, everything=everything)
+        yield from describe_account(account, everything=everything)
     is_open = found.shortened_logs or (account is not None and account.doubts)
     if losses is not None and (losses.gone or losses.never_polled or not is_open):
-        yield from tell_losses(history, losses, is_headline=not tells_of_losses(judgement, losses))
+        yield from describe_losses(history, losses, is_headline=not reports_losses(assessment, losses))
     yield from remarks(history, found)
 
 
-def tell_account(account: Account, *, everything: bool) -> Iterator[str]:
+def describe_account(account: Account, *, everything: bool) -> Iterator[str]:
     """Yield the table with an empty line on both sides, and the sentences that go with it."""
     table = table_of(account, everything=everything)
     if table.rows:
@@ -108,62 +108,62 @@ def tell_account(account: Account, *, everything: bool) -> Iterator[str]:
     yield from explain_table(account, everything=everything)
 
 
-def verdict_line(found: CheckResult, judgement: Judgement, losses: Losses | None) -> str:
+def verdict_line(found: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
     """The verdict with what decided it, and with what was tolerated."""
-    tolerated = ", ".join(title(finding) for finding in judgement.tolerated)
-    verdict = f"{judgement.verdict}, tolerating {tolerated}" if tolerated else judgement.verdict
-    if judgement.verdict == "holds" and found.account is not None and len(found.account.jumps):
+    tolerated = ", ".join(title(finding) for finding in assessment.tolerated)
+    verdict = f"{assessment.verdict}, tolerating {tolerated}" if tolerated else assessment.verdict
+    if assessment.verdict == "holds" and found.account is not None and len(found.account.jumps):
         verdict += f", with {quantity(len(found.account.jumps), 'jump')} in the offsets of a reader"
     reasons = (
-        headline(losses) if losses and tells_of_losses(judgement, losses) else ", ".join(reasons_of(found, judgement))
+        headline(losses) if losses and reports_losses(assessment, losses) else ", ".join(reasons_of(found, assessment))
     )
     return f"{verdict}: {reasons}" if reasons else verdict
 
 
-def tells_of_losses(judgement: Judgement, losses: Losses | None) -> bool:
+def reports_losses(assessment: Assessment, losses: Losses | None) -> bool:
     """Whether the acknowledged messages that are gone are the reason for the verdict."""
     if losses is None or losses.gone + losses.never_polled == 0:
         return False
-    return any(finding.name in (LOST if losses.gone else {"unseen"}) for finding in judgement.failures)
+    return any(finding.name in (LOST if losses.gone else {"unseen"}) for finding in assessment.failures)
 
 
-def reasons_of(found: CheckResult, judgement: Judgement) -> Iterator[str]:
+def reasons_of(found: CheckResult, assessment: Assessment) -> Iterator[str]:
     """Yield what decided the verdict, in a few words each."""
     account = found.account
-    if account is not None and judgement.failures and judgement.failures[0].name == "missed_by_group":
+    if account is not None and assessment.failures and assessment.failures[0].name == "missed_by_group":
         yield worst_group(account)
     yield from dict.fromkeys(
         title(finding)
-        for finding in judgement.failures
-        if finding.name != "missed_by_group" or finding is not judgement.failures[0]
+        for finding in assessment.failures
+        if finding.name != "missed_by_group" or finding is not assessment.failures[0]
     )
-    if judgement.verdict == "unknown":
+    if assessment.verdict == "unknown":
         yield from (result.reason for result in found.linearizabilities if result.reason)
         if found.uncovered.counts:
             yield "operations that no model covers"
         if found.silent_models:
             yield "no operation succeeded that could show a violation"
-        is_told = (
+        is_reported = (
             found.uncovered.counts or found.silent_models or any(result.reason for result in found.linearizabilities)
         )
-        if (account is not None and account.doubts) or not is_told:
+        if (account is not None and account.doubts) or not is_reported:
             yield "the recording does not show enough"
         if account is not None and not found.has_one_order and (unread := account.never_read - account.removable):
             yield f"and nobody has read {quantity(unread, 'acknowledged message')}"
 
 
-def page_headline(found: CheckResult, judgement: Judgement, losses: Losses | None) -> str:
+def page_headline(found: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
     """The verdict in a sentence, for the top of a page."""
-    if losses is not None and (judgement.verdict == "holds" or tells_of_losses(judgement, losses)):
-        text = headline(losses, is_alarm=judgement.verdict == "violated")
-    elif judgement.failures and judgement.failures[0].name == "missed_by_group":
-        text = next(reasons_of(found, judgement))
-    elif judgement.failures:
-        worst = judgement.failures[0]
+    if losses is not None and (assessment.verdict == "holds" or reports_losses(assessment, losses)):
+        text = headline(losses, is_alarm=assessment.verdict == "violated")
+    elif assessment.failures and assessment.failures[0].name == "missed_by_group":
+        text = next(reasons_of(found, assessment))
+    elif assessment.failures:
+        worst = assessment.failures[0]
         times = f" ({worst.count:,} times)" if worst.count > 1 else ""
         text = f"{worst.explanation.partition(' (')[0].rstrip('.')}{times}"
-    elif judgement.verdict == "unknown":
-        text = f"no verdict: {', '.join(reasons_of(found, judgement))}"
+    elif assessment.verdict == "unknown":
+        text = f"no verdict: {', '.join(reasons_of(found, assessment))}"
     elif not found.has_one_order:
         text = "no message is known to be lost"
     else:
@@ -176,7 +176,7 @@ def title(finding: HistoryFinding) -> str:
     return finding.name.replace("_", " ") if finding.name in OTHERS else finding.name
 
 
-def tell_losses(history: History | None, losses: Losses, *, is_headline: bool) -> Iterator[str]:
+def describe_losses(history: History | None, losses: Losses, *, is_headline: bool) -> Iterator[str]:
     """Yield what became of the acknowledged messages: which are gone, and the story of one of them."""
     if is_headline:
         yield headline(losses, is_alarm=False)
@@ -189,7 +189,7 @@ def tell_losses(history: History | None, losses: Losses, *, is_headline: bool) -
     if losses.example is not None:
         yield from ("", "What became of one of them:")
         steps = follow(history, losses.example)
-        times = [clock.tell(step.event) for step in steps]
+        times = [clock.format_time(step.event) for step in steps]
         margin = max(map(len, times))
         for time, step in zip(times, steps, strict=True):
             first, *rest = indent(step.sentence, width - margin, 0)
@@ -203,12 +203,12 @@ def indent(text: str, width: int, further: int = 2) -> Iterator[str]:
     yield from (f"  {' ' * further}{line}" for line in rest)
 
 
-def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Iterator[str]:
+def findings(found: CheckResult, assessment: Assessment, shown: int | None) -> Iterator[str]:
     """Yield the findings by severity, with evidence, and at the end the anomalies that the settings allow."""
     width = terminal_look().width
     wrong = [
         finding
-        for finding in (*judgement.failures, *judgement.tolerated)
+        for finding in (*assessment.failures, *assessment.tolerated)
         if finding.name in found.anomalies or finding.name in {SHORTENED_LOG, STALE_END_OFFSET, *ON_REQUEST}
     ]
     for severity, meaning in SEVERITIES.items():
@@ -217,7 +217,7 @@ def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Ite
             yield from ("", meaning)
         for finding in group:
             evidence = found.anomalies.get(finding.name, ())
-            tolerated = ", tolerated" if finding in judgement.tolerated else ""
+            tolerated = ", tolerated" if finding in assessment.tolerated else ""
             yield from indent(f"{title(finding)} ({finding.count:,}){tolerated}: {finding.explanation}", width)
             yield from (f"    {format_evidence(one)}" for one in evidence[:shown])
             if shown is not None and len(evidence) > shown:
@@ -234,11 +234,11 @@ def findings(found: CheckResult, judgement: Judgement, shown: int | None) -> Ite
 def remarks(history: History | None, found: CheckResult) -> Iterator[str]:
     """Yield how the files were read, and what would change the verdict."""
     if found.final_reads is not None:
-        yield tell_final_reads(found.final_reads)
+        yield describe_final_reads(found.final_reads)
     if history is not None:
         yield from remarks_on_recording(history)
     elif found.account is not None:
-        yield from tell_sources(found.account)
+        yield from describe_sources(found.account)
     if "unseen" in found.forbidden and "lost_write" not in found.anomalies:
         yield "If the consumers stopped before they had polled everything, use --ends-early."
     for model, start in found.suggested_initial_values.items():
@@ -250,7 +250,7 @@ def remarks(history: History | None, found: CheckResult) -> Iterator[str]:
         yield LEVEL_REMARK
 
 
-def tell_final_reads(final: FinalReads) -> str:
+def describe_final_reads(final: FinalReads) -> str:
     """Whether they are right, in a sentence."""
     sums = " to ".join(map(str, dict.fromkeys(final.sums)))
     reads = quantity(len(final.values), "final read")

@@ -87,7 +87,7 @@ def recording_of(finding: BugReport) -> Recorded | None:
         entry["about"],
         tuple(
             (
-                clock.tell(one),
+                clock.format_time(one),
                 format_name(history.processes.names[int(history.process[one])]),
                 label(history, one),
                 one in showing,

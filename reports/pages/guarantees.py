@@ -80,8 +80,8 @@ def conclude(covered: Sequence[Coverage], results: Sequence[Result]) -> tuple[Ve
 def causes(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
     """Why not everything holds. Failures come first."""
     for result in sorted(results, key=lambda result: result.outcome.exit_code):
-        if result.outcome.complaint is not None:
-            yield f"{verdict_on(result)}: {result.outcome.complaint}"
+        if result.outcome.problem is not None:
+            yield f"{verdict_on(result)}: {result.outcome.problem}"
     yield from describe_lacks(covered, results)
 
 
@@ -89,8 +89,8 @@ def cell_of(one: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
     """What the checks say on a guarantee by one kind of evidence."""
     name = one.guarantee.id
     ours = [result for result in behind if kind in kinds_for(name, result)]
-    problems = tuple(describe(r.check, r.outcome) for r in ours if r.outcome.complaint is not None)
-    fine = [r.outcome for r in ours if r.outcome.complaint is None]
+    problems = tuple(describe(r.check, r.outcome) for r in ours if r.outcome.problem is not None)
+    fine = [r.outcome for r in ours if r.outcome.problem is None]
     holds = tuple(outcome.summary for outcome in fine if outcome.caught is None and not outcome.examined)
     if cases := sum(each.cases for outcome in fine for each in outcome.examined if each.guarantee == name):
         holds = f"examined {quantity(cases, 'time')} in random runs", *holds
@@ -134,7 +134,7 @@ def ladder(results: Sequence[Result]) -> Iterator[tuple[str, str]]:
 
 def bugs_found(results: Sequence[Result]) -> Iterator[tuple[str, str, str]]:
     """The known bugs that were injected in these checks: the id, the title, and what has found each."""
-    caught = {result.outcome.caught for result in results if result.outcome.complaint is None}
+    caught = {result.outcome.caught for result in results if result.outcome.problem is None}
     for bug in KNOWN_BUGS:
         shown_by = (*bug.demonstrated_by, *bug.simulated_by)
         found = [f"{subject} ({name})" for subject, name in shown_by if name in caught]

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.check_history import CheckResult
-from logproof.checkers.history.findings.failure_rule import HistoryFinding, Judgement
+from logproof.checkers.history.findings.failure_rule import Assessment, HistoryFinding
 from logproof.checkers.history.findings.losses import Losses, lost_acknowledgements
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import NONE, History, Json
@@ -63,7 +63,7 @@ class CoreView:
 class Verdict:
     """The verdict with a sentence that tells it, and remarks that say what it doesn't cover."""
 
-    judgement: Judgement
+    assessment: Assessment
     headline: str
     remarks: tuple[str, ...]
     with_all_evidence: bool = False
@@ -74,7 +74,7 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
 
     There is no history for several files, or for the output of tools. Then nothing is drawn.
     """
-    judgement = verdict.judgement
+    assessment = verdict.assessment
     account = found.account
     everything = verdict.with_all_evidence
     has_losses = losses is not None and losses.gone > 0
@@ -97,10 +97,10 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
         cores = tuple(_cores(history, found, clock))
     return render_page(
         "history.html",
-        f"{judgement.verdict}: {source}",
+        f"{assessment.verdict}: {source}",
         scripts=[LANES_SCRIPT, *([CHARTS_SCRIPT] if run else [])],
         data=run and run.data,
-        judgement=judgement,
+        assessment=assessment,
         headline=verdict.headline,
         about=about,
         partial=found.settings.partial,
@@ -113,7 +113,7 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
         findings=findings,
         cores=cores,
         remarks=verdict.remarks,
-        scope=judgement.scope(found),
+        scope=assessment.scope(found),
         allowed=[
             (name, len(found.anomalies[name]), why) for name, why in found.allowed.items() if name in found.anomalies
         ],
@@ -124,7 +124,7 @@ def _about(history: History, found: CheckResult, clock: Clock) -> str:
     operations = quantity(found.operations, "operation")
     processes = quantity(len(history.processes.names), "process", "processes")
     last = clock.seconds(len(history) - 1) if len(history) else None
-    duration = "" if last is None else f" in {clock.tell(len(history) - 1)}"
+    duration = "" if last is None else f" in {clock.format_time(len(history) - 1)}"
     models = ", ".join((found.model, *(other.model for other in found.others)))
     return f"{operations} of {processes}{duration}, checked as {models}"
 
@@ -136,7 +136,7 @@ def _story(history: History, losses: Losses | None, clock: Clock) -> tuple[list[
     lost = losses.example
     events = [lost.acknowledged, lost.successor_sent, lost.successor_polled]
     involved = [_invocation(history, event) for event in events if event is not None]
-    steps = [(clock.tell(step.event), step.sentence) for step in follow(history, lost)]
+    steps = [(clock.format_time(step.event), step.sentence) for step in follow(history, lost)]
     return steps, _draw(history, involved, "the operations on this message")
 
 
@@ -153,25 +153,25 @@ def _draw(history: History, involved: Sequence[int], meaning: str) -> Lanes | No
 
 
 def _findings(
-    history: History | None, found: CheckResult, verdict: Verdict, told: frozenset[str]
+    history: History | None, found: CheckResult, verdict: Verdict, reported: frozenset[str]
 ) -> Iterator[FindingView]:
-    """Yield the findings, the most severe first. Nothing is drawn for those that the story has `told`."""
+    """Yield the findings, the most severe first. Nothing is drawn for those that the story has `reported`."""
     drawn: set[frozenset[int]] = set()
     listed_max, drawn_max = (EVIDENCE_ALL, DRAWN_ALL) if verdict.with_all_evidence else (EVIDENCE_MAX, DRAWN_MAX)
-    judgement = verdict.judgement
-    for finding in (*judgement.failures, *judgement.tolerated):
+    assessment = verdict.assessment
+    for finding in (*assessment.failures, *assessment.tolerated):
         evidence = found.anomalies.get(finding.name, ())
         listed = list(evidence[:listed_max])
         headings = tuple(dict.fromkeys(name for one in listed for name in one))
         yield FindingView(
             finding=finding,
             severity=SEVERITIES[finding.severity],
-            is_tolerated=finding in judgement.tolerated,
+            is_tolerated=finding in assessment.tolerated,
             headings=tuple("what happened" if name == "edges" else name for name in headings),
             rows=tuple(tuple(_format_field(one, name) for name in headings) for one in listed),
             more=len(evidence) - len(listed),
             drawings=()
-            if history is None or finding.name in told
+            if history is None or finding.name in reported
             else tuple(_draw_evidence(history, listed[:drawn_max], drawn)),
         )
 
@@ -208,5 +208,5 @@ def _cores(history: History, found: CheckResult, clock: Clock) -> Iterator[CoreV
             where = "" if violation.key is None else f" {_format(violation.key)}"
             timeline = timeline_of_core(history, violation)
             operation, reason = violation.unplaceable[0]
-            what = f"{label(history, operation)} at {clock.tell(operation)}"
+            what = f"{label(history, operation)} at {clock.format_time(operation)}"
             yield CoreView(f"{model}{where}, {what}: {reason}", lanes_of(timeline))

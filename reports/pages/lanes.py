@@ -65,8 +65,8 @@ def lanes_of(timeline: Timeline, core: str = "these contradict each other") -> L
     def box(bar: Bar) -> Box:
         left = columns[bar.start]
         right = width if bar.end is None else columns[bar.end] + 1
-        kinds = [*(["core"] if bar.is_core else []), *([] if bar.is_answered else ["maybe"])]
-        text = bar.label if bar.is_answered else f"{bar.label} →"
+        kinds = [*(["core"] if bar.is_core else []), *([] if bar.has_response else ["maybe"])]
+        text = bar.label if bar.has_response else f"{bar.label} →"
         details = "\n".join(_details(timeline, clock, bar.invoke))
         return Box(_percent(left, width), _percent(right - left, width), bar.start, text, details, " ".join(kinds))
 
@@ -81,7 +81,7 @@ def lanes_of(timeline: Timeline, core: str = "these contradict each other") -> L
             for lane in dict.fromkeys(bar.lane for bar in bars)
         ),
         core=core if any(bar.is_core for bar in bars) else "",
-        has_maybe=any(not bar.is_answered for bar in bars),
+        has_maybe=any(not bar.has_response for bar in bars),
         has_order=bool(timeline.order),
         reasons=tuple(_reasons(timeline)),
     )

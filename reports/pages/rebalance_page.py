@@ -59,7 +59,7 @@ def rebalance_page(
         scenario.question,
         styles=["rebalance.css"],
         scripts=["lanes.js"],
-        answer=scenario.answer,
+        explanation=scenario.explanation,
         figures=[figure_of(course, window) for course in courses],
         ticks=list(ticks(window)),
         consumers=[(name_of(CLIENT + k), hue_of(CLIENT + k)) for k in range(courses[0].settings.members)],

@@ -1,7 +1,7 @@
 """The course of a recorded run as charts on one time axis: rates, latencies, errors and losses, with the faults.
 
 Each function of the clients (send, poll, read) is a series. Times are those of invocations. A latency is the time until
-an answer; operations that failed or got no answer count as errors instead. The axis is divided into at most
+a response; operations that failed or got no response count as errors instead. The axis is divided into at most
 `BUCKETS_MAX` parts, so a page is as small for a million operations as for a thousand. The template is
 `templates/charts.html`; `assets/charts.js` shows the numbers of each part.
 
@@ -155,17 +155,17 @@ def _measure(axis: Axis, name: str, events: Ints) -> FunctionSeries:
     history = axis.clock.history
     part = axis.part_of(events)
     partner = history.partner[events]
-    answered = (partner != NONE) & (history.type[partner] == EventType.OK) & (history.time[partner] != NIL)
-    latency = (history.time[partner[answered]] - history.time[events[answered]]) / MILLISECOND
-    order = np.lexsort((latency, part[answered]))
+    completed = (partner != NONE) & (history.type[partner] == EventType.OK) & (history.time[partner] != NIL)
+    latency = (history.time[partner[completed]] - history.time[events[completed]]) / MILLISECOND
+    order = np.lexsort((latency, part[completed]))
     latency = latency[order]
-    sizes = np.bincount(part[answered], minlength=axis.count)
+    sizes = np.bincount(part[completed], minlength=axis.count)
     return FunctionSeries(
         name=name,
         rate=np.bincount(part, minlength=axis.count) / axis.seconds,
         median=_percentile(latency, sizes, 0.5),
         slowest=_percentile(latency, sizes, 0.99),
-        errors=np.bincount(part[~answered], minlength=axis.count),
+        errors=np.bincount(part[~completed], minlength=axis.count),
     )
 
 
@@ -179,7 +179,7 @@ def _percentile(values: Floats, sizes: Ints, share: float) -> Floats:
 
 
 def _numbers(series: FunctionSeries) -> dict[str, object]:
-    """The numbers of a series for the script. Latencies are None where nothing was answered."""
+    """The numbers of a series for the script. Latencies are None where nothing was served."""
 
     def latencies(column: Floats) -> list[float | None]:
         return [None if np.isnan(value) else float(f"{value:.3g}") for value in column.tolist()]
@@ -295,6 +295,8 @@ def _faults(axis: Axis) -> tuple[FaultBand, ...]:
     for fault in faults_of(axis.clock.history):
         left = axis.place(fault.begin)
         right = 100.0 if fault.end is None else axis.place(fault.end)
-        end = "the end" if fault.end is None else axis.clock.tell(fault.end)
-        bands.append(FaultBand(left, round(right - left, 3), fault.text, f"{axis.clock.tell(fault.begin)} to {end}"))
+        end = "the end" if fault.end is None else axis.clock.format_time(fault.end)
+        bands.append(
+            FaultBand(left, round(right - left, 3), fault.text, f"{axis.clock.format_time(fault.begin)} to {end}")
+        )
     return tuple(bands)

@@ -99,7 +99,7 @@ def hear_of_leader(s: State, position: int, leader_epoch: int) -> bool:
 
 @action(position=POSITION, stage=STAGE, asked=Maybe(OFFSET), leader_epoch=EPOCH, is_right_broker=Bool())
 def ask(s: State, position: int, stage: int, asked: int, leader_epoch: int, is_right_broker: bool) -> bool:  # noqa: FBT001, PLR0913, PLR0917 - parameters of an action
-    """The consumer fetches at its offset, or asks for its epoch. A leader from before the position can't judge it.
+    """The consumer fetches at its offset, or asks for its epoch. A leader from before the position can't validate it.
 
     The right broker is the leader. For a fetch, it is also the replica that the leader has named, until that refuses.
     """
@@ -170,7 +170,7 @@ def hand_over(s: State, position: int, records: int, end: int, epoch: int) -> bo
 
 SPEC = Spec(
     name="consumer",
-    doc="The positions of the reference consumer, for judging it.",
+    doc="The positions of the reference consumer, for checking it.",
     state=State,
     initial=initial,
     actions=(assign, hear_of_leader, ask, take_batches, take_out_of_range, validate, reset, hand_over),

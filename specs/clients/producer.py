@@ -2,7 +2,7 @@
 
 This is the producer of `specs.sequence_numbers` and `specs.in_flight_batches`, where its rules are explored. It also
 has what those leave out: batches of several records, responses in any order, and batches that end without a clear
-answer. The batches behind such a one are given up, too, if they may have been written.
+response. The batches behind such a one are given up, too, if they may have been written.
 
 Source: KIP-98, KIP-360; TransactionManager of Apache Kafka's producer.
 Left out: time, and the brokers.
@@ -34,7 +34,7 @@ class Batch(Record):
     size = SEQUENCE
     is_sent = Bool()
     is_doubtful = Bool()
-    """A request with it has had no clear answer."""
+    """A request with it has had no clear response."""
     is_renumbered = Bool()
     """It has got another number since it was last sent."""
 
@@ -238,7 +238,7 @@ def resolve(s: State) -> bool:
 
 SPEC = Spec(
     name="producer",
-    doc="The sequence numbers of the reference producer, for judging it.",
+    doc="The sequence numbers of the reference producer, for checking it.",
     state=State,
     initial=initial,
     actions=(reopen, take_epoch, skip_to, send, send_again, acknowledge, retry, give_up, resolve),

@@ -171,7 +171,7 @@ def tick(s: State) -> bool:
 
 
 def forget_request(s: State, member: int) -> None:
-    """A member gets no answer to its commit, and may commit again. A member that was revoking remains the owner."""
+    """A member gets no response to its commit, and may commit again. A member that was revoking remains the owner."""
     s.members[member].request = NONE
     if s.members[member].phase == state.REVOKING:
         s.members[member].phase = OWNER
@@ -192,7 +192,7 @@ def answer(s: State, member: int, accepted: bool) -> None:  # noqa: FBT001 - spe
 def start(s: State, member: int, broker: int) -> bool:
     """A member starts in a generation in which it owns the partition, and fetches the committed offset.
 
-    The broker may be a former coordinator that does not know this yet. Its answer is still correct: it knows the
+    The broker may be a former coordinator that does not know this yet. Its response is still correct: it knows the
     generation, so it knows all commits of earlier generations, and only this member can commit in the current one.
     """
     group = s.brokers[broker].group
@@ -258,7 +258,7 @@ def send_last_commit(s: State, member: int) -> bool:
     """A member learns of the rebalance in time, and commits its position before it gives up the partition.
 
     At most once, there is nothing to commit: the member has committed every record before it processed it. Its position
-    may even be lower than the committed offset, if an answer was lost, and would set that offset back.
+    may even be lower than the committed offset, if a response was lost, and would set that offset back.
     """
     coordinator = state.acting_coordinator(s)
     if s.at_most_once or coordinator == NONE:

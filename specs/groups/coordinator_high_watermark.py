@@ -1,13 +1,13 @@
-"""A new group coordinator answers only when all that it has loaded is committed.
+"""A new group coordinator responds only when all that it has loaded is committed.
 
 What is modelled: the log of one partition of `__consumer_offsets`, whose leader coordinates a group. Each record is a
 commit of the group. It is acknowledged when the coordinator learns that the high watermark has passed it.
 
-Followers learn the high watermark later, with the answer to a fetch. So a new leader has every acknowledged commit in
+Followers learn the high watermark later, with the response to a fetch. So a new leader has every acknowledged commit in
 its log, but its own high watermark may be behind them. Its coordinator reads the whole log. Then it becomes active, and
 is told from now on when the high watermark moves.
 
-Two rules follow. The coordinator must not answer before the high watermark has reached the end of what it has loaded.
+Two rules follow. The coordinator must not respond before the high watermark has reached the end of what it has loaded.
 And when it becomes active, it must look where the high watermark is, since that may have moved after the log was read.
 Apache Kafka 4.4 has neither rule (the findings `outdated-offsets` and `missed-high-watermark`).
 
@@ -32,7 +32,7 @@ ACTIVE = 2
 
 ANSWERS_AT_ONCE = ablation(
     "answers_at_once",
-    "An active coordinator answers from its state at the high watermark, wherever that is (Apache Kafka 4.4).",
+    "An active coordinator responds from its state at the high watermark, wherever that is (Apache Kafka 4.4).",
     Expect("answers_have_acknowledged_commits", 6, {"replicas": 2, "commits": 1, "elections": 1}),
 )
 HIGH_WATERMARK_MISSED = ablation(
@@ -60,7 +60,7 @@ class State(Record):
     loaded = Int(0, COMMITS)
     """The end of the log when the coordinator read it."""
     committed = Int(0, COMMITS)
-    """The high watermark that the coordinator knows. It answers from its state at this offset."""
+    """The high watermark that the coordinator knows. It responds from its state at this offset."""
     acknowledged = Int(0, COMMITS)
     """The end of the commits that the group was told of."""
 
@@ -92,7 +92,7 @@ def commit(s: State) -> bool:
 def fetch(s: State, follower: int) -> bool:
     """A follower tells the leader the end of its log, which may move the high watermark, and copies what is new.
 
-    The answer was read before, so it has the high watermark from before.
+    The response was read before, so it has the high watermark from before.
     """
     leader = s.leader
     if follower == leader:
@@ -148,12 +148,12 @@ def activate(s: State) -> bool:
 
 
 def may_answer(s: State) -> bool:
-    """Whether the coordinator answers a request for committed offsets now."""
+    """Whether the coordinator responds to a request for committed offsets now."""
     return s.coordinator == ACTIVE and (ANSWERS_AT_ONCE or s.committed >= s.loaded)
 
 
 def answers_have_acknowledged_commits(s: State) -> bool:
-    """OFF-1: what the coordinator answers has every commit that was acknowledged."""
+    """OFF-1: the coordinator's response has every commit that was acknowledged."""
     return not may_answer(s) or s.committed >= s.acknowledged
 
 
@@ -168,13 +168,13 @@ def high_watermark_is_behind(s: State) -> bool:
 
 
 def new_coordinator_answers(s: State) -> bool:
-    """A coordinator that has loaded an acknowledged commit answers with it."""
+    """A coordinator that has loaded an acknowledged commit responds with it."""
     return may_answer(s) and s.loaded > 0 and s.committed == s.loaded and s.acknowledged > 0
 
 
 SPEC = Spec(
     name="coordinator_high_watermark",
-    doc="A new group coordinator answers only when all that it has loaded is committed.",
+    doc="A new group coordinator responds only when all that it has loaded is committed.",
     state=State,
     initial=initial,
     actions=(commit, fetch, elect, read_log, activate),

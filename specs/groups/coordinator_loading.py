@@ -1,13 +1,13 @@
 """A broker gains, loses and regains a partition of the group log while its loads of that partition wait.
 
 What is modelled: one broker and one partition of `__consumer_offsets`. Whenever the broker is elected, it makes a new
-coordinator, which has to read the whole log before it may answer. All loads share one thread, so they queue. Closing a
+coordinator, which has to read the whole log before it may respond. All loads share one thread, so they queue. Closing a
 coordinator does not take its load out of the queue. A load that runs when the broker does not lead fails and has no
 effect.
 
 The shortest way to go wrong: the broker is elected, replaced and elected again before its first load has run. The first
 load then ends, and the broker activates its second coordinator, which has read nothing. To every group of the partition
-that coordinator answers that there are no committed offsets.
+that coordinator responds that there are no committed offsets.
 
 Source: CoordinatorRuntime and CoordinatorLoaderImpl of Apache Kafka. Group and share coordinators both run in them.
 Left out: the records of the log, loads that fail although the broker leads, and what a coordinator writes that is
@@ -82,7 +82,7 @@ def finish_load(s: State) -> bool:
 
 
 def active_coordinator_has_loaded(s: State) -> bool:
-    """GRP-4, OFF-1: a coordinator that is active, and so answers requests, has read the whole log."""
+    """GRP-4, OFF-1: a coordinator that is active, and so responds to requests, has read the whole log."""
     return s.coordinator != ACTIVE or s.has_loaded
 
 

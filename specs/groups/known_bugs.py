@@ -248,7 +248,7 @@ GROUP_BUGS = (
     KnownBug(
         "G19",
         "A consumer that joins again asks to join with the epoch -1",
-        "A consumer leaves while an earlier heartbeat is not answered yet. It takes that response for the end of its "
+        "A consumer leaves while an earlier heartbeat has no response yet. It takes that response for the end of its "
         "leaving, and joins again. Then it takes the response to its leaving for its new epoch, and stays out.",
         ("KAFKA-19335",),
         (("resubscription", "any_answer_ends_leaving"),),

@@ -1,13 +1,14 @@
-"""A group coordinator answers only if it still is the coordinator.
+"""A group coordinator responds only if it still is the coordinator.
 
 What is modelled: the replicas of one partition of `__consumer_offsets`, each on a broker. The leader of the partition
 coordinates a group. It acknowledges a commit when `min_isr` replicas have it. Each broker learns of an election at any
 later time, for instance because it has paused. Until then, the old leader takes itself for the coordinator.
 
-So what a coordinator remembers proves nothing. Before it answers a request for the committed offset, enough followers
-must fetch from it again. Followers that know of another leader don't. With 3 replicas and `min_isr` 2, one follower is
+So what a coordinator remembers proves nothing. Before it responds to a request for the committed offset, enough
+followers must fetch from it again. Followers that know of another leader don't. With 3 replicas and `min_isr` 2, one
+follower is
 enough: two replicas have every newer commit, so the old leader and its follower can't both be without it. Apache Kafka
-4.4 answers from memory (the finding `paused-coordinator`).
+4.4 responds from memory (the finding `paused-coordinator`).
 
 The shortest way to go wrong: another leader is elected, and two brokers learn of it. A commit is acknowledged there.
 Then a consumer asks the old coordinator.
@@ -46,7 +47,7 @@ REPLICA = Id("replica", REPLICAS)
 
 ANSWERS_FROM_MEMORY = ablation(
     "answers_from_memory",
-    "A coordinator answers without asking whether it was replaced (Apache Kafka 4.4).",
+    "A coordinator responds without asking whether it was replaced (Apache Kafka 4.4).",
     Expect("answers_have_earlier_commits", 5, {"elections": 1, "commits": 1}),
 )
 
@@ -139,7 +140,7 @@ def fetch(s: State, follower: int) -> bool:
 
 @action()
 def answer(s: State) -> bool:
-    """The broker answers."""
+    """The broker responds."""
     if not may_answer(s):
         return False
     s.asked = NONE
@@ -149,7 +150,7 @@ def answer(s: State) -> bool:
 
 
 def may_answer(s: State) -> bool:
-    """Whether the broker that was asked answers now."""
+    """Whether the broker that was asked responds now."""
     return s.asked != NONE and (ANSWERS_FROM_MEMORY or count(s.confirmed_by) >= REPLICAS - MIN_ISR)
 
 
@@ -164,13 +165,13 @@ def old_coordinator_is_asked(s: State) -> bool:
 
 
 def new_coordinator_answers(s: State) -> bool:
-    """A coordinator answers with a commit that an earlier one has acknowledged."""
+    """A coordinator responds with a commit that an earlier one has acknowledged."""
     return may_answer(s) and s.asked == s.leader and s.epoch > 0 and s.expected > 0
 
 
 SPEC = Spec(
     name="replaced_group_coordinator",
-    doc="A group coordinator answers only if it still is the coordinator.",
+    doc="A group coordinator responds only if it still is the coordinator.",
     state=State,
     initial=initial,
     actions=(elect, learn_leader, commit, ask, fetch, answer),

@@ -11,7 +11,7 @@ leader that was replaced can still give out the record, but its members' acknowl
 
 The shortest ways to go wrong:
 
-- A coordinator answers before it has read its log: the leader learns of no start offset and begins at the end of the
+- A coordinator responds before it has read its log: the leader learns of no start offset and begins at the end of the
   partition. Nobody gets the record.
 - The leader decides where a new group starts and keeps that in its memory. When it forgets the group, or another broker
   is elected, the next one begins at the end.
@@ -20,7 +20,7 @@ The shortest ways to go wrong:
 
 Source: KIP-932; SharePartition, SharePartitionManager, ShareCoordinatorShard and CoordinatorRuntime of Apache Kafka.
 Left out: more than one record, the limit of deliveries, rejected records, deletion of groups, and what a coordinator
-that answers too early writes to its log.
+that responds too early writes to its log.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ BOUNDS = {"brokers": 2, "max_leader_epoch": 2, "loads": 1}
 
 ANSWERS_WHILE_LOADING = ablation(
     "coordinator_answers_while_loading",
-    "The share coordinator may answer while it still reads its log (CoordinatorRuntime of Apache Kafka 4.4).",
+    "The share coordinator may respond while it still reads its log (CoordinatorRuntime of Apache Kafka 4.4).",
     Expect("no_record_is_skipped", 4, BOUNDS),
     Expect("acknowledged_is_final", 8, BOUNDS),
 )

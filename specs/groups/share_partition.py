@@ -1,7 +1,7 @@
 """A share group in one partition, with every step that the reference cluster takes (KIP-932).
 
 This is `specs.groups.share_group`, where its rules are explored, for all records of a partition at once. It also has
-what that leaves out: members, the time of locks, acknowledgements that are being written, answers of the coordinator
+what that leaves out: members, the time of locks, acknowledgements that are being written, responses of the coordinator
 that overtake each other, and retention. It is an oracle for runs, and is not explored.
 
 The group's state is what its log has committed. Each record of that log is the next version. A request or a record
@@ -240,7 +240,7 @@ def leader_confirm(s: State, replica: int, is_confirmed: bool) -> bool:  # noqa:
 
 SPEC = Spec(
     name="share_partition",
-    doc="A share group in a partition of the reference cluster, for judging it.",
+    doc="A share group in a partition of the reference cluster, for checking it.",
     state=State,
     initial=initial,
     actions=(name_offsets, leader_begin, coordinator_commit, leader_learn, leader_acquire, leader_hold, leader_confirm),

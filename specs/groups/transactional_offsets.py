@@ -7,7 +7,7 @@ first open transaction. The next coordinator has what it makes of the rest of th
 
 The shortest way to go wrong: an offset is committed, and a transaction stages the next one. The old offset expires, and
 its tombstone comes after the staged record, which has the same key. The transaction commits, and the coordinator
-answers with its offset. But the cleaner keeps only the tombstone, so the next coordinator knows no offset.
+responds with its offset. But the cleaner keeps only the tombstone, so the next coordinator knows no offset.
 
 Source: OffsetMetadataManager of Apache Kafka (cleanupExpiredOffsets, pendingTransactionalOffsets); KIP-98, KIP-211;
 KAFKA-19163.

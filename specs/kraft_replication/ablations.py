@@ -91,7 +91,7 @@ TRUNCATE_TO_OWN_HIGH_WATERMARK = ablation(
 )
 UNFENCED_FETCH = ablation(
     "unfenced_fetch",
-    "R06, KIP-320: a leader answers a fetch of another leader epoch.",
+    "R06, KIP-320: a leader responds to a fetch of another leader epoch.",
     Expect("follower_prefix", 11, {}),
 )
 ISR_JOIN_AT_LAGGING_HIGH_WATERMARK = ablation(

@@ -78,7 +78,7 @@ FAIRNESS = (
 SPEC = replace(
     protocol.SPEC,
     name="replication_progress",
-    doc="Liveness of ISR replication: once faults stop, writes are answered and the ISR grows back.",
+    doc="Liveness of ISR replication: once faults stop, writes are served and the ISR grows back.",
     actions=tuple(REPLACED.get(one.__name__, one) for one in protocol.SPEC.actions),
     invariants=(),
     step_properties=(),

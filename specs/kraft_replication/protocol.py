@@ -153,7 +153,7 @@ def leader_give_up_isr_change(s: State, leader: int) -> bool:
 
 @action(leader=REPLICA, follower=REPLICA)
 def leader_handle_fetch(s: State, leader: int, follower: int) -> bool:
-    """A leader answers a fetch of its own leader epoch. It refuses any other, which then counts as lost.
+    """A leader responds to a fetch of its own leader epoch. It refuses any other, which then counts as lost.
 
     If the leader's log does not have the follower's last record, the response says where the epoch of that record ends
     in the leader's log, and the fetch does not count. Otherwise the follower has all records before its offset, and
@@ -188,7 +188,7 @@ def leads_in(s: State, leader: int, leader_epoch: int) -> bool:
 
 
 def respond(fetch: state.Fetch, log: state.Replica) -> None:
-    """Answer a fetch with the leader's high watermark and as many records as fit."""
+    """Respond to a fetch with the leader's high watermark and as many records as fit."""
     fetch.stage = state.RESPONSE
     fetch.end_offset = log.high_watermark
     for k in range(state.FETCH_SIZE):
@@ -200,9 +200,9 @@ def respond(fetch: state.Fetch, log: state.Replica) -> None:
 
 @action(leader=REPLICA, follower=REPLICA)
 def leader_answer_parked_fetch(s: State, leader: int, follower: int) -> bool:
-    """A leader answers a fetch that it has held back: there are new records or a new high watermark, or time is up.
+    """A leader responds to a fetch that it has held back: there are new records or a new high watermark, or time is up.
 
-    It answers only if it still leads in the epoch of the fetch. Otherwise the fetch counts as lost.
+    It responds only if it still leads in the epoch of the fetch. Otherwise the fetch counts as lost.
     """
     fetch = s.fetches[follower]
     if fetch.stage != state.PARKED or not leads_in(s, leader, fetch.leader_epoch):
@@ -218,7 +218,7 @@ def leader_answer_parked_fetch(s: State, leader: int, follower: int) -> bool:
 def follower_fetch(s: State, follower: int) -> bool:
     """A follower asks for the record at its log end offset, and sends the epoch of its last record.
 
-    The request has the leader epoch, so that a zombie does not answer, and the broker epoch, so that the leader does
+    The request has the leader epoch, so that a zombie does not respond, and the broker epoch, so that the leader does
     not count a fetch from before a restart. Fenced followers fetch too.
     """
     fetch = s.fetches[follower]
@@ -243,7 +243,7 @@ def fetch_is_lost(s: State, follower: int) -> bool:
 
 
 def is_answer_now(s: State, follower: int) -> bool:
-    """Whether the pending response answers the fetch that the follower would send now."""
+    """Whether the pending response responds to the fetch that the follower would send now."""
     fetch = s.fetches[follower]
     return (
         fetch.leader_epoch == state.view(s, follower).leader_epoch

@@ -3,7 +3,7 @@
 A read returns the records of a replica below its high watermark. It is linearizable if these are exactly the records
 that were acknowledged so far, since then it takes effect at that moment. So it is at the true leader, once its high
 watermark has reached the start of its epoch. Any other replica returns a prefix of them. A session that moves between
-replicas never goes back, since a replica does not answer for a position that it has not reached.
+replicas never goes back, since a replica does not respond for a position that it has not reached.
 
 Each ablation is a weaker way to read. Its counterexample is the history that sets it apart from the stronger one.
 
@@ -22,12 +22,12 @@ from logproof.specs.redeclare import redeclare
 
 FORMER_LEADER_ANSWERS = ablation(
     "former_leader_answers",
-    "A leader that has been replaced and does not know it answers. Apache Kafka has no lease that would prevent that.",
+    "A leader that has been replaced and does not know it responds. Apache Kafka has no lease that would prevent that.",
     Expect("leader_reads_are_linearizable", 6, {}),
 )
 NEW_LEADER_ANSWERS_AT_ONCE = ablation(
     "new_leader_answers_at_once",
-    "Before KIP-207: a new leader answers while its high watermark is still below that of its predecessor.",
+    "Before KIP-207: a new leader responds while its high watermark is still below that of its predecessor.",
     Expect("leader_reads_are_linearizable", 12, {}),
 )
 UNCOMMITTED_RECORDS_READ = ablation(
@@ -37,7 +37,7 @@ UNCOMMITTED_RECORDS_READ = ablation(
 )
 POSITION_NOT_CHECKED = ablation(
     "position_not_checked",
-    "F01: a follower that lags sets a session back, instead of answering OFFSET_NOT_AVAILABLE (KIP-392).",
+    "F01: a follower that lags sets a session back, instead of responding with OFFSET_NOT_AVAILABLE (KIP-392).",
     Expect("session_is_monotonic", 7, {}),
 )
 

@@ -49,7 +49,7 @@ RESPONSE: Final = 2
 DIVERGING: Final = 3
 """A fetch response that tells the follower to truncate: the logs diverge at `end_offset` or before it."""
 PARKED: Final = 4
-"""A fetch at the end of the leader's log, which the leader has counted and not answered yet."""
+"""A fetch at the end of the leader's log, which the leader has counted and not responded to yet."""
 ACCEPTED: Final = 2
 """An accepted AlterPartition request. The leader learns of it from the response or from the metadata log."""
 REFUSED: Final = 3
@@ -193,7 +193,7 @@ def request_isr(s: State, leader: int, isr: int, broker_epoch: int) -> None:
 
 
 def awaits_controller(s: State, leader: int) -> bool:
-    """Whether a leader waits for an answer to its request: it has read no newer record of the partition since."""
+    """Whether a leader waits for a response to its request: it has read no newer record of the partition since."""
     request = s.requests[leader]
     return request.stage != NOTHING and request.partition_epoch == s.replicas[leader].partition_epoch
 
@@ -250,7 +250,7 @@ def drop_request(request: AlterPartition) -> None:
 
 
 def drop_answered_request(s: State, replica: int) -> None:
-    """Clear a request that the controller has answered, if the broker has read newer metadata since."""
+    """Clear a request that the controller has responded to, if the broker has read newer metadata since."""
     if s.requests[replica].stage != REQUEST and not awaits_controller(s, replica):
         drop_request(s.requests[replica])
 
@@ -275,7 +275,7 @@ def forget_followers(s: State, replica: int) -> None:
 
 
 def reset_broker(s: State, replica: int) -> None:
-    """Set a broker to the state after a restart: it has read all metadata, and waits for no answer.
+    """Set a broker to the state after a restart: it has read all metadata, and waits for no response.
 
     Requests that it sent before may still arrive.
     """

@@ -103,13 +103,13 @@ def broker_delete_replica(s: State, replica: int) -> bool:
 
 
 def is_asked(s: State, leader: int, follower: int) -> bool:
-    """Whether a leader has a fetch of its own epoch to answer."""
+    """Whether a leader has a fetch of its own epoch to respond."""
     fetch = s.fetches[follower]
     return fetch.stage in (state.REQUEST, state.PARKED) and protocol.leads_in(s, leader, fetch.leader_epoch)
 
 
 def send_prefix(s: State, leader: int, follower: int, end: int) -> None:
-    """Answer a fetch so that the follower will have the leader's log up to an offset."""
+    """Respond to a fetch so that the follower will have the leader's log up to an offset."""
     s.fetches[follower].stage = state.RESPONSE
     s.fetches[follower].epoch = NONE
     s.prefixes[follower].log_end_offset = end
@@ -195,7 +195,7 @@ PROTOCOL = (*unclean_election.SPEC.actions, controller.controller_readd_replica,
 SPEC = replace(
     unclean_election.SPEC,
     name="whole_replication",
-    doc="All actions of ISR replication, for judging an implementation.",
+    doc="All actions of ISR replication, for checking an implementation.",
     state=State,
     actions=(
         *PROTOCOL,

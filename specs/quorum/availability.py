@@ -1,10 +1,10 @@
 """When the KRaft quorum has a leader: pre-votes, check quorum, and networks in which only some voters reach each other.
 
-A round of an election is one step here: a voter asks all voters that it reaches, and has their answers before any other
-timer ends. The random timeouts do this in practice, and without it no election need ever succeed. A follower's timer
-ends only if it does not reach its leader, or that one no longer leads. Only the order of epochs counts, and whether one
-follows the other. So epochs are counted from the lowest one, and larger gaps are made smaller. This leaves finitely
-many states, and an endless competition for leadership is a cycle of them.
+A round of an election is one step here: a voter asks all voters that it reaches, and has their responses before any
+other timer ends. The random timeouts do this in practice, and without it no election need ever succeed. A follower's
+timer ends only if it does not reach its leader, or that one no longer leads. Only the order of epochs counts, and
+whether one follows the other. So epochs are counted from the lowest one, and larger gaps are made smaller. This leaves
+finitely many states, and an endless competition for leadership is a cycle of them.
 
 Source: KIP-996, KIP-595; Ongaro, Consensus: Bridging Theory and Practice (2014), 6.2 and 9.6; KAFKA-15489, KAFKA-17641;
 org.apache.kafka.raft.KafkaRaftClient and the states of org.apache.kafka.raft.QuorumState.

@@ -81,7 +81,7 @@ def can_grant_vote(s: State, voter: int, candidate: int) -> bool:
 def voter_handle_vote_request(s: State, voter: int, candidate: int) -> bool:
     """A voter enters the candidate's epoch if that is later than its own, and grants its vote or pre-vote, or does not.
 
-    It has its vote on disk before it answers. A pre-vote is no promise, and the voter does not remember it.
+    It has its vote on disk before it responds. A pre-vote is no promise, and the voter does not remember it.
     """
     v = s.voters[voter]
     request = s.vote_requests[candidate]

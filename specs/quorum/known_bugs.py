@@ -150,7 +150,7 @@ QUORUM_BUGS = (
     ),
     KnownBug(
         "K18",
-        "Several brokers expire at once, each judged by the same state",
+        "Several brokers expire at once, each evaluated by the same state",
         "The controller fences several brokers in one step. For each it computes the new ISR and leader from the state "
         "before all of them, so a fenced broker can become leader.",
         ("KAFKA-13173",),

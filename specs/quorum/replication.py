@@ -112,7 +112,9 @@ def answer_without_records(leader: Voter, fetch: Fetch) -> None:
 
 @action(leader=VOTER, follower=VOTER, size=Maybe(Int(0, FETCH_SIZE)))
 def leader_handle_fetch(s: State, leader: int, follower: int, size: int) -> bool:
-    """A leader answers a fetch of its own epoch with some records, or parks it if there are none. It refuses any other.
+    """A leader responds to a fetch of its own epoch with some records, or parks it if there are none.
+
+    It refuses any other.
 
     The follower has flushed all records before its offset, so this counts for the high watermark.
     """
@@ -147,7 +149,7 @@ def leader_handle_fetch(s: State, leader: int, follower: int, size: int) -> bool
 
 @action(follower=VOTER)
 def follower_fetch(s: State, follower: int) -> bool:
-    """A follower asks for the records after its last one. If there was no answer in time, it asks again."""
+    """A follower asks for the records after its last one. If there was no response in time, it asks again."""
     v = s.voters[follower]
     fetch = s.fetches[follower]
     if v.role != state.FOLLOWER:

@@ -60,7 +60,7 @@ PRE_VOTE: Final = 1
 VOTE: Final = 2
 
 REQUEST: Final = 1
-"""A fetch that its receiver has not answered yet."""
+"""A fetch that its receiver has not responded to yet."""
 RESPONSE: Final = 2
 """A fetch response with the leader's high watermark and some records, or none."""
 DIVERGING: Final = 3

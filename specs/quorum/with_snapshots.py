@@ -17,7 +17,7 @@ from logproof.specs.quorum.state import VOTERS, State
 
 
 def follower_loads_snapshot(s: State) -> bool:
-    """A leader has answered a fetch with a snapshot."""
+    """A leader has responded to a fetch with a snapshot."""
     return any(s.fetches[v].stage == state.SNAPSHOT for v in range(VOTERS))
 
 

@@ -23,7 +23,7 @@ KIP_101_LOOKUP = ablation(
 )
 UNDEFINED_EPOCH_USES_HIGH_WATERMARK = ablation(
     "undefined_epoch_uses_high_watermark",
-    "R03, KAFKA-6857: if the leader can't answer the lookup, the follower truncates to its own high watermark.",
+    "R03, KAFKA-6857: if the leader can't respond to the lookup, the follower truncates to its own high watermark.",
     Expect("strong_isr", 12, {"replicas": 2, "log_size": 2, "max_records": 3, "max_leader_epoch": 3}),
 )
 SINGLE_ROUND_LOOKUP = ablation(

@@ -20,7 +20,7 @@ from logproof.specs.replication.truncation import matching_end_offset
 
 
 def caught_up(s: State, follower: int, leader: int, end_offset: int) -> bool:
-    """Whether a follower of any epoch has the leader's log up to an offset, judged only by the last record's epoch."""
+    """Whether a follower of any epoch has the leader's log up to an offset, going only by the last record's epoch."""
     if not state.follows(s, follower, leader, unfenced=True):
         return False
     if end_offset == 0:

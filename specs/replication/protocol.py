@@ -8,8 +8,8 @@ removed replica may continue as a zombie.
 The four rules of fencing with leader epochs, which KIP-320 completed:
 1. A follower that enters a new leader epoch first looks up where its log and the leader's part, and truncates there. It
    fetches only after that, and only from a leader in the same epoch (`become_follower`, `follower_fetch`).
-2. That lookup is fenced too: only a leader in the follower's new epoch may answer it, since a leader in an older epoch
-   may still truncate its own log (`become_follower`).
+2. That lookup is fenced too: only a leader in the follower's new epoch may respond to it, since a leader in an older
+   epoch may still truncate its own log (`become_follower`).
 3. The leader advances its high watermark past a record only when every member of its ISR has the record and is in the
    leader's epoch (`leader_advance_high_watermark`).
 4. A follower joins the ISR only when the leader's high watermark has reached the leader's own epoch and the follower
@@ -152,7 +152,7 @@ def become_follower(s: State, follower: int, epoch: int) -> bool:
     """A replica learns of another leader and truncates its log to the part that it shares with this leader.
 
     This needs a leader that has reached the new epoch. A leader that has not learned of the epoch yet may still
-    truncate its own log, which would make its answer worthless.
+    truncate its own log, which would make its response worthless.
     """
     replica = s.replicas[follower]
     if epoch >= s.next_leader_epoch or epoch <= replica.leader_epoch:

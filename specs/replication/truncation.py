@@ -34,7 +34,7 @@ def leader_has_no_answer(follower: Replica, leader: Replica) -> bool:
 
 
 def single_round_end_offset(follower: Replica, leader: Replica) -> int:
-    """The answer of KIP-279's lookup when it is not repeated.
+    """The result of KIP-279's lookup when it is not repeated.
 
     The leader finds its largest epoch that is not above the follower's last epoch, and the offset where this epoch
     ends.

@@ -1,7 +1,7 @@
-"""The transaction coordinator of both versions, while writes fail, answers are lost and brokers change.
+"""The transaction coordinator of both versions, while writes fail, responses are lost and brokers change.
 
 What is modelled: the rules of `specs.transactions.coordinator_rules` for one transactional id. A client starts, adds
-partitions, commits or aborts, repeats what was not answered, and recovers when it is fenced. Strangers ask with any
+partitions, commits or aborts, repeats what was not served, and recovers when it is fenced. Strangers ask with any
 other id or epoch. Epochs run out, the transactional id expires, and a topic is deleted while its marker is due. The
 next producer may have the other version.
 
@@ -92,7 +92,7 @@ DELETED_PARTITION_AWAITED = ablation(
 
 
 class Client(Record):
-    """The producer. It `waits` if its request is answered when the pending change takes effect."""
+    """The producer. It `waits` if its request gets a response when the pending change takes effect."""
 
     phase = Int(STOPPED, ABORTING, names=PHASES)
     partition = Maybe(PARTITION)
@@ -132,7 +132,7 @@ def initial(s: State, version: int) -> None:
 
 
 def hear(s: State, answer: int) -> None:
-    """The client gets an answer, or waits for one. It keeps its id and epoch when it is refused.
+    """The client gets a response, or waits for one. It keeps its id and epoch when it is refused.
 
     A client whose transactional id has gone on to another producer id counts as fenced.
     """
@@ -268,7 +268,7 @@ def apply(s: State) -> None:
 
 @action()
 def replicate(s: State) -> bool:
-    """The pending record is replicated, and the client that waits for it is answered."""
+    """The pending record is replicated, and the client that waits for it gets a response."""
     if not s.coordinator.is_pending or s.is_stuck:
         return False
     apply(s)
@@ -321,7 +321,7 @@ def complete(s: State) -> bool:
 
 
 def count_fault(s: State) -> None:
-    """A fault happens. A client that waits gets no answer."""
+    """A fault happens. A client that waits gets no response."""
     s.faults = s.faults + 1
     s.client.waits = False
 
@@ -404,7 +404,7 @@ def producer_can_be_fenced(s: State) -> bool:
 
 
 def client_is_not_fenced_by_itself(s: State) -> bool:
-    """TXN-6: the only client is fenced only after a timeout or an expiry, whichever answers are lost."""
+    """TXN-6: the only client is fenced only after a timeout or an expiry, whichever responses are lost."""
     return s.client.answer not in (FENCED, UNMAPPED) or s.client.has_cause
 
 

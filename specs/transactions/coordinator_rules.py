@@ -1,8 +1,8 @@
-"""What a transaction coordinator answers to each request for one transactional id, and what it writes to its log.
+"""How a transaction coordinator responds to each request for one transactional id, and what it writes to its log.
 
-A change is pending while its record is replicated. Then it takes effect, and the request is answered. Meanwhile all
+A change is pending while its record is replicated. Then it takes effect, and the request gets a response. Meanwhile all
 other requests must be repeated. The rules take the fields of requests and know nothing of who sent them, so they also
-judge an implementation.
+check an implementation.
 
 Once an id has expired, nobody knows which of its producers were fenced. So only a new process gets it. Apache Kafka's
 coordinator gives it to any producer; since 4.0, Java's client no longer asks after INVALID_PRODUCER_ID_MAPPING.
@@ -58,7 +58,7 @@ DEAD, EMPTY, ONGOING, PREPARE_COMMIT, PREPARE_ABORT, COMPLETE_COMMIT, COMPLETE_A
 
 OK = 0
 WRITTEN = 1
-"""No answer yet: it is OK once the pending change has taken effect."""
+"""No response yet: it is OK once the pending change has taken effect."""
 CONCURRENT = 2
 """CONCURRENT_TRANSACTIONS: the client asks again."""
 FENCED = 3
@@ -158,7 +158,7 @@ def is_previous(m: Metadata, producer_id: int, epoch: int) -> bool:
 
 
 def refusal(m: Metadata, producer_id: int) -> int:
-    """The answer to a producer that is not the present one."""
+    """The response to a producer that is not the present one."""
     return FENCED if m.state != DEAD and producer_id == m.producer_id else UNMAPPED
 
 

@@ -3,7 +3,7 @@
 What is modelled: members with a transactional id each, one input partition that moves between them, the output
 partition, and the group's coordinator. A member that has lost the partition may go on as a zombie. A transaction has
 outputs and an offset, and its two markers arrive one by one. Transactions time out, members abort or crash, and the
-answer to a commit is lost.
+response to a commit is lost.
 
 Nothing fences a zombie's producer, since its id is its own. Two rules of the group's coordinator make up for that: it
 stages no offset of an old generation, and tells nobody the committed offset while another one is staged.
@@ -57,7 +57,7 @@ ABORTED = 3
 PROCESSING = 0
 STAGED = 1
 COMMITTING = 2
-"""The member has asked to commit, and has no answer yet."""
+"""The member has asked to commit, and has no response yet."""
 
 REFINES = "refines processed_once"
 UNSTABLE_OFFSET_FETCHED = ablation(

@@ -235,14 +235,14 @@ TRANSACTION_BUGS = (
     KnownBug(
         "T17",
         "A failed write blocks a transactional id for ever",
-        "The coordinator can't append a change to its log, and leaves it pending. It answers all later requests with "
+        "The coordinator can't append a change to its log, and leaves it pending. It refuses all later requests with "
         "CONCURRENT_TRANSACTIONS.",
         ("KAFKA-5351", "KAFKA-5416", "KAFKA-7519"),
         (("transaction_coordinator", "failed_write_stays_pending"),),
     ),
     KnownBug(
         "T18",
-        "A replaced coordinator answers from memory",
+        "A replaced coordinator responds from memory",
         "It says that a transaction is open which its successor has aborted. With version 1 the partition then takes "
         "a late record.",
         ("KAFKA-9235", "KAFKA-9307"),

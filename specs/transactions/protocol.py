@@ -1,7 +1,7 @@
 """Transactions: all or nothing, whatever is lost, late or repeated (KIP-98, KIP-890).
 
 What is modelled: producers with one transactional id; the coordinator, which fails over while its predecessor has not
-heard of it, still answers from memory and still sends markers; partitions whose leaders change and lose what was not
+heard of it, still responds from memory and still sends markers; partitions whose leaders change and lose what was not
 replicated. Each request and marker that was ever sent may arrive at any time, any number of times. A
 partition forgets a producer that has been idle for long.
 
@@ -135,7 +135,7 @@ def answer_end(s: State, transaction: int, is_ended: bool) -> None:  # noqa: FBT
 
 @action(transaction=TRANSACTION, answered=Bool())
 def handle_end_transaction(s: State, transaction: int, answered: bool) -> bool:  # noqa: FBT001 - of an action
-    """A request to commit or abort arrives, maybe again, maybe late; its answer may be lost.
+    """A request to commit or abort arrives, maybe again, maybe late; its response may be lost.
 
     While markers are under way the producer has to ask again. If the same end is complete already, this is a retry.
     """

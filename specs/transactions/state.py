@@ -39,10 +39,10 @@ STOPPED = 0
 READY = 1
 WRITING = 2
 ENDING = 3
-"""The producer has asked to end its transaction and waits for the answer."""
+"""The producer has asked to end its transaction and waits for the response."""
 
 DATA = 0
-"""A record; of a transaction, that nothing is asked, answered or decided yet."""
+"""A record; of a transaction, that nothing is asked, confirmed or decided yet."""
 COMMIT = 1
 ABORT = 2
 KIND = Int(DATA, ABORT, names=("DATA", "COMMIT", "ABORT"))
@@ -119,7 +119,7 @@ class Partition(Record):
 
 
 class State(Record):
-    """The former coordinator has not heard of its successor: it answers, and sends markers, from what it remembers."""
+    """The former coordinator has not heard of its successor: it responds, and sends markers, from what it remembers."""
 
     coordinator = Nested(Coordinator)
     former_coordinator = Nested(Coordinator)

@@ -2,7 +2,7 @@
 
 A producer keeps its epoch from one transaction to the next, so nobody can tell which of them a message is for. All
 properties of `specs.transactions.protocol` hold if no record, request to end a transaction or marker arrives once the
-producer has begun its next transaction, and if no replaced coordinator answers. Kafka can enforce none of this. Each
+producer has begun its next transaction, and if no replaced coordinator responds. Kafka can enforce none of this. Each
 ablation here drops one of the four assumptions, so each is a behaviour of Apache Kafka 4.4 with such clients.
 
 Source: KIP-98; the motivation of KIP-890; KIP-1228; KAFKA-17754.

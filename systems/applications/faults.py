@@ -198,7 +198,7 @@ class Planner:
         """Scripts of one round each, the likeliest first.
 
         Faults are placed at the first two requests of each kind and at the last one, or else at all of them. A client
-        with transactions of version 2 also gets its first refusals, lost answers and kills with version 1.
+        with transactions of version 2 also gets its first refusals, lost responses and kills with version 1.
         """
         last = Counter(point.api for point in self.requests)
         points = [

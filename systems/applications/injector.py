@@ -25,7 +25,7 @@ from logproof.systems.wire.listeners import Serve
 CUT_SECONDS: Final = 0.3
 POLL_SECONDS: Final = 0.005
 REJOIN_SECONDS, REJOINED_SECONDS = 5.0, 0.3
-"""A late answer waits so long for its consumer to join again, and so long after that."""
+"""A late response waits so long for its consumer to join again, and so long after that."""
 SHUTDOWN_SECONDS: Final = 3.0
 """So long a request is delayed while its process shuts down."""
 EXITS_MAX: Final = 2
@@ -33,7 +33,7 @@ EXITS_MAX: Final = 2
 REJECTIONS_MAX: Final = 4
 """It also ends when the command of --feed has failed so often."""
 AFTERWARDS: Final = ("kill after", "kill unnoticed", "lose answer", "late answer", "terminate after", "kill later")
-"""The faults that come when the broker has answered."""
+"""The faults that come when the broker has responded."""
 
 
 class Lasting(NamedTuple):
@@ -287,7 +287,7 @@ class FaultInjector:
         self._end_later(fault, "SIGTERM", terminate)
 
     async def _after(self, fault: Fault, instance: Instance) -> None:
-        """Do what a fault does when the broker has answered."""
+        """Do what a fault does when the broker has responded."""
         self.happen(fault, instance)
         if fault.action == "terminate after":
             self._terminate_later(fault, instance)

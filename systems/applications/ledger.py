@@ -106,7 +106,7 @@ class Ledger:
     def see_dead_letters(
         self, letters: Sequence[object], messages: Sequence[Message], refused: Collection[str]
     ) -> None:
-        """Excuse the missing outputs that are among some dead letters, or whose input is."""
+        """Tolerate the missing outputs that are among some dead letters, or whose input is."""
         texts = [squeezed(letter) for letter in letters]
         fields = (self.task.id_field, self.task.id_of_outputs)
         identities = {identity_of(letter, field) for letter in letters for field in fields}

@@ -16,7 +16,7 @@ IDLE_SECONDS: Final = 1.0
 """So long an application that has committed all must be quiet before it counts as idle."""
 STOPPED_SECONDS: Final = 5.0
 """A consumer has stopped if it has neither fetched nor sent a heartbeat for so long."""
-STARTS_EXCUSED: Final = 3
+STARTS_TOLERATED: Final = 3
 """So many start-ups in a row don't count against the patience."""
 CRASHES_MAX: Final = 6
 """After so many crashes at a message, without a fault or any progress, the patience is not waited for."""
@@ -70,9 +70,9 @@ class Patience:
         self._forget_symptoms()
 
     def tend(self) -> None:
-        """Excuse the time of a start-up, and the symptoms during a fault."""
-        is_excused = self._starts - self._starts_at_renewal <= STARTS_EXCUSED
-        if is_excused and any(map(self._is_starting, self.injector.instances)):
+        """Tolerate the time of a start-up, and the symptoms during a fault."""
+        is_tolerated = self._starts - self._starts_at_renewal <= STARTS_TOLERATED
+        if is_tolerated and any(map(self._is_starting, self.injector.instances)):
             self._renewed_at = self.traffic.clock()
         if self.injector.is_at_work:
             self._forget_symptoms()
@@ -92,7 +92,7 @@ class Patience:
     @property
     def fails_to_start(self) -> bool:
         """Whether the application ends again and again, and has never connected."""
-        return not self.traffic.has_connected and self.first.exits >= STARTS_EXCUSED
+        return not self.traffic.has_connected and self.first.exits >= STARTS_TOLERATED
 
     @property
     def is_in_crash_loop(self) -> bool:

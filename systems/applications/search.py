@@ -221,7 +221,7 @@ class Searcher:
         self.waiting: list[Script] = []
         self.suspects: list[TrialResult] = []
 
-    def tell(self, text: str) -> None:
+    def report(self, text: str) -> None:
         """Show the progress."""
         self.options.progress(self.search, text)
 
@@ -257,7 +257,7 @@ class Searcher:
         """Run without faults, and plan."""
         search = self.search
         script = self.options.script
-        self.tell("a run without faults")
+        self.report("a run without faults")
 
         found = list[Baseline]()
 
@@ -378,7 +378,7 @@ class Searcher:
         elif (missed := describe_miss(script)) not in search.skipped:
             search.skipped.append(missed)
         search.faults.update(fault.at.api for fault in trial.injector.happened)
-        self.tell(f"{search.planned - len(search.left)} of {search.planned} scenarios")
+        self.report(f"{search.planned - len(search.left)} of {search.planned} scenarios")
 
     def suspect(self, outcome: TrialResult) -> None:
         """Keep a violation at once, unless the application is only stuck, and have it examined."""
@@ -400,7 +400,7 @@ class Searcher:
         best = {self.cause(found.outcome): found for found in reversed(ranked)}
         self.search.findings = [found for found in ranked if best[self.cause(found.outcome)] is found]
         assert finding.outcome.violation is not None
-        self.tell(f"repeating and shortening a scenario in which messages are {finding.outcome.violation.kind}")
+        self.report(f"repeating and shortening a scenario in which messages are {finding.outcome.violation.kind}")
 
     async def repeats_of(self, script: Script, kind: str) -> list[TrialResult]:
         """Run a script several times, and return the results with a kind of violation."""

@@ -100,7 +100,7 @@ async def open_trial(  # noqa: PLR0913 - three are options
         else:
             directory = mkdtemp(prefix=f"trial-{sum(1 for _ in keep.iterdir()) + 1:03}-", dir=keep)
         codec = Codec(task, application.decode, application.registry)
-        topics = Topics(task, Control(script.transaction_version, is_judged=False), codec)
+        topics = Topics(task, Control(script.transaction_version, is_checked=False), codec)
         trial = Trial(application, topics, habits, Path(directory).absolute(), runtime)
         trial.is_kept = keep is not None
         try:
@@ -169,7 +169,7 @@ class Trial:
         await self.topics.create()
         for instance in self.instances:
             instance.listeners.intercept = partial(self.injector.intercept, instance)
-            instance.listeners.complain = lambda text: self.traffic.refusals.setdefault(
+            instance.listeners.warn = lambda text: self.traffic.refusals.setdefault(
                 f"a request: {text.partition(': ')[2]}"
             )
             await self.runtime.listen(instance.listeners, self.application.port)

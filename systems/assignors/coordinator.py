@@ -50,7 +50,7 @@ class ScriptedCoordinator:
         self.group_id: str | None = None
         """The first group that the consumer joins. Its other groups get the real coordinator."""
         self.heartbeat_error = ErrorCode.none
-        self._control = Control(settings={"auto.create.topics.enable": False}, is_judged=False)
+        self._control = Control(settings={"auto.create.topics.enable": False}, is_checked=False)
         self.listeners = Listeners(self._control.new_endpoints(), self._intercept)
 
     async def open(self, port: int) -> None:

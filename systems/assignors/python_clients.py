@@ -58,7 +58,7 @@ class ClientAssignor:
             protocol = protocol[0] if isinstance(protocol, list) else protocol
             self._subscription = protocol.METADATA
             self._assignment = protocol.ASSIGNMENT
-        self._tells_generation = "on_generation_assignment" in inspect.getsource(self._coordinator)
+        self._reports_generation = "on_generation_assignment" in inspect.getsource(self._coordinator)
         self._user_data: dict[tuple[str, frozenset[TopicPartition]], bytes] = {}
         """What the leader has sent to a member along with some partitions."""
         try:
@@ -71,7 +71,7 @@ class ClientAssignor:
         assignor = self._new_assignor()
         protocols = assignor.supported_protocols() if self._is_version_3 else ()
         notes = ["Z3 is not used: a client encodes subscriptions as bytes."]
-        knows_generation = self._tells_generation or not hasattr(assignor, "on_generation_assignment")
+        knows_generation = self._reports_generation or not hasattr(assignor, "on_generation_assignment")
         if not knows_generation:
             notes.append(
                 "The client never calls on_generation_assignment, so its own members all claim from generation -1. "

@@ -42,9 +42,9 @@ class Admin:
         for partition, (offset, _) in sent.items():
             stage.oracle.commit(partition, offset, is_certain=True)
         fetched = self.reader.fetch_offsets(stage.partitions) or {}
-        told = {partition: (entry["committed_offset"], entry["metadata"]) for partition, entry in fetched.items()}
-        if told != sent:
-            raise Violated("wrong_offset", f"{told} is told, and {sent} is committed")
+        reported = {partition: (entry["committed_offset"], entry["metadata"]) for partition, entry in fetched.items()}
+        if reported != sent:
+            raise Violated("wrong_offset", f"{reported} is told, and {sent} is committed")
         return f"{sent} is committed"
 
     def commit_other_group(self) -> str:
@@ -86,7 +86,9 @@ class Admin:
                 client.routes.clear()
                 self.reader.list_offset(0, EARLIEST)
                 return f"replica {replica} leads t-0"
-            client.ask(CONTROLLER, "ElectLeaders", {"topic_partitions": [{"topic": stage.topic, "partitions": [0]}]})
+            client.send_request(
+                CONTROLLER, "ElectLeaders", {"topic_partitions": [{"topic": stage.topic, "partitions": [0]}]}
+            )
         raise Skipped(f"replica {replica} is not elected")
 
     def trim(self) -> str:
@@ -144,7 +146,7 @@ class Admin:
             raise Skipped("producers know the topic")
         fields = deletion_of([stage.topic])
         unknown = ErrorCode.unknown_topic_or_partition
-        error = error_of(stage.client.ask(CONTROLLER, "DeleteTopics", fields, final=[unknown]))
+        error = error_of(stage.client.send_request(CONTROLLER, "DeleteTopics", fields, final=[unknown]))
         if error and not (error == unknown and stage.client.copies > 1):
             raise Stuck(f"DeleteTopics is refused with {error_name(error)}", error)
         stage.create_topic()

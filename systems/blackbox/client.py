@@ -196,9 +196,9 @@ class Client:
 
     def learn(self) -> None:
         """Ask for the versions, the features and the brokers."""
-        response = self.ask(ANY, "ApiVersions", {}, version=0)
+        response = self.send_request(ANY, "ApiVersions", {}, version=0)
         if error_of(response) == ErrorCode.unsupported_version:
-            response = self.ask(ANY, "ApiVersions", CLIENT, version=3)
+            response = self.send_request(ANY, "ApiVersions", CLIENT, version=3)
         if error := error_of(response):
             raise WrongApiVersions(f"ApiVersions is refused with {error_name(error)}")
         offers = response["api_keys"] or ()
@@ -208,16 +208,18 @@ class Client:
             raise WrongApiVersions(f"the response to ApiVersions has {len(offers)} APIs, and no version of Metadata")
         if self.cluster.offers("ApiVersions", 3):
             self._learn_features()
-        self.cluster.brokers = dict(sorted(addresses_in(self.ask(ANY, "Metadata", {"topics": []})).items()))
+        self.cluster.brokers = dict(sorted(addresses_in(self.send_request(ANY, "Metadata", {"topics": []})).items()))
 
     def _learn_features(self) -> None:
         version = self.cluster.common_versions("ApiVersions")[-1]
         try:
-            response = self.ask(ANY, "ApiVersions", CLIENT, version=version)
+            response = self.send_request(ANY, "ApiVersions", CLIENT, version=version)
         except (NoResponse, WrongApiVersions):
             raise
         except Stuck as stuck:
-            self.ask(ANY, "ApiVersions", {}, version=0)  # this fails too if the broker is only gone for a while
+            self.send_request(
+                ANY, "ApiVersions", {}, version=0
+            )  # this fails too if the broker is only gone for a while
             raise WrongApiVersions(f"in version {version}, which the broker offers, {stuck}") from None
         features = response.get("finalized_features", ())
         self.cluster.features = {feature["name"]: feature["max_version_level"] for feature in features}
@@ -230,11 +232,11 @@ class Client:
 
     def require(self, route: Route, api: str, fields: Fields) -> Fields:
         """The response to a request that must succeed."""
-        if error := error_of(response := self.ask(route, api, fields)):
+        if error := error_of(response := self.send_request(route, api, fields)):
             raise Stuck(f"{api} is refused with {error_name(error)}", error)
         return response
 
-    def ask(  # noqa: PLR0913
+    def send_request(  # noqa: PLR0913
         self,
         route: Route,
         api: str,
@@ -248,7 +250,7 @@ class Client:
         version = self.version(api) if version is None else version
         copies = 0
         if callable(fault) or (fault and self.locate(route) != self.cluster.avoided):
-            response = self._ask_with_fault(route, (api, version, fields), fault)
+            response = self._send_with_fault(route, (api, version, fields), fault)
             copies = 1
             if response is not None and (error_of(response) not in RETRIABLE or error_of(response) in final):
                 self._note_outcome(api, version, error_of(response))
@@ -312,7 +314,7 @@ class Client:
             self.close()
         return responses
 
-    def _ask_with_fault(self, route: Route, request: tuple[str, int, Fields], fault: str | Strike) -> Fields | None:
+    def _send_with_fault(self, route: Route, request: tuple[str, int, Fields], fault: str | Strike) -> Fields | None:
         """Send a request on a connection of its own. Returns the response that the client gets, if there is one."""
         address = self.locate(route)
         headers = []
@@ -363,7 +365,7 @@ class Client:
     def describe(self, topic: str, *, create: bool = False) -> tuple[Fields, Mapping[int, Address]]:
         """The metadata of a topic, with its partitions in order, and the brokers."""
         fields = {"topics": [{"name": topic}], "allow_auto_topic_creation": create}
-        response = self.ask(ANY, "Metadata", fields, final=RETRIABLE)
+        response = self.send_request(ANY, "Metadata", fields, final=RETRIABLE)
         described = first(response, "topics")
         described["partitions"] = sorted(
             described["partitions"] or (), key=lambda partition: partition["partition_index"]
@@ -389,7 +391,7 @@ class Client:
             found = first(response, "coordinators") if "coordinators" in response else response
             self.routes[route] = found["host"], found["port"]
         elif kind == "controller":
-            response = self.ask(ANY, "Metadata", {"topics": []})
+            response = self.send_request(ANY, "Metadata", {"topics": []})
             usable = {
                 node: address for node, address in addresses_in(response).items() if address != self.cluster.avoided
             }

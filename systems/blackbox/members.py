@@ -81,7 +81,7 @@ class Group:
 
     @contextmanager
     def kept_alive(self) -> Iterator[None]:
-        """Send heartbeats while the script waits for a fault. The next step judges what has become of the members."""
+        """Send heartbeats while the script waits for a fault. The next step checks what has become of the members."""
         is_over = Event()
 
         def beat() -> None:
@@ -211,9 +211,9 @@ class Group:
         member = self._member(name)
         if (error := protocol.leave(member)) not in (0, *GONE):
             raise Stuck(f"leaving is refused with {error_name(error)}", error)
-        told = self._change(name, None)
+        reported = self._change(name, None)
         self._expect_fenced(member)
-        return told
+        return reported
 
     def restart(self, name: str) -> str:
         """A static member starts again, and its old process sends a heartbeat."""
@@ -221,16 +221,16 @@ class Group:
         old = self._member(name)
         may_rebalance = isinstance(protocol, ClassicProtocol) and protocol.leader == old.id
         try:
-            told = self._change(name, new := Member(name, self.stage.client.sibling()))
+            reported = self._change(name, new := Member(name, self.stage.client.sibling()))
         except Stuck as stuck:
             if stuck.code == ErrorCode.group_max_size_reached:
                 raise Violated("static_member_rebalanced", f"in its own place, {stuck}", GROUP) from None
             raise
         if not may_rebalance and (new.generation, new.owned) != (old.generation, old.owned):
-            found = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {told}"
+            found = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {reported}"
             raise Violated("static_member_rebalanced", found, GROUP)
         self._expect_fenced(old)
-        return told
+        return reported
 
     def _expect_fenced(self, member: Member) -> None:
         error = self._protocol_of(member.name).beat(member)
@@ -250,7 +250,7 @@ class Group:
             raise Skipped(f"{name} has lost no partition")
         partition, fields = self.former[name]
         request = self.stage.offset_fields(partition, self.stage.next_offset()) | fields
-        if error := error_of(self.stage.client.ask(self.stage.coordinator(), "OffsetCommit", request)):
+        if error := error_of(self.stage.client.send_request(self.stage.coordinator(), "OffsetCommit", request)):
             return f"refused with {error_name(error)}"
         found = f"the commit of {name} in generation {fields['generation_id']} is accepted"
         raise Violated("stale_commit_accepted", found, Place("t", partition, "g"))
@@ -260,7 +260,9 @@ class Group:
         stage = self.stage
         member = self._member(name)
         offset = stage.next_offset()
-        if error := error_of(stage.client.ask(stage.coordinator(), "OffsetCommit", stage.offset_fields(0, offset))):
+        if error := error_of(
+            stage.client.send_request(stage.coordinator(), "OffsetCommit", stage.offset_fields(0, offset))
+        ):
             return f"refused with {error_name(error)}"
         if self._protocol_of(name).beat(member):
             stage.oracle.commit(0, offset, is_certain=True)

@@ -244,7 +244,7 @@ class Oracle:
                     raise Violated("record_changed", f"{at} with the {part} {read!r:.40}, not {sent!r:.40}", place)
 
     def check_log(self, partition: int, fetched: Fetched, *, is_whole: bool) -> None:
-        """Judge what read_uncommitted returns, from the start of the log if it `is_whole`."""
+        """Check what read_uncommitted returns, from the start of the log if it `is_whole`."""
         self.check_records(partition, fetched.records)
         place = Place("t", partition)
         there = {record.offset: name_of(record) for record in fetched.records}
@@ -255,12 +255,12 @@ class Oracle:
             offsets = [offset for offset, name in there.items() if name == write.name]
             is_passed = not is_whole and (write.offset is None or write.offset < fetched.start)
             if not (is_passed or write.offset in offsets or (write.offset is None and offsets)):
-                told = f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
+                reported = f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
                 if offsets and write.is_idempotent and write.copies > 1:
-                    raise Violated("retry_not_recognized", f"{told}, and is at {offsets[0]}", place)
+                    raise Violated("retry_not_recognized", f"{reported}, and is at {offsets[0]}", place)
                 found = f"is at {offsets[0]}" if offsets else f"is not in the log, which ends at {fetched.end}"
                 may_pass = write.offset is None or write.offset >= fetched.end
-                raise Violated(self.loss_of(write), f"{told}, and {found}", place, may_pass=may_pass)
+                raise Violated(self.loss_of(write), f"{reported}, and {found}", place, may_pass=may_pass)
         if is_whole and fetched.start < self.log_starts[partition]:
             found = f"the log starts at {fetched.start}, and it started at {self.log_starts[partition]} before"
             raise Violated("log_start_regression", found, place, may_pass=True)
@@ -270,7 +270,7 @@ class Oracle:
             write.offset = offset if write.offset is None else write.offset
 
     def check_committed(self, partition: int, fetched: Fetched) -> None:
-        """Judge what read_committed returns, after `check_log` has passed."""
+        """Check what read_committed returns, after `check_log` has passed."""
         self.check_records(partition, fetched.records)
         place = Place("t", partition)
         given = set(map(name_of, fetched.records))
@@ -324,8 +324,8 @@ class Oracle:
         allowed = {offset} if is_certain else {offset, *old.allowed}
         self.registers[partition] = Register(allowed, old.commits + 1, len(self.faults), rule)
 
-    def check_offset(self, partition: int, told: int | None, *, is_stable: bool) -> None:
-        """Judge a response to OffsetFetch, which may ask for stable offsets. None is UNSTABLE_OFFSET_COMMIT."""
+    def check_offset(self, partition: int, reported: int | None, *, is_stable: bool) -> None:
+        """Check a response to OffsetFetch, which may ask for stable offsets. None is UNSTABLE_OFFSET_COMMIT."""
         register = self.registers[partition]
         place = Place("t", partition, "g")
         staged = {
@@ -334,14 +334,14 @@ class Oracle:
             if partition in transaction.offsets
         }
         pending = [transaction for transaction in staged.values() if transaction.state == "open"]
-        if told is None:
+        if reported is None:
             if not any(transaction.offsets and transaction.state == "open" for transaction in self.transactions):
                 raise Violated("hanging_transaction", "the offset stays unstable", place, may_pass=True)
             return
-        said = "no offset is told" if told == NO_OFFSET else f"offset {told} is told"
-        if told in staged and staged[told].state in ("open", "aborted") and told not in register.allowed:
-            raise Violated("uncommitted_offset_told", f"{said}, whose transaction is {staged[told].state}", place)
-        if told not in register.allowed:
+        said = "no offset is told" if reported == NO_OFFSET else f"offset {reported} is told"
+        if reported in staged and staged[reported].state in ("open", "aborted") and reported not in register.allowed:
+            raise Violated("uncommitted_offset_told", f"{said}, whose transaction is {staged[reported].state}", place)
+        if reported not in register.allowed:
             is_lost = register.rule == "wrong_offset" and self.is_disturbed(register.faults)
             right = " or ".join(str(offset) for offset in sorted(register.allowed) if offset != NO_OFFSET) or "none"
             may_pass = register.rule == "offset_outlives_topic" or (bool(staged) and not is_stable)
@@ -350,4 +350,4 @@ class Oracle:
         if is_stable and any(not self.is_disturbed(transaction.faults) for transaction in pending):
             raise Violated("unstable_offset_told", f"{said}, while an open transaction has another one", place)
         if is_stable or not staged:
-            register.allowed = {told}
+            register.allowed = {reported}

@@ -128,7 +128,7 @@ class Producer:
         version = self.version or client.version("Produce", self.transaction_version)
         route = stage.leader(partitions[0])
         fault = "" if other else stage.take_fault()
-        response = client.ask(route, "Produce", fields, version=version, fault=fault, final=final)
+        response = client.send_request(route, "Produce", fields, version=version, fault=fault, final=final)
         parts = {part["index"]: part for part in first(response, "responses")["partition_responses"] or ()}
         results = []
         for index, sent in zip(partitions, batches, strict=True):
@@ -143,7 +143,7 @@ class Producer:
 
     def deliver(self, session: Session | None, *batches: Sent) -> str:
         """Send new batches of different partitions in one request. Raises Skipped if one is refused."""
-        told = []
+        reported = []
         for sent, (error, offset) in zip(batches, self._produce(batches), strict=True):
             if error:
                 self.session = None
@@ -152,8 +152,8 @@ class Producer:
             if session is not None:
                 session.sequences[sent.writes[0].partition] += len(sent.writes)
                 session.sent.append(sent)
-            told.append(f"{sent} at offset {offset} of t-{sent.writes[0].partition}")
-        return "; ".join(told)
+            reported.append(f"{sent} at offset {offset} of t-{sent.writes[0].partition}")
+        return "; ".join(reported)
 
     def expect_refusal(self, sent: Sent, rule: str) -> str:
         """Send a batch that must not get into the log."""
@@ -179,11 +179,11 @@ class Producer:
     def init(self) -> str:
         """A new process starts. With the id of another one, its first batches would be dropped as duplicates."""
         session = self.session = self._new_session()
-        told = f"producer id {session.id} in epoch {session.epoch}"
+        reported = f"producer id {session.id} in epoch {session.epoch}"
         if (session.id, session.epoch) in self.stage.cluster.producers:
-            raise Violated("producer_id_reused", f"it gets {told}, which another producer has")
+            raise Violated("producer_id_reused", f"it gets {reported}, which another producer has")
         self.stage.cluster.producers.add((session.id, session.epoch))
-        return told
+        return reported
 
     def bump(self) -> str:
         """Raise the epoch without asking, and write to t-0 from sequence 0, as after a timeout (KIP-360)."""
@@ -207,8 +207,10 @@ class Producer:
     def both(self) -> str:
         """Write to both partitions, in one request if they have one leader."""
         if not self.stage.has_one_leader():
-            told = self.send(0)
-            return f"{told}; {self.deliver(self.session, self.build(self.session, self.stage.partition(1), ({}, {})))}"
+            reported = self.send(0)
+            return (
+                f"{reported}; {self.deliver(self.session, self.build(self.session, self.stage.partition(1), ({}, {})))}"
+            )
         return self.deliver(session := self.started(), self.build(session, 0), self.build(session, 1))
 
     def batch(self) -> str:
@@ -269,7 +271,9 @@ class Producer:
         if stage.cluster.brokers.get(node) == stage.client.locate(stage.leader(0)):
             return f"broker {node} leads"
         sent = self.build(None, 0)
-        response = stage.client.ask(("broker", "", node), "Produce", self.request_of([sent], acks=1), final=RETRIABLE)
+        response = stage.client.send_request(
+            ("broker", "", node), "Produce", self.request_of([sent], acks=1), final=RETRIABLE
+        )
         sent.writes[0].copies = stage.client.copies
         if error := error_of(response):
             return f"broker {node} refuses with {error_name(error)}"

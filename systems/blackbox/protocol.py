@@ -141,20 +141,20 @@ class Replay:
         if len(stage.cluster.brokers) > 1:
             topic |= {"num_partitions": -1, "replication_factor": -1, "assignments": placed}
         if stage.cluster.offers("CreateTopics", 2):
-            is_created = not error_of(self.client.ask(CONTROLLER, "CreateTopics", {"topics": [topic]}))
+            is_created = not error_of(self.client.send_request(CONTROLLER, "CreateTopics", {"topics": [topic]}))
         stage.create_topic(is_created=is_created)
         if len(stage.partitions) < 2:
             raise Stuck("a new topic does not get two partitions")
         for partition in (0, 1):
-            asked = [{"name": stage.topic, "partitions": [{"partition_index": partition, "timestamp": -1}]}]
-            self.client.ask(stage.leader(partition), "ListOffsets", {"replica_id": -1, "topics": asked})
+            requested = [{"name": stage.topic, "partitions": [{"partition_index": partition, "timestamp": -1}]}]
+            self.client.send_request(stage.leader(partition), "ListOffsets", {"replica_id": -1, "topics": requested})
         return stage.described.get("topic_id")
 
     def _compare(self, player: Player, step: tuple[str, int, Fields], there: Fields) -> list[str]:
         api, version, template = step
         share = CHANGE_PATIENCE if self._may_lag else LATE_PATIENCE
         for _ in self.runner.cluster.attempts(share * self.runner.cluster.patience):
-            here = player.take_step(api, template, partial(self._ask, api, version, set(errors_in(there))))
+            here = player.take_step(api, template, partial(self._send_request, api, version, set(errors_in(there))))
             lines = [line for line in differences(there, here) if not BY_SETTINGS.fullmatch(line)]
             if not (lines and READS.search(api)):
                 break
@@ -187,7 +187,7 @@ class Replay:
             return "leader", f"{self.prefix}t", 0
         return CONTROLLER if OF_THE_CONTROLLER.search(api) else ANY
 
-    def _ask(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
+    def _send_request(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
         cluster = self.runner.cluster
         fields = {"timeout": 20_000} | self._own(fields)
         if api == "OffsetFetch" and version < 8:
@@ -238,7 +238,7 @@ class Replay:
         with suppress(Stuck):
             if not self.runner.is_started:
                 for api, fields in requests:
-                    self.client.ask(self._route(api, fields), api, fields)
+                    self.client.send_request(self._route(api, fields), api, fields)
         self.client.close()
 
 

@@ -73,14 +73,14 @@ class Reader:
         for version in (version for version in versions if has_id or version < FETCH_BY_ID or version == versions[0]):
             for size, how in ((FETCH_BYTES, ""), (1, ", a batch at a time")):
                 try:
-                    told = Reader(stage, version, size).read()
+                    reported = Reader(stage, version, size).read()
                 except Violated as violated:
                     found = violated.violation
                     raise Violated(found.property, f"with Fetch {version}{how}, {found.found}", found.place) from None
         if stage.has_one_leader():
             for isolation in (UNCOMMITTED, COMMITTED):
                 stage.eventually(partial(self._read_both, isolation))
-        return told
+        return reported
 
     def _read_both(self, isolation: int) -> None:
         alone = [self.fetch(partition, self.log_start(partition), isolation) for partition in (0, 1)]
@@ -103,7 +103,7 @@ class Reader:
         return f"t-{write.partition} from {write.offset}: {' '.join(map(name_of, fetched.records)) or 'nothing'}"
 
     def look(self, partition: int, start: int | None = None) -> Fetched:
-        """Have the oracle judge a partition. Returns what read_committed gets, if the script has transactions."""
+        """Have the oracle check a partition. Returns what read_committed gets, if the script has transactions."""
         oracle = self.stage.oracle
         offset = self.log_start(partition) if start is None else start
         fetched = self.fetch(partition, offset, UNCOMMITTED)
@@ -155,11 +155,11 @@ class Reader:
 
     def fetch_fields(self, offsets: Mapping[int, int], size: int = FETCH_BYTES, **more: int) -> Fields:
         """The fields of a request for some partitions that does not wait."""
-        asked = [
+        requested = [
             {"partition": n, "fetch_offset": offset, "partition_max_bytes": size, **more}
             for n, offset in offsets.items()
         ]
-        topic = self.stage.topic_fields() | {"partitions": asked}
+        topic = self.stage.topic_fields() | {"partitions": requested}
         return {"max_wait": 50, "min_bytes": 1, "max_bytes": size, "topics": [topic]}
 
     def fetch(self, partition: int, start: int, isolation: int) -> Fetched:
@@ -186,7 +186,7 @@ class Reader:
     def _fetch_once(self, partition: int, offset: int, isolation: int, size: int) -> Fields | None:
         """The part of a response for a partition. None if the offset is out of range."""
         fields = self.fetch_fields({partition: offset}, size) | {"isolation_level": isolation}
-        response = self.stage.client.ask(self.stage.leader(partition), "Fetch", fields, version=self.version)
+        response = self.stage.client.send_request(self.stage.leader(partition), "Fetch", fields, version=self.version)
         if (error := error_of(response)) == ErrorCode.offset_out_of_range:
             return None
         if error:
@@ -237,37 +237,47 @@ class Reader:
         if oracle.cleanup or not (writes := oracle.writes_to(0)):
             raise Skipped("t-0 has no records, or some may be removed")
         records = self.stage.eventually(partial(self.look, 0)).records
-        if records and (told := self.list_offset(0, LATEST)) <= records[-1].offset:
-            raise Violated("wrong_lookup", f"{told} is told as the end, and {records[-1].offset} was read", place)
+        if records and (reported := self.list_offset(0, LATEST)) <= records[-1].offset:
+            raise Violated("wrong_lookup", f"{reported} is told as the end, and {records[-1].offset} was read", place)
         if not oracle.transactions:  # markers have times of their own
             self._look_up_times(records)
         has_isolation = self.stage.client.version("ListOffsets") >= 2
         for write in writes:
             is_open = has_isolation and write.state == "open" and not oracle.is_disturbed(write.faults)
-            if is_open and write.offset is not None and (told := self.list_offset(0, LATEST, COMMITTED)) > write.offset:
-                found = f"read_committed is told {told} as the end, and {write.name} at {write.offset} is not committed"
+            if (
+                is_open
+                and write.offset is not None
+                and (reported := self.list_offset(0, LATEST, COMMITTED)) > write.offset
+            ):
+                found = (
+                    f"read_committed is told {reported} as the end, and {write.name} at {write.offset} is not committed"
+                )
                 raise Violated("wrong_lookup", found, place)
         return "all offsets are found"
 
     def _look_up_times(self, records: Sequence[Record]) -> None:
         for time in sorted({record.timestamp - early for record in records for early in (0, 1)}):
             right = next(record for record in records if record.timestamp >= time)
-            if (told := self.list_offset(0, time)) != right.offset:
+            if (reported := self.list_offset(0, time)) != right.offset:
                 when = f"{'' if time == right.timestamp else '1 ms before '}the time of {name_of(right)}"
-                raise Violated("wrong_lookup", f"offset {told} is told for {when}, at {right.offset}", Place("t", 0))
+                raise Violated(
+                    "wrong_lookup", f"offset {reported} is told for {when}, at {right.offset}", Place("t", 0)
+                )
         if records and self.stage.client.version("ListOffsets") >= 7:
             newest = [
                 record.offset for record in records if record.timestamp == max(record.timestamp for record in records)
             ]
-            if (told := self.list_offset(0, NEWEST)) not in newest:
-                found = f"offset {told} is told for the highest timestamp, which is at {newest[0]}"
+            if (reported := self.list_offset(0, NEWEST)) not in newest:
+                found = f"offset {reported} is told for the highest timestamp, which is at {newest[0]}"
                 raise Violated("wrong_lookup", found, Place("t", 0))
 
     def offsets(self) -> str:
         """Ask for the stable offsets of the group."""
-        told = (self.stage.eventually(partial(self._offset, partition)) for partition in self.stage.partitions)
+        reported = (self.stage.eventually(partial(self._offset, partition)) for partition in self.stage.partitions)
         return "; ".join(
-            f"t-{n}: {'unstable' if offset is None else offset}" for n, offset in enumerate(told) if offset != NO_OFFSET
+            f"t-{n}: {'unstable' if offset is None else offset}"
+            for n, offset in enumerate(reported)
+            if offset != NO_OFFSET
         )
 
     def all_offsets(self) -> str:
@@ -283,9 +293,9 @@ class Reader:
             self.stage.oracle.check_offset(partition, offset_in(entries, partition), is_stable=False)
 
     def _offset(self, partition: int) -> int | None:
-        told = self.committed_offset(partition)
-        self.stage.oracle.check_offset(partition, told, is_stable=self.stage.client.version("OffsetFetch") >= 7)
-        return told
+        reported = self.committed_offset(partition)
+        self.stage.oracle.check_offset(partition, reported, is_stable=self.stage.client.version("OffsetFetch") >= 7)
+        return reported
 
     def committed_offset(self, partition: int) -> int | None:
         """The stable offset of the group. None if an open transaction may change it."""
@@ -297,7 +307,9 @@ class Reader:
         own = self.stage.topic_fields()
         requested = None if partitions is None else [own | {"partition_indexes": partitions}]
         group: Fields = {"group_id": route[1], "topics": requested}
-        response = self.stage.client.ask(route, "OffsetFetch", group | {"groups": [group], "require_stable": True})
+        response = self.stage.client.send_request(
+            route, "OffsetFetch", group | {"groups": [group], "require_stable": True}
+        )
         if (error := error_of(response)) == ErrorCode.unstable_offset_commit:
             return None
         if error not in (0, ErrorCode.group_id_not_found):
@@ -332,9 +344,11 @@ class Reader:
         if not 0 <= old.get("leader_epoch", -1) < new.get("leader_epoch", -1):
             raise Skipped("the leader epoch has not changed")
         stage.client.routes.clear()
-        stage.client.ask(stage.leader(0), "Fetch", self.fetch_fields({0: 0}, current_leader_epoch=new["leader_epoch"]))
+        stage.client.send_request(
+            stage.leader(0), "Fetch", self.fetch_fields({0: 0}, current_leader_epoch=new["leader_epoch"])
+        )
         fields = self.fetch_fields({0: 0}, current_leader_epoch=old["leader_epoch"])
-        if error := error_of(stage.client.ask(stage.leader(0), "Fetch", fields, final=[74])):
+        if error := error_of(stage.client.send_request(stage.leader(0), "Fetch", fields, final=[74])):
             return f"refused with {error_name(error)}"
         found = f"a fetch of epoch {old['leader_epoch']} is served in epoch {new['leader_epoch']}"
         raise Violated("stale_epoch_served", found, Place("t", 0))

@@ -194,11 +194,11 @@ class RealClient:
         ends = {number: records[-1].offset + 1 for number, records in due.items() if records}
         with closing(self._consumer(stage.coordinator()[1])) as consumer:
             consumer.subscribe([stage.topic])
-            told = self._read(consumer, due)
+            reported = self._read(consumer, due)
             for number, end in ends.items():
                 consumer.commit(offsets=[library().TopicPartition(stage.topic, number, end)], asynchronous=False)
                 stage.oracle.commit(number, end, is_certain=True)
-        return told
+        return reported
 
     def _read(self, consumer: Foreign, due: Mapping[int, Sequence[Record]]) -> str:
         left = {number: list(records) for number, records in due.items()}

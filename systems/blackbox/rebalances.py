@@ -80,7 +80,7 @@ class Roster:
     stage: Stage
     members: dict[str, Member]
 
-    def ask(self, member: Member, api: str, fields: Fields) -> Fields:
+    def send_request(self, member: Member, api: str, fields: Fields) -> Fields:
         """Send a request of a member. A coordinator that is cut off would keep it in a group that has gone on."""
         route = self.stage.coordinator()
         cluster = self.stage.cluster
@@ -88,7 +88,7 @@ class Roster:
             if member.client.locate(route) != cluster.avoided:
                 break
             del member.client.routes[route]
-        return member.client.ask(route, api, member.fields(route[1]) | fields)
+        return member.client.send_request(route, api, member.fields(route[1]) | fields)
 
 
 class ClassicProtocol:
@@ -123,13 +123,13 @@ class ClassicProtocol:
 
     def beat(self, member: Member) -> int:
         """The error of a heartbeat."""
-        return error_of(self.group.ask(member, "Heartbeat", {}))
+        return error_of(self.group.send_request(member, "Heartbeat", {}))
 
     def leave(self, member: Member) -> int:
         """The error of leaving."""
         if len(self.group.members) == 1:  # an empty group may be deleted, and then counts from 1 again
             self._listed.clear()
-        return error_of(self.group.ask(member, "LeaveGroup", {"members": [member.fields("")]}))
+        return error_of(self.group.send_request(member, "LeaveGroup", {"members": [member.fields("")]}))
 
     def settle(self) -> None:
         """Run each member in a thread, since JoinGroup waits for the others."""
@@ -208,9 +208,9 @@ class ClassicProtocol:
         if member.user_data and joined["protocol_name"] not in member.assignors:
             found = f"{member.name} is told the assignor {joined['protocol_name']}, which it has not offered"
             raise Violated("subscription_ignored", found, GROUP)
-        told = {listed["member_id"]: listed["metadata"] for listed in joined["members"] or ()}
+        reported = {listed["member_id"]: listed["metadata"] for listed in joined["members"] or ()}
         for other in self.group.members.values():
-            if other.user_data and other.id in told and told[other.id] != self._subscription(other):
+            if other.user_data and other.id in reported and reported[other.id] != self._subscription(other):
                 raise Violated("subscription_ignored", f"the leader gets other metadata than {other.name} has", GROUP)
 
     def _join_fields(self, member: Member) -> Fields:
@@ -219,7 +219,7 @@ class ClassicProtocol:
         return fields | {"protocols": protocols}
 
     def _join(self, member: Member, began: float) -> None:
-        joined = self.group.ask(member, "JoinGroup", fields := self._join_fields(member))
+        joined = self.group.send_request(member, "JoinGroup", fields := self._join_fields(member))
         if (error := error_of(joined)) in (0, ErrorCode.member_id_required, ErrorCode.unknown_member_id):
             member.id = "" if error == ErrorCode.unknown_member_id else joined["member_id"]
         elif error == ErrorCode.invalid_session_timeout and fields["session_timeout"] != SHORT_SESSIONS_MS[-1]:
@@ -238,7 +238,9 @@ class ClassicProtocol:
             self._is_listed.set()
             Event().wait(RESTART_SECONDS)
         protocol = {"protocol_type": "consumer", "protocol_name": joined["protocol_name"]}
-        synced = self.group.ask(member, "SyncGroup", protocol | {"generation_id": generation, "assignments": plan})
+        synced = self.group.send_request(
+            member, "SyncGroup", protocol | {"generation_id": generation, "assignments": plan}
+        )
         if error_of(synced) == ErrorCode.unsupported_version:
             raise Stuck("SyncGroup is refused with UNSUPPORTED_VERSION")
         if error_of(synced):
@@ -295,7 +297,7 @@ class ConsumerProtocol:
         for _ in self.group.stage.cluster.attempts(RESTART_SECONDS):
             for member in self.group.members.values():
                 fields = dict.fromkeys(names.split()) | {"member_epoch": member.generation, "rebalance_timeout": -1}
-                response = self.group.ask(member, "ConsumerGroupHeartbeat", fields)
+                response = self.group.send_request(member, "ConsumerGroupHeartbeat", fields)
                 if error := error_of(response):
                     raise Violated("live_member_expired", f"{member.name} is told {error_name(error)}", GROUP)
                 self._take(member, response)
@@ -309,7 +311,7 @@ class ConsumerProtocol:
         owned = [{"topic_id": stage.described["topic_id"], "partitions": sorted(member.owned)}] if member.owned else []
         fields = {"member_epoch": epoch, "rebalance_timeout": SESSION_MS, "subscribed_topic_names": [stage.topic]}
         unset = dict.fromkeys(("instance_id", "rack_id", "server_assignor")) | {"subscribed_topic_regex": ""}
-        return self.group.ask(member, "ConsumerGroupHeartbeat", fields | unset | {"topic_partitions": owned})
+        return self.group.send_request(member, "ConsumerGroupHeartbeat", fields | unset | {"topic_partitions": owned})
 
     def beat(self, member: Member) -> int:
         """The error of a heartbeat. The member takes what it is assigned at once."""

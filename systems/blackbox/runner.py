@@ -78,7 +78,7 @@ NOT_IMPLEMENTED: Final = (
     ErrorCode.invalid_config,
     ErrorCode.policy_violation,
 )
-"""With these errors, a broker says that it lacks a feature. After a fault, they are no excuse."""
+"""With these errors, a broker says that it lacks a feature. After a fault, they are not tolerated."""
 NO_FAILOVER: Final = "has made no other broker the leader"
 CLIENTS: Final[Mapping[str, Callable[[Stage], object]]] = {
     "admin": Admin,
@@ -86,7 +86,7 @@ CLIENTS: Final[Mapping[str, Callable[[Stage], object]]] = {
     "busy": BusyClient,
     "tail": Tail,
 }
-TOLD: Final = {
+REPORTED: Final = {
     "kill": "SIGKILL, and a restart",
     "stop": "SIGTERM, and a restart",
     "pause": "SIGSTOP, and SIGCONT",
@@ -305,23 +305,23 @@ class Performance:
 
     def _take(self, step: Step) -> str:
         stage = self.stage
-        told = TOLD.get(step.fault, "")
+        reported = REPORTED.get(step.fault, "")
         stage.client.dialogue.refused.clear()
         stage.fault = partial(self._suffer, step.fault) if step.fault in BROKER_FAULTS else step.fault
         try:
             if stage.is_cut and step.client and step.action not in WITHOUT_FOLLOWERS:
                 raise Skipped("it would wait for a replica that is cut off")
-            told = self._action(step)(*self._arguments(step)) if step.client else told
+            reported = self._action(step)(*self._arguments(step)) if step.client else reported
         except Skipped as skipped:
             self._note_cause(skipped)
-            self.played.skipped, told = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
+            self.played.skipped, reported = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
         except Stuck as stuck:
             if stuck.code in UNKNOWN_TOPIC:
                 Reader(stage).check_topic_exists()
             raise
         if callable(fault := stage.take_fault()):
             fault(lambda: None)
-        return told
+        return reported
 
     def _arguments(self, step: Step) -> list[int]:
         if step.number is None:
@@ -429,7 +429,7 @@ class Runner:
     @property
     def is_started(self) -> bool:
         """Whether the brokers are ours."""
-        return "pause" not in self.target.excuses
+        return "pause" not in self.target.skip_reasons
 
     def _await_brokers(self) -> None:
         """Wait until each node responds, and knows all others."""
@@ -557,7 +557,7 @@ class Runner:
         requests += [(("coordinator", group, GROUP), "DeleteGroups", {"groups_names": [group]}) for group in groups]
         for route, api, fields in requests:
             try:
-                response = client.ask(route, api, fields, final=[3])
+                response = client.send_request(route, api, fields, final=[3])
                 errors = {error_of(result) for result in response.get("responses") or response.get("results") or ()}
                 self.left += [f"{api} is refused with {error_name(code)}" for code in sorted(errors - {0, 3, 69})]
             except Stuck as stuck:

@@ -58,12 +58,12 @@ class Player:
         self.known |= {"$id$t": topic_id, "$id$u": UUID(int=98), "$id$n": UUID(int=99)}
         self.known |= {"$member": "", "$generation": 0, "$producer": 8_000_000, "$epoch": 0, "$bytes": b"\xff"}
 
-    def take_step(self, api: str, template: Fields, ask: Callable[[Fields], Fields]) -> Any:
+    def take_step(self, api: str, template: Fields, send_request: Callable[[Fields], Fields]) -> Any:
         """Have a request sent. Returns its response in the form that can be compared."""
         if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
             self.known["$member"] = "first"
         self.count, fields = 0, self._filled(template)
-        self._learn(api, fields, response := ask(fields))
+        self._learn(api, fields, response := send_request(fields))
         return self.normal(response)
 
     def _learn(self, api: str, fields: Fields, response: Fields) -> None:

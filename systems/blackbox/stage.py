@@ -162,7 +162,7 @@ class Stage:
     def commit(self, partition: int, member: Fields) -> str:
         """Commit an offset outside a transaction."""
         fields = self.offset_fields(partition, offset := self.next_offset()) | member
-        error = error_of(self.client.ask(self.coordinator(), "OffsetCommit", fields, fault=self.take_fault()))
+        error = error_of(self.client.send_request(self.coordinator(), "OffsetCommit", fields, fault=self.take_fault()))
         self.oracle.commit(partition, offset, is_certain=not error)
         if error:
             raise Skipped(f"OffsetCommit is refused with {error_name(error)}")
@@ -246,7 +246,7 @@ class Stage:
         configs = [{"name": name, "value": str(value)} for name, value in settings.items()]
         topic = layout | {"name": self.topic, "configs": configs}
         for _ in self.cluster.attempts():  # the deletion of an earlier topic may not be complete
-            error = error_of(self.client.ask(CONTROLLER, "CreateTopics", {"topics": [topic]}))
+            error = error_of(self.client.send_request(CONTROLLER, "CreateTopics", {"topics": [topic]}))
             if error != ErrorCode.topic_already_exists:
                 return error
             if self.client.copies > 1:

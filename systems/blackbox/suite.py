@@ -62,7 +62,7 @@ class Verdict:
     status: Status
     reason: str
     failures: tuple[Failure, ...] = ()
-    is_excused: bool = False
+    is_skipped: bool = False
     """Whether it was not checked because of the user's options, a missing feature, or another violation."""
     entries: tuple[Entry, ...] = ()
     """One for each script that has violated it, or is stuck."""
@@ -84,18 +84,20 @@ def obstacle(runner: Runner, script: Script) -> tuple[Status, str] | None:
         return "not supported", f"the broker lacks {lacks}"
     if has_real_client(script) and (reason := real_client_obstacle(runner.cluster, is_started=runner.is_started)):
         return "not checked", reason
-    excuses = [runner.target.excuses[fault] for fault in faults_of(script) if fault in runner.target.excuses]
-    return ("not checked", excuses[0]) if excuses else None
+    skip_reasons = [
+        runner.target.skip_reasons[fault] for fault in faults_of(script) if fault in runner.target.skip_reasons
+    ]
+    return ("not checked", skip_reasons[0]) if skip_reasons else None
 
 
-def excuse_of(runner: Runner, guarantee: str) -> str:
+def skip_reason_of(runner: Runner, guarantee: str) -> str:
     """Why the number of nodes hides a guarantee."""
     if not runner.is_started:
         return ""
     if guarantee.startswith("REP") and runner.target.nodes < 3:
         return "it needs --nodes 3"
-    if guarantee in ("REP-1", "REP-2") and "isolate" in runner.target.excuses:
-        return runner.target.excuses["isolate"]
+    if guarantee in ("REP-1", "REP-2") and "isolate" in runner.target.skip_reasons:
+        return runner.target.skip_reasons["isolate"]
     return "it needs --nodes 1, since replicas hide it" if guarantee == "LOG-4" and runner.target.nodes > 1 else ""
 
 
@@ -104,7 +106,7 @@ def verify(  # noqa: PLR0913
     wanted: Collection[str],
     effort: str,
     seed: int,
-    tell: Callable[[str], None],
+    report: Callable[[str], None],
     *,
     expected: Expected = (),
 ) -> Report:
@@ -118,7 +120,7 @@ def verify(  # noqa: PLR0913
     ]
     scripts = list(dict.fromkeys(script for _, script in written if obstacle(runner, script) is None))
     random = list(random_scripts(runner, effort, seed)) if is_all else []
-    tell(f"playing {quantity(len(scripts), 'written script')} and {len(random)} random ones")
+    report(f"playing {quantity(len(scripts), 'written script')} and {len(random)} random ones")
     results = runner.play([script for script in scripts if not has_real_client(script)] + random)
     random_results = results[len(results) - len(random) :]
     results += runner.play(list(filter(has_real_client, scripts)))
@@ -128,7 +130,7 @@ def verify(  # noqa: PLR0913
         entry_of(result, is_random=result.script not in played): result for result in results if result.violation
     }
     new = [result for entry, result in violating.items() if missing_entries([entry], expected)]
-    failures = shrink(runner, new, tell, known=list(violating.values()))
+    failures = shrink(runner, new, report, known=list(violating.values()))
     passed = tuple(script for script, result in played.items() if result.has_passed)
     verdicts = []
     for name in VISIBLE:
@@ -179,7 +181,7 @@ def random_scripts(runner: Runner, effort: str, seed: int) -> Iterator[Script]:
 
 
 def shrink(
-    runner: Runner, results: Sequence[Played], tell: Callable[[str], None], known: Sequence[Played] = ()
+    runner: Runner, results: Sequence[Played], report: Callable[[str], None], known: Sequence[Played] = ()
 ) -> list[Failure]:
     """One failure for each violated property. A shrunk script counts only if it fails again with the full patience.
 
@@ -191,7 +193,7 @@ def shrink(
     failures = []
     quick = {name: played for name, played in new.items() if not is_slow(played)}
     if quick:
-        tell(f"shrinking the scripts of {', '.join(quick)}")
+        report(f"shrinking the scripts of {', '.join(quick)}")
     shrunk = runner.shrink(list(quick.values()), SHRINK_SETTLE * patience, now() + SHRINK_PATIENCES * patience)
     again = runner.play([result.cut_short for result in shrunk for _ in range(REPEATS)])
     for name, played in shortest.items():
@@ -241,8 +243,8 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script]) ->
     A script that needs a missing feature, or ends at a violation of another guarantee, costs only itself. One that is
     stuck for any other reason may have met a bug of this guarantee, so there is no verdict.
     """
-    if excuse := excuse_of(runner, name):
-        return Verdict(name, NOT_CHECKED, excuse, is_excused=True)
+    if skip_reason := skip_reason_of(runner, name):
+        return Verdict(name, NOT_CHECKED, skip_reason, is_skipped=True)
     played = [script for script in scripts if isinstance(script, Played)]
     unplayed = [script for script in scripts if not isinstance(script, Played)]
     passed = [result for result in played if result.has_passed]
@@ -261,7 +263,7 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script]) ->
     ended = f"{quantity(len(others), 'script')} ended at the violation of {violated}"
     if not passed:
         status, reason = min(obstacles) if obstacles and not others else (NOT_CHECKED, ended)
-        return Verdict(name, status, reason, is_excused=True, undecided=undecided)
+        return Verdict(name, status, reason, is_skipped=True, undecided=undecided)
     notes = scope_of(name, passed, [*unplayed, *undecided])
     if lacks := [text.removeprefix("the broker lacks ") for kind, text in obstacles if kind == "not supported"]:
         notes.append(f"not supported: {', '.join(dict.fromkeys(lacks))}")

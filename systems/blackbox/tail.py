@@ -88,14 +88,14 @@ class Tail:
         fields = self.reader.fetch_fields(changed)
         described = client.describe(self.stage.topic)[0]["partitions"]
         epochs = {partition["partition_index"]: partition.get("leader_epoch", -1) for partition in described}
-        for asked in fields["topics"][0]["partitions"]:
-            asked["current_leader_epoch"] = epochs.get(asked["partition"], -1)
+        for requested in fields["topics"][0]["partitions"]:
+            requested["current_leader_epoch"] = epochs.get(requested["partition"], -1)
         if not changed:
             fields["topics"] = []
         return fields | {"max_wait": WAIT_MS, "session_id": self.session_id, "session_epoch": self.session_epoch}
 
     def _fetch(self, client: Client) -> None:
-        response = client.ask(self.stage.leader(0), "Fetch", self._request(client), final=NEW_SESSION)
+        response = client.send_request(self.stage.leader(0), "Fetch", self._request(client), final=NEW_SESSION)
         error = error_of(response)
         if error and error not in NEW_SESSION:
             raise Violated("fetch_stalls", f"a consumer at {self.positions} is told {error_name(error)}")

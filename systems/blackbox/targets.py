@@ -52,7 +52,7 @@ class Target(Protocol):
 
     nodes: int
     """How many can fail on their own."""
-    excuses: Mapping[str, str]
+    skip_reasons: Mapping[str, str]
     """The faults that it does not have, each with the reason."""
     security: Mapping[str, str]
     """The settings of librdkafka for TLS and SASL."""
@@ -115,7 +115,7 @@ class RunningCluster:
     """See `Target`."""
 
     nodes = 1
-    excuses: Mapping[str, str] = dict.fromkeys(BROKER_FAULTS, "--bootstrap has no faults")
+    skip_reasons: Mapping[str, str] = dict.fromkeys(BROKER_FAULTS, "--bootstrap has no faults")
 
     def __init__(self, bootstrap: str, security: Mapping[str, str]) -> None:
         self._addresses = list[Address]()
@@ -169,13 +169,13 @@ class StartedNodes:
         if "port" not in used:
             raise UserError(f"--start {command!r}: must have {{port}}, where the broker is to listen for clients")
         self._can_cut = platform.system() == "Linux" and any(re.match("peers|host", name) for name in used)
-        excuses = dict.fromkeys(RESTARTS if in_memory else (), "--in-memory promises no durability")
+        skip_reasons = dict.fromkeys(RESTARTS if in_memory else (), "--in-memory promises no durability")
         if not any(name.startswith("controller_port") for name in used):
-            excuses |= dict.fromkeys(LAGS, "lags need {controller_port} in --start")
+            skip_reasons |= dict.fromkeys(LAGS, "lags need {controller_port} in --start")
         if nodes < 3 or not self._can_cut:
             needs = "--nodes 3" if nodes < 3 else "Linux, and {peers}, {host_N} or {hosts} in --start"
-            excuses |= dict.fromkeys(CUTS, f"cuts need {needs}")
-        self.excuses: Mapping[str, str] = excuses
+            skip_reasons |= dict.fromkeys(CUTS, f"cuts need {needs}")
+        self.skip_reasons: Mapping[str, str] = skip_reasons
 
     def _host(self, node: int, peer: int) -> str:
         return f"127.1.{node + 1}.{peer + 1}" if self._first and self._can_cut and node != peer else LOOPBACK

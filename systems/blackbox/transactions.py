@@ -41,7 +41,7 @@ class TransactionalProducer:
         self._successor: Session | None = None
         """The instance that has taken over when the broker aborted a transaction after a fault."""
 
-    def _ask(  # noqa: PLR0913
+    def _send_request(  # noqa: PLR0913
         self,
         route: Route,
         api: str,
@@ -56,12 +56,12 @@ class TransactionalProducer:
         fields["transactions"] = [own | {"topics": fields.get("v3_and_below_topics")}]  # AddPartitionsToTxn 4
         version = self.stage.client.version(api, self.producer.transaction_version)
         fault = self.stage.take_fault() if is_main else ""
-        return self.stage.client.ask(route, api, fields, version=version, fault=fault, final=final)
+        return self.stage.client.send_request(route, api, fields, version=version, fault=fault, final=final)
 
     def _start(self, timeouts_ms: tuple[int, ...] = TIMEOUTS_MS, *, is_main: bool = False) -> Session:
         for timeout in timeouts_ms:
             fields = {"transaction_timeout": timeout}
-            response = self._ask(self.route, "InitProducerId", Session(-1, -1), fields, is_main=is_main)
+            response = self._send_request(self.route, "InitProducerId", Session(-1, -1), fields, is_main=is_main)
             if (error := error_of(response)) != ErrorCode.invalid_transaction_timeout:
                 break
         if error:
@@ -96,7 +96,7 @@ class TransactionalProducer:
         if self.is_version_2 or session.transaction.partitions.issuperset(partitions):
             return 0
         topics = [{"name": self.stage.topic, "partitions": partitions}]
-        return error_of(self._ask(self.route, "AddPartitionsToTxn", session, {"v3_and_below_topics": topics}))
+        return error_of(self._send_request(self.route, "AddPartitionsToTxn", session, {"v3_and_below_topics": topics}))
 
     def init(self) -> str:
         """A new instance takes the id."""
@@ -120,7 +120,9 @@ class TransactionalProducer:
         """Ask for the next epoch with the present one, as after an abortable error (KIP-360)."""
         if self.session is None or self.session.transaction is not None:
             raise Skipped("no transaction has just ended")
-        response = self._ask(self.route, "InitProducerId", self.session, {"transaction_timeout": TIMEOUTS_MS[-1]})
+        response = self._send_request(
+            self.route, "InitProducerId", self.session, {"transaction_timeout": TIMEOUTS_MS[-1]}
+        )
         if (error := error_of(response)) in FENCED and not self.stage.oracle.faults:
             raise Violated("fenced_by_itself", f"InitProducerId with its own epoch gets {error_name(error)}")
         if error:
@@ -148,11 +150,11 @@ class TransactionalProducer:
         session = self._begin()[0]
         group = self.stage.coordinator()
         if not self.is_version_2 and (
-            error := error_of(self._ask(self.route, "AddOffsetsToTxn", session, {"group_id": group[1]}))
+            error := error_of(self._send_request(self.route, "AddOffsetsToTxn", session, {"group_id": group[1]}))
         ):
             return error
         fields = self.stage.offset_fields(partition, offset) | member
-        return error_of(self._ask(group, "TxnOffsetCommit", session, fields, is_main=True))
+        return error_of(self._send_request(group, "TxnOffsetCommit", session, fields, is_main=True))
 
     def offsets(self, partition: int) -> str:
         """Commit an offset in the open transaction, or in a new one."""
@@ -185,7 +187,7 @@ class TransactionalProducer:
             if session is not None and session is self._successor:
                 return "the broker has aborted the transaction"
             raise Skipped("no transaction is open")
-        response = self._ask(self.route, "EndTxn", session, {"committed": is_commit}, is_main=True)
+        response = self._send_request(self.route, "EndTxn", session, {"committed": is_commit}, is_main=True)
         if error := error_of(response):
             if is_commit and (self.stage.client.copies > 1 or error == ErrorCode.unknown_server_error):
                 self.stage.oracle.end(transaction, "unknown")
@@ -211,7 +213,7 @@ class TransactionalProducer:
 
     def _end_at_once(self, session: Session, *, is_commit: bool) -> str:
         busy = [ErrorCode.concurrent_transactions]
-        response = self._ask(self.route, "EndTxn", session, {"committed": is_commit}, final=busy)
+        response = self._send_request(self.route, "EndTxn", session, {"committed": is_commit}, final=busy)
         if (error := error_of(response)) in (*FENCED, ErrorCode.invalid_txn_state):
             raise Violated("fenced_by_itself", f"EndTxn is refused with {error_name(error)}")
         if not error and session is self.session:
@@ -259,15 +261,15 @@ class TransactionalProducer:
     def abandon(self, partition: int) -> str:
         """A new instance writes a batch and hangs until the broker has aborted its transaction."""
         session, seconds = self._start_short()
-        told = self.send(partition)
+        reported = self.send(partition)
         if self._hang(session):
             self._await_marker(partition, seconds, "never_timed_out")
-        return f"{told}, which times out"
+        return f"{reported}, which times out"
 
     def abandon_offsets(self) -> str:
         """A new instance commits only an offset, and hangs. The group must have one already."""
         (session, seconds) = self._start_short()
-        told = self.offsets(0)
+        reported = self.offsets(0)
         reader = Reader(self.stage)
 
         def look() -> None:
@@ -279,7 +281,7 @@ class TransactionalProducer:
             self._start()
             raise Skipped("OffsetFetch does not show that the transaction is open")
         self.stage.eventually(look, seconds)
-        return f"{told}, which times out"
+        return f"{reported}, which times out"
 
     def _interrupted(self) -> Session:
         if self.zombie is None or self.zombie.transaction is None or self.zombie.transaction.state != "aborted":
@@ -304,11 +306,11 @@ class TransactionalProducer:
 
     def _expect_fenced(self, api: str, zombie: Session, fields: Fields) -> str:
         self._threatened = self.session.transaction if self.session else None
-        if not (error := error_of(self._ask(self.route, api, zombie, fields, is_main=True))):
+        if not (error := error_of(self._send_request(self.route, api, zombie, fields, is_main=True))):
             raise Violated("zombie_accepted", f"{api} of the old epoch {zombie.epoch} succeeds")
         return f"refused with {error_name(error)}"
 
     def close(self) -> None:
         """Leave no transaction open."""
         if self.session is not None and self.session.transaction is not None:
-            self._ask(self.route, "EndTxn", self.session, {"committed": False})
+            self._send_request(self.route, "EndTxn", self.session, {"committed": False})

@@ -23,7 +23,7 @@ DENIED: Final = "TOPIC_AUTHORIZATION_FAILED"
 
 
 def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECONDS) -> ClusterFacts:
-    """Read all topics, or the named ones. Raises UserError if no broker answers."""
+    """Read all topics, or the named ones. Raises UserError if no broker responds."""
     admin, metadata = connect_admin(at, seconds)
     racks: dict[int, str | None] = dict.fromkeys(metadata.brokers)
     may_read_acls = False
@@ -88,10 +88,10 @@ def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Ite
         for acl in acls.result():
             ending = UNUSED_NAME if acl.resource_pattern_type == module.ResourcePatternType.PREFIXED else ""
             names.add(UNUSED_NAME if acl.name == "*" else acl.name + ending)
-    answers: Mapping[str, Foreign] = admin.describe_topics(
+    results: Mapping[str, Foreign] = admin.describe_topics(
         library().TopicCollection(sorted(names)), request_timeout=seconds
     )
-    errors = {error_of(future) for future in answers.values()} - {"", "UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION"}
+    errors = {error_of(future) for future in results.values()} - {"", "UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION"}
     if DENIED in errors:
         yield f"the topics that ACLs may hide from this user: {right} allow it to describe all topics"
     elif errors or error not in ("", "_UNSUPPORTED_FEATURE", "SECURITY_DISABLED"):

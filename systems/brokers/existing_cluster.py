@@ -26,7 +26,7 @@ from logproof.systems.kafka_client.library import (
 )
 from logproof.systems.system import Client, ClientSettings, Topics, format_key
 
-ANSWER_SECONDS = 20.0
+RESPONSE_SECONDS = 20.0
 TOKEN_BYTES = 4
 
 
@@ -103,8 +103,8 @@ class Cluster:
         return [], False
 
     def start(self) -> None:
-        """Check that the cluster answers."""
-        self._admin = self._admin or connect_admin(self._endpoint, ANSWER_SECONDS)[0]
+        """Check that the cluster responds."""
+        self._admin = self._admin or connect_admin(self._endpoint, RESPONSE_SECONDS)[0]
 
     def stop(self) -> None:
         """Remove the created topics and groups."""

@@ -200,7 +200,7 @@ class KafkaCluster:
         return nodes
 
     def wait_until_up(self) -> None:
-        """Resume and start all nodes, and wait until every broker answers and knows all others."""
+        """Resume and start all nodes, and wait until every broker responds and knows all others."""
         for node in self._nodes:
             node.resume()
             node.start()

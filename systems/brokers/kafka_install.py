@@ -57,15 +57,15 @@ def java() -> str:
     if program is None:
         problem = f"JAVA_HOME is {home}, which has no bin/java" if home else "java is not on the path"
         raise UserError(f"{problem}; Apache Kafka {VERSION} needs Java {JAVA_MIN} or newer")
-    answer = subprocess.run([program, "-version"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-    found = re.search(r'version "(\d+)', answer.stderr + answer.stdout)
+    completed = subprocess.run([program, "-version"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
+    found = re.search(r'version "(\d+)', completed.stderr + completed.stdout)
     if found is None or int(found[1]) < JAVA_MIN:
-        text = (answer.stderr + answer.stdout).strip().partition("\n")[0]
+        text = (completed.stderr + completed.stdout).strip().partition("\n")[0]
         raise UserError(f"{program} says {text!r}; Apache Kafka {VERSION} needs Java {JAVA_MIN} or newer")
     return program
 
 
-def install(tell: Callable[[str], None], version: str = VERSION) -> Path:
+def install(report: Callable[[str], None], version: str = VERSION) -> Path:
     """Download the jars, unless they exist. Returns their folder.
 
     Raises UserError, with the message of Maven, if it fails.
@@ -80,7 +80,7 @@ def install(tell: Callable[[str], None], version: str = VERSION) -> Path:
     folder.parent.mkdir(parents=True, exist_ok=True)
     pom = folder.parent / "pom.xml"
     pom.write_text(POM.format(version=version), encoding="utf-8")
-    tell(f"downloading Apache Kafka {version} from Maven Central, about 45 MB, into {folder}")
+    report(f"downloading Apache Kafka {version} from Maven Central, about 45 MB, into {folder}")
     partial = folder.with_name("jars.partial")
     shutil.rmtree(partial, ignore_errors=True)
     command = [maven, "-B", "-q", "-f", str(pom), "dependency:copy-dependencies", f"-DoutputDirectory={partial}"]

@@ -60,7 +60,7 @@ class Tansu:
         return Endpoint(f"{LOOPBACK}:{self._port}")
 
     def start(self) -> None:
-        """Start the broker and its proxy, and wait until it answers."""
+        """Start the broker and its proxy, and wait until it responds."""
         library()
         program = binary()
         self._folder = Path(tempfile.mkdtemp(prefix="logproof-tansu-"))

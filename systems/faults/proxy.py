@@ -40,7 +40,7 @@ class Proxy:
         self._held: tuple[asyncio.StreamWriter, bytes] | None = None
         self._has_held = Event()
         self._is_refusing = False
-        self._unanswered: int | None = None
+        self._awaiting_response: int | None = None
         self._deaf: set[asyncio.StreamWriter] = set()
         self._senders: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
         self._is_whole = asyncio.Event()
@@ -87,12 +87,12 @@ class Proxy:
         """Accept connections again."""
         self._is_refusing = False
 
-    def lose_answers(self, api_key: int | None) -> None:
+    def lose_responses(self, api_key: int | None) -> None:
         """Lose all responses on a connection from its next request with this API key on. None spares other connections.
 
         The requests arrive, and the connection stays open, as if only one direction of the network were cut.
         """
-        self._unanswered = api_key
+        self._awaiting_response = api_key
 
     def close(self) -> None:
         """Close all connections and stop listening. Further calls do nothing."""
@@ -132,16 +132,16 @@ class Proxy:
             return
         with suppress(OSError):
             far_reader, far_writer = await asyncio.open_connection(LOOPBACK, self._target)
-            answers = asyncio.ensure_future(self._carry_answers(far_reader, sender))
+            responses = asyncio.ensure_future(self._carry_responses(far_reader, sender))
             try:
                 await self._carry_requests(reader, far_writer, sender)
                 if self._held is not None and self._held[0] is far_writer:
-                    await answers
+                    await responses
                 await self._is_whole.wait()
                 far_writer.close()
                 await far_writer.wait_closed()
             finally:
-                answers.cancel()
+                responses.cancel()
                 far_writer.transport.abort()
                 self._deaf.discard(sender)
 
@@ -154,7 +154,7 @@ class Proxy:
             while self._is_kafka:
                 size = await reader.readexactly(4)
                 request = size + await reader.readexactly(int.from_bytes(size))
-                if (api_key := int.from_bytes(request[4:6])) == self._unanswered:
+                if (api_key := int.from_bytes(request[4:6])) == self._awaiting_response:
                     self._deaf.add(sender)
                 if api_key == self._wanted:
                     self._wanted, self._held = None, (writer, request)
@@ -162,7 +162,7 @@ class Proxy:
                 else:
                     await self._forward(writer, request)
 
-    async def _carry_answers(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
+    async def _carry_responses(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
         """Forward the responses of a broker, even if nobody reads them. When it closes its connection, so does this."""
         with suppress(OSError):
             while data := await reader.read(CHUNK_BYTES):

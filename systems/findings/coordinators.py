@@ -41,7 +41,7 @@ def name_in(partition: int, stem: str) -> str:
 
 
 def retry(request: Callable[[], T]) -> T:
-    """Repeat a request until the coordinator answers. Raises Refused with the last answer if it never does."""
+    """Repeat a request until the coordinator responds. Raises Refused with the last response if it never does."""
     for _ in range(TRIES):
         with suppress(Refused):
             return request()

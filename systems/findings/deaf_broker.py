@@ -32,12 +32,12 @@ def play(stage: Stage) -> None:
     elect(stage, 0)
     wait_for_leader(stage, 0, zero)
     stage.write("controller", register, 0)
-    stage.tell(f"after the deletion of a topic, broker 0 learns of an election within {ordinary:.2f} s")
+    stage.report(f"after the deletion of a topic, broker 0 learns of an election within {ordinary:.2f} s")
 
     one.kill()
     stage.cluster.delete_topic(last, zero)
     has = "no" if stage.is_control else "a"
-    stage.tell(f"broker 1 crashes, and a topic is deleted for which a group has {has} committed offset")
+    stage.report(f"broker 1 crashes, and a topic is deleted for which a group has {has} committed offset")
     begin = now()
 
     def elect_and_wait() -> None:
@@ -51,7 +51,9 @@ def play(stage: Stage) -> None:
     wait_for_leader(stage, 2, zero)
     delay = now() - begin
     stage.read("broker 0", register, lambda: find_leader(stage, zero))
-    stage.tell(f"broker 2 is elected; broker 0 learns of it after {delay:.2f} s, {delay / ordinary:.1f} times as much")
+    stage.report(
+        f"broker 2 is elected; broker 0 learns of it after {delay:.2f} s, {delay / ordinary:.1f} times as much"
+    )
 
 
 def prepare(stage: Stage) -> list[str]:

@@ -64,10 +64,10 @@ def play(stage: Stage) -> None:
     proxy.hold_next(WRITE_TXN_MARKERS)
     producer.transact(stage.key, [ABORTED], abort=True)
     proxy.wait_until_held(HOLD_SECONDS)
-    stage.tell("a transaction is aborted; the network delays the marker on its way to broker 0")
+    stage.report("a transaction is aborted; the network delays the marker on its way to broker 0")
 
     def deliver_marker() -> None:
-        stage.tell("the marker was sent again, and the next transaction has begun")
+        stage.report("the marker was sent again, and the next transaction has begun")
         if stage.is_control:
             return
         proxy.deliver()
@@ -75,11 +75,11 @@ def play(stage: Stage) -> None:
             Flag().wait(MARKER_SECONDS)
         else:
             zero.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
-        stage.tell("the delayed marker arrives, too")
+        stage.report("the delayed marker arrives, too")
 
     if producer.transact(stage.key, [COMMITTED], deliver_marker).type != "ok":
         raise NoVerdict("the second transaction was not committed")
-    stage.tell("the producer is told that this transaction is committed")
+    stage.report("the producer is told that this transaction is committed")
     if producer.transact(stage.key, [LATER]).type != "ok":
         raise NoVerdict("the last transaction was not committed")
     stage.read_everything()

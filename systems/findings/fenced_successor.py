@@ -37,12 +37,14 @@ def play(stage: Stage) -> None:
         stage.cluster.proxies[1].hold_next(INIT_PRODUCER_ID)
         aborting = stage.in_background(lambda: give_up_record(stage, old))
         stage.cluster.proxies[1].wait_until_held(HOLD_SECONDS)
-        stage.tell("a record times out; its producer aborts, and asks for a new epoch; the network delays this request")
+        stage.report(
+            "a record times out; its producer aborts, and asks for a new epoch; the network delays this request"
+        )
         with closing(connect(stage.cluster.endpoint, settings)) as new:
             stage.write("successor", OWNER, "successor")
-            stage.tell("a successor starts with the same transactional.id, which fences the old producer")
+            stage.report("a successor starts with the same transactional.id, which fences the old producer")
             stage.read("coordinator", OWNER, lambda: "successor" if transact(stage, new) else None)
-        stage.tell(f"the old producer ends with {aborting.result().error}")
+        stage.report(f"the old producer ends with {aborting.result().error}")
 
 
 def give_up_record(stage: Stage, producer: Client) -> Outcome:
@@ -63,14 +65,14 @@ def transact(stage: Stage, producer: Client) -> bool:
     def deliver() -> None:
         stage.cluster.proxies[1].deliver()
         Event().wait(HANDLE_SECONDS)
-        stage.tell("the delayed request arrives")
+        stage.report("the delayed request arrives")
 
     if stage.is_control:
         deliver()
     producer.begin()
     if producer.send([(stage.key, 1)])[0].outcome != "ok":
         raise NoVerdict("the record of the successor was not acknowledged")
-    stage.tell("the successor has written a record in a transaction")
+    stage.report("the successor has written a record in a transaction")
     if not stage.is_control:
         deliver()
     try:
@@ -78,9 +80,9 @@ def transact(stage: Stage, producer: Client) -> bool:
     except OutcomeUnknown as error:
         if "FENCED" not in str(error):
             raise
-        stage.tell(f"its commit fails with {error}")
+        stage.report(f"its commit fails with {error}")
         return False
-    stage.tell("it commits")
+    stage.report("it commits")
     return True
 
 

@@ -1,4 +1,4 @@
-"""The finding `forgotten-offsets`: a coordinator that has not loaded its state answers that nothing was committed.
+"""The finding `forgotten-offsets`: a coordinator that has not loaded its state responds that nothing was committed.
 
 No process pauses or crashes. Only the leaders of the partitions of __consumer_offsets change.
 
@@ -46,14 +46,14 @@ def play(stage: Stage) -> None:
     if not consumer.poll_until(stage.key, 50, 30) or consumer.commit().type != "ok":
         raise NoVerdict("offset 50 could not be committed")
     producer.send(stage.key, range(50, 100))
-    stage.tell("the group has committed offset 50; records 50 to 99 wait for it")
+    stage.report("the group has committed offset 50; records 50 to 99 wait for it")
 
     coordinators.move_away(stage.cluster, OFFSETS, twice=not stage.is_control)
-    stage.tell("the coordinator's partition has moved to another broker" + ("" if stage.is_control else ", twice"))
+    stage.report("the coordinator's partition has moved to another broker" + ("" if stage.is_control else ", twice"))
     consumer.reopen()
     offset = consumer.fetch(stage.key)
     consumer.assign(stage.key)
-    stage.tell(f"the consumer starts again; the coordinator says that the group has committed {offset}")
+    stage.report(f"the consumer starts again; the coordinator says that the group has committed {offset}")
     if not consumer.poll_until(stage.key, 100, 60):
         raise NoVerdict("the consumer has not come to the end of the log")
     producer.send(stage.key, range(100, 110))

@@ -64,17 +64,17 @@ def play(stage: Stage) -> None:
     if not first.accept(ACCEPTED, 60):
         raise NoVerdict("records were not accepted")
     first.close()
-    stage.tell("the share group has accepted records 0 to 9; 10 to 29 wait for it")
+    stage.report("the share group has accepted records 0 to 9; 10 to 29 wait for it")
 
     begin = away.log.end()
     coordinators.move_away(stage.cluster, STATE, twice=not stage.is_control)
     coordinators.wait_until_loaded(away, STATE, FAST, begin)
-    stage.tell("the coordinator's partition has moved to another broker" + ("" if stage.is_control else ", twice"))
+    stage.report("the coordinator's partition has moved to another broker" + ("" if stage.is_control else ", twice"))
     second = stage.share_member(group)
     found = second.drain(LEFT)
     stage.enqueue(LATER)
     found += second.drain(LATER)
-    stage.tell(f"a new member was given, in the end, {sorted(found)}")
+    stage.report(f"a new member was given, in the end, {sorted(found)}")
     coordinators.bring_home(stage.cluster, STATE)
     if stage.has_remedy and set(found) == {*LEFT, *LATER}:
         raise NoVerdict("the coordinator has forgotten nothing, so the remedy had nothing to avert")

@@ -30,23 +30,23 @@ def play(stage: Stage) -> None:
     if not stage.is_control:
         one.stop(STOP_SECONDS)
         stage.cluster.wait_for_isr((stage.topic, 0), 2, zero)
-        stage.tell("the follower on broker 1 shuts down")
+        stage.report("the follower on broker 1 shuts down")
     outcomes = [first.transact(stage.key, [value], abort=True) for value in (FIRST_ABORTED, HIDDEN)]
     outcomes.append(second.transact(stage.key, [COMMITTED]))
     if [outcome.type for outcome in outcomes] != ["fail", "fail", "ok"]:
         raise NoVerdict("the transactions did not end as planned")
-    stage.tell("a producer aborts two transactions, and then another producer commits one")
+    stage.report("a producer aborts two transactions, and then another producer commits one")
     bring_back()
     if stage.has_remedy:
         one.stop(STOP_SECONDS)
         for index in stage.cluster.folder.glob(f"data-{one.number}/{stage.topic}-0/*.index"):
             index.unlink()
         bring_back()
-        stage.tell("remedy: broker 1 is restarted without the offset index of the segment")
+        stage.report("remedy: broker 1 is restarted without the offset index of the segment")
     stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), zero)
     for through in stage.brokers:
         stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, through, "broker 1 as leader")
-    stage.tell("broker 1 has all records, and becomes the leader")
+    stage.report("broker 1 has all records, and becomes the leader")
     reader = stage.client(library_settings={"max.partition.fetch.bytes": "1"})
     if not wait_until(lambda: reader.read_all(stage.key, READ_SECONDS), READ_SECONDS):  # a new leader refuses at first
         raise NoVerdict(f"{stage.key} could not be read to its end")

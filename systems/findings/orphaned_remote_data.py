@@ -37,12 +37,12 @@ def play(stage: Stage) -> None:
         if not wait_until(lambda topic=topic: segments(topic) == SEGMENTS, COPY_SECONDS):  # type: ignore[misc]
             raise NoVerdict(f"{segments(topic)} of {SEGMENTS} segments of {topic} were copied to tiered storage")
     stage.write("broker 0", register, SEGMENTS)
-    stage.tell(f"broker 0 leads a topic that has {SEGMENTS} segments in tiered storage")
+    stage.report(f"broker 0 leads a topic that has {SEGMENTS} segments in tiered storage")
 
     def delete() -> None:
         if stage.is_control:
             stage.cluster.delete_topic(stage.topic, one, two)
-            stage.tell("the topic is deleted")
+            stage.report("the topic is deleted")
         else:
             stage.crash_and_delete_topic(zero)
         stage.cluster.wait_until_up()
@@ -51,12 +51,12 @@ def play(stage: Stage) -> None:
         if not wait_until(lambda: not segments(other), COPY_SECONDS):
             raise NoVerdict("the segments of another topic, whose leader was up, were not deleted either")
         taken = now() - begun
-        stage.tell(f"all brokers are up; another topic is deleted, and loses its remote segments after {taken:.1f} s")
+        stage.report(f"all brokers are up; another topic is deleted, and loses its remote segments after {taken:.1f} s")
         wait_until(lambda: not segments(stage.topic), max(PATIENCE * taken, PATIENCE_SECONDS_MIN))
 
     stage.write("operator", register, 0, delete)
     left = stage.read("operator", register, lambda: segments(stage.topic))
-    stage.tell(f"of the topic that was deleted first, {left} of {SEGMENTS} segments are left")
+    stage.report(f"of the topic that was deleted first, {left} of {SEGMENTS} segments are left")
 
 
 REPRODUCTION = Reproduction(

@@ -24,7 +24,7 @@ HOLD_SECONDS = 60.0
 PRODUCER = replace(CLIENT, transactional=True, timeout_seconds=15.0, transaction_timeout_seconds=120.0)
 """A client that gives up a record long before the coordinator would abort its transaction."""
 PARKED_SECONDS = 0.8
-"""After this time, the fetches that a broker holds back are answered, also that of metadata from the controller."""
+"""After this time, the fetches that a broker holds back are served, also that of metadata from the controller."""
 
 
 def play(stage: Stage) -> None:
@@ -41,16 +41,16 @@ def play(stage: Stage) -> None:
     stage.cluster.proxies[0].hold_next(PRODUCE)
     aborting = stage.in_background(lambda: producer.transact(stage.key, [LATE], abort=True))
     stage.cluster.proxies[0].wait_until_held(HOLD_SECONDS)
-    stage.tell("the next transaction writes a record, which the network delays on its way to broker 0")
+    stage.report("the next transaction writes a record, which the network delays on its way to broker 0")
     begin = zero.log.end()
     replace_coordinator(stage)
     if not stage.is_control:
         stage.cluster.controller.pause()
-        stage.tell("the controller pauses")
+        stage.report("the controller pauses")
     zero.resume()
     stage.cluster.proxies[0].accept()
     wait_for_end(stage, 3, begin)
-    stage.tell("broker 0 goes on, and writes the abort marker")
+    stage.report("broker 0 goes on, and writes the abort marker")
     deliver_late_record(stage, begin)
     aborting.result()
     if producer.transact(stage.key, [NEXT]).type != "ok":
@@ -69,10 +69,10 @@ def replace_coordinator(stage: Stage) -> None:
     Event().wait(PARKED_SECONDS)
     stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 2), two)
     one.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch", begin)
-    stage.tell("broker 0 pauses; broker 1 becomes the coordinator")
+    stage.report("broker 0 pauses; broker 1 becomes the coordinator")
     stage.cluster.proxies[1].wait_until_held(HOLD_SECONDS)
     stage.cluster.proxies[1].deliver()
-    stage.tell("the client aborts the transaction")
+    stage.report("the client aborts the transaction")
 
 
 def deliver_late_record(stage: Stage, since: int) -> None:
@@ -86,7 +86,7 @@ def deliver_late_record(stage: Stage, since: int) -> None:
         wait_for_end(stage, 4, since)
         stage.cluster.controller.resume()
         wait_for_successor(stage)
-    stage.tell("the delayed record arrives")
+    stage.report("the delayed record arrives")
 
 
 def wait_for_end(stage: Stage, offset: int, since: int) -> None:

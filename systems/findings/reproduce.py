@@ -107,7 +107,7 @@ class Request:
     out: Path | None = None
 
 
-def reproduce(reproduction: Reproduction, request: Request, tell: Callable[[str], None]) -> Iterator[Round]:
+def reproduce(reproduction: Reproduction, request: Request, report: Callable[[str], None]) -> Iterator[Round]:
     """Play the rounds on one cluster, and yield their results.
 
     Raises UserError if the cluster can't be started or prepared.
@@ -126,7 +126,7 @@ def reproduce(reproduction: Reproduction, request: Request, tell: Callable[[str]
         for number in range(1, request.rounds + 1):
             path = Path(folder) / "history.jsonl" if request.out is None else history_path(request, number)
             with Recorder(path) as recorder:
-                stage = Stage(cluster, f"t{number}", recorder, tell, request.case)
+                stage = Stage(cluster, f"t{number}", recorder, report, request.case)
                 problem = play(reproduction, stage)
             yield Round(problem=problem) if problem else check_round(reproduction, path, request.case)
 

@@ -11,11 +11,11 @@ from threading import Event, Timer
 from logproof.systems.findings.stage import NoVerdict, Reproduction, Stage
 
 PARKED_SECONDS = 0.8
-"""After this time, the fetches that a broker holds back are answered: those of followers and of metadata wait for 0.5
+"""After this time, the fetches that a broker holds back are served: those of followers and of metadata wait for 0.5
 s."""
 PAUSE_SECONDS = 1.0
 """With the remedy, the pause of broker 0 lasts this much longer, whoever waits for it."""
-ANSWER_SECONDS = 20.0
+RESPONSE_SECONDS = 20.0
 """The time limit for an acknowledgement that should arrive at once."""
 
 
@@ -38,25 +38,25 @@ def play(stage: Stage) -> None:
     Event().wait(PARKED_SECONDS)
     sending = stage.in_background(lambda: producer.send(stage.key, [1]))
     zero.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", begin[0])
-    stage.tell("broker 0 leads; it and broker 2 have record 1, broker 1 has not: it is not acknowledged")
+    stage.report("broker 0 leads; it and broker 2 have record 1, broker 1 has not: it is not acknowledged")
 
     zero.pause()
     Event().wait(PARKED_SECONDS)
     one.resume()
     stage.elect_preferred_leader(two)
     two.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
-    stage.tell("broker 0 pauses; broker 1 is elected, and broker 2 truncates record 1")
+    stage.report("broker 0 pauses; broker 1 is elected, and broker 2 truncates record 1")
     if stage.is_control or stage.has_remedy:
         learn_of_election(stage, begin[0])
     stage.reassign((0, 2), two)
     two.log.wait_for(rf"{partition} .*starts at leader epoch 2", begin[2])
     zero.resume()
-    stage.tell("broker 1 leaves the partition, broker 0 is elected again, and goes on")
+    stage.report("broker 1 leaves the partition, broker 0 is elected again, and goes on")
 
     zero.log.wait_for(rf"Leader {partition} .*starts at leader epoch 2", begin[0])
-    wait((sending,), ANSWER_SECONDS)
+    wait((sending,), RESPONSE_SECONDS)
     zero.kill()
-    stage.tell("broker 0 crashes")
+    stage.report("broker 0 crashes")
     two.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", begin[2])
     stage.cluster.wait_until_up()
     stage.cluster.wait_for_isr((stage.topic, 0), 2, two)
@@ -72,12 +72,12 @@ def learn_of_election(stage: Stage, since: int) -> None:
         Timer(PAUSE_SECONDS, zero.resume).start()
         for broker in stage.brokers:
             stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, broker, "the election")
-        stage.tell("remedy: the next election waits until all brokers name broker 1; then broker 0 pauses again")
+        stage.report("remedy: the next election waits until all brokers name broker 1; then broker 0 pauses again")
     else:
         zero.resume()
         zero.log.wait_for(rf"Follower {stage.topic}-0 .*starts at leader epoch 1", since)
         Event().wait(PARKED_SECONDS)
-        stage.tell("control: broker 0 learns of this election before the next one")
+        stage.report("control: broker 0 learns of this election before the next one")
     zero.pause()
     Event().wait(PARKED_SECONDS)
 

@@ -35,7 +35,7 @@ def play(stage: Stage) -> None:
     if not first.accept(FIRST, WAIT_SECONDS):
         raise NoVerdict("the first records were not accepted")
     stage.enqueue(RECORDS)
-    stage.tell("broker 0 leads; the share group has accepted records 0 to 9, and 10 to 19 have come")
+    stage.report("broker 0 leads; the share group has accepted records 0 to 9, and 10 to 19 have come")
 
     begin = one.log.end(), zero.log.end()
     Event().wait(PARKED_SECONDS)
@@ -48,15 +48,15 @@ def play(stage: Stage) -> None:
         zero.log.wait_for(rf"Follower {partition} .*starts at leader epoch", begin[1])
     if not stage.share_member(group, zero).accept(RECORDS, WAIT_SECONDS):
         raise NoVerdict("the records were not accepted while broker 1 led")
-    stage.tell("broker 0 pauses; broker 1 is elected, and confirms that records 10 to 19 are accepted")
+    stage.report("broker 0 pauses; broker 1 is elected, and confirms that records 10 to 19 are accepted")
 
     stage.cluster.move_leadership((stage.topic, 0), (0, 1, 2), one)
     zero.resume()
     zero.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[1])
-    stage.tell("broker 0 is elected again, and goes on")
+    stage.report("broker 0 is elected again, and goes on")
     stage.enqueue(LATER)
     found = stage.share_member(group).drain(LATER)
-    stage.tell(f"a new member is given {sorted(found)}")
+    stage.report(f"a new member is given {sorted(found)}")
 
 
 REPRODUCTION = Reproduction(

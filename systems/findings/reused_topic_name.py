@@ -30,11 +30,11 @@ def play(stage: Stage) -> None:
     port = stage.brokers[0].port
     coordinator = stage.brokers[coordinators.retry(lambda: requests.find_coordinator(port, settings.group))]
     coordinators.retry(lambda: requests.commit_offsets(coordinator.port, settings.group, stage.topic, [OLD]))
-    stage.tell(f"the group has committed offset {OLD}; broker {coordinator.number} coordinates it")
+    stage.report(f"the group has committed offset {OLD}; broker {coordinator.number} coordinates it")
 
     if stage.is_control:
         stage.cluster.delete_topic(stage.topic, *stage.brokers)
-        stage.tell("the topic is deleted")
+        stage.report("the topic is deleted")
     else:
         stage.crash_and_delete_topic(coordinator)
     stage.cluster.wait_until_up()
@@ -42,15 +42,15 @@ def play(stage: Stage) -> None:
         try:
             delete_offset(stage, settings.group)
         except Refused as error:
-            stage.tell(f"without the topic, the offset can't be deleted: {error}")
+            stage.report(f"without the topic, the offset can't be deleted: {error}")
     coordinators.retry(lambda: stage.create_topic((0, 1, 2)))
     coordinators.retry(lambda: requests.find_coordinator(port, settings.group))
-    stage.tell("all brokers are up, and the topic is made again under the same name")
+    stage.report("all brokers are up, and the topic is made again under the same name")
     if stage.has_remedy:
         if peek_at_offset(stage, settings) != OLD:
             raise NoVerdict("the offset has not survived, so the remedy had nothing to avert")
         coordinators.retry(lambda: delete_offset(stage, settings.group))
-        stage.tell(f"remedy: offset {OLD} has survived, and is deleted before a consumer starts")
+        stage.report(f"remedy: offset {OLD} has survived, and is deleted before a consumer starts")
 
     producer = stage.client()
     consumer = stage.client(settings)
@@ -60,7 +60,7 @@ def play(stage: Stage) -> None:
     consumer.assign(stage.key)
     if not consumer.poll_until(stage.key, NEW.stop, READ_SECONDS):
         raise NoVerdict("the consumer has not come to the end of the log")
-    stage.tell(f"of the new topic the group is told the committed offset {offset}, and begins there")
+    stage.report(f"of the new topic the group is told the committed offset {offset}, and begins there")
     stage.read_everything()
 
 

@@ -88,8 +88,8 @@ class Member:
         outcome: Completion = "ok"
         error: str | None = None
         try:
-            asked = [kafka.TopicPartition(self._stage.topic, partition, offset)]
-            self._consumer.commit(offsets=asked, asynchronous=False)
+            requested = [kafka.TopicPartition(self._stage.topic, partition, offset)]
+            self._consumer.commit(offsets=requested, asynchronous=False)
         except kafka.KafkaException as problem:
             outcome, error = "info", problem.args[0].name()
         self._stage.recorder.record(Event(outcome, self._name, "commit", dict(value), error, fields=dict(fields)))
@@ -113,7 +113,7 @@ def play(stage: Stage) -> None:
     try:
         if not first.has_begun.wait(WAIT_SECONDS):
             raise NoVerdict("the first member was given nothing")
-        stage.tell("the first member is given both partitions, and is slow to prepare for them")
+        stage.report("the first member is given both partitions, and is slow to prepare for them")
         begin = one.log.end()
         second = Member("second", group, stage, is_slow=False)
         if stage.is_control:
@@ -121,15 +121,15 @@ def play(stage: Stage) -> None:
         else:
             one.log.wait_for(rf"{group}.* joins the consumer group", begin)
             stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), two)
-            stage.tell("a second member joins, and the coordinator moves")
+            stage.report("a second member joins, and the coordinator moves")
             if not second.is_done.wait(WAIT_SECONDS):
                 raise NoVerdict("the second member was given nothing")
-            stage.tell(f"the second member has read a partition to its end, and has committed offset {RECORDS}")
+            stage.report(f"the second member has read a partition to its end, and has committed offset {RECORDS}")
         first.may_go_on.set()
         if not first.is_done.wait(WAIT_SECONDS):
             raise NoVerdict("the first member gave up nothing")
         second.is_done.wait(WAIT_SECONDS)
-        stage.tell("the first member goes on, is told to give up the partition, and commits before")
+        stage.report("the first member goes on, is told to give up the partition, and commits before")
     finally:
         for member in (first, second):
             if member is not None:

@@ -31,16 +31,16 @@ def play(stage: Stage) -> None:
         if not member.accept(FIRST, ACCEPT_SECONDS):
             raise NoVerdict("the first record was not accepted")
     stage.enqueue(RECORDS)
-    stage.tell(f"a share group has begun; then {len(RECORDS)} records came")
+    stage.report(f"a share group has begun; then {len(RECORDS)} records came")
 
     stage.reassign((2, 0, 1), two)
     stage.elect_preferred_leader(two)
     two.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch", begin)
-    stage.tell("broker 2 is elected in place of broker 0")
+    stage.report("broker 2 is elected in place of broker 0")
     found = member.drain(RECORDS)
     stage.enqueue(LATER)
     found += member.drain(LATER)
-    stage.tell(f"the group was given {len(set(found) & set(RECORDS))} of these records, and then new ones")
+    stage.report(f"the group was given {len(set(found) & set(RECORDS))} of these records, and then new ones")
 
 
 REPRODUCTION = Reproduction(play, model=MODEL, remedy_leaves=())

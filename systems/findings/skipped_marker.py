@@ -31,22 +31,22 @@ def play(stage: Stage) -> None:
         stage.cluster.wait_until_up()
         if not stage.has_remedy:
             wait_for_leader(is_zero=True)
-        stage.tell("broker 0 is back")
+        stage.report("broker 0 is back")
 
     def shut_down() -> None:
         zero.stop(STOP_SECONDS)
         wait_for_leader(is_zero=False)
-        stage.tell("a transaction has written a record to broker 0, which then shuts down")
+        stage.report("a transaction has written a record to broker 0, which then shuts down")
         if stage.is_control:
             bring_back()
 
     if producer.transact(stage.key, [COMMITTED], shut_down).type != "ok":
         raise NoVerdict("the first transaction was not committed")
-    stage.tell("the producer is told that the transaction is committed")
+    stage.report("the producer is told that the transaction is committed")
     if not stage.is_control:
         bring_back()
     producer.transact(stage.key, [ABORTED], abort=True)
-    stage.tell("its next transaction is aborted")
+    stage.report("its next transaction is aborted")
     if producer.transact(stage.key, [LATER]).type != "ok":
         raise NoVerdict("the last transaction was not committed")
     stage.read_everything()

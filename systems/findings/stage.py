@@ -84,7 +84,7 @@ class Reproduction:
     remedy_leaves: tuple[str, ...] | None = None
     """The anomalies that remain with the remedy of the finding's page. None if the story can't be played with it.
 
-    A remedy may avert the harm and leave the wrong answer, which then shows that the bug was triggered.
+    A remedy may avert the harm and leave the wrong response, which then shows that the bug was triggered.
     """
 
 
@@ -92,11 +92,11 @@ class Stage:
     """One round with its own topic."""
 
     def __init__(
-        self, cluster: KafkaCluster, topic: str, recorder: Recorder, tell: Callable[[str], None], case: Case = "bug"
+        self, cluster: KafkaCluster, topic: str, recorder: Recorder, report: Callable[[str], None], case: Case = "bug"
     ) -> None:
         self.cluster = cluster
         self.topic = topic
-        self.tell = tell
+        self.report = report
         self.is_control = case == "control"
         self.has_remedy = case == "remedy"
         self.recorder = recorder
@@ -141,11 +141,11 @@ class Stage:
         others = [other for other in self.brokers if other != broker]
         begin = [other.log.end() for other in others]
         broker.kill()
-        self.tell(f"broker {broker.number} crashes")
+        self.report(f"broker {broker.number} crashes")
         self.cluster.delete_topic(self.topic, *others)
         if any(other.log.lines("Leader .*starts at leader epoch", at) for other, at in zip(others, begin, strict=True)):
             raise NoVerdict("the topic was deleted only after an election")
-        self.tell("the topic is deleted")
+        self.report("the topic is deleted")
 
     def client(
         self, settings: ClientSettings = CLIENT, *avoided: Broker, library_settings: Mapping[str, str] | None = None
@@ -232,19 +232,19 @@ class Stage:
     def begin_at_earliest(self, share_group: str) -> None:
         """Let a share group without a start offset begin at the first record."""
         requests.configure_group(self.brokers[0].port, share_group, "share.auto.offset.reset", "earliest")
-        self.tell("remedy: the group has share.auto.offset.reset=earliest")
+        self.report("remedy: the group has share.auto.offset.reset=earliest")
 
     def begin_share_group(self, group: str, leader: Broker) -> ShareMember:
         """Create the first member of a new share group, and wait until the leader has initialized the group."""
         begin = leader.log.end()
         member = self.share_member(group)
-        answered = rf"Completing the delayed share fetch request for group {group},"
-        if not member.join(lambda: bool(leader.log.lines(answered, begin)), JOIN_SECONDS):
+        responded = rf"Completing the delayed share fetch request for group {group},"
+        if not member.join(lambda: bool(leader.log.lines(responded, begin)), JOIN_SECONDS):
             raise NoVerdict("the share group has not begun")
         return member
 
     def in_background(self, operation: Callable[[], Outcome]) -> Future[Outcome]:
-        """Start an operation whose answer comes later in the story."""
+        """Start an operation whose response comes later in the story."""
         future: Future[Outcome] = Future()
 
         def run() -> None:
@@ -253,7 +253,7 @@ class Stage:
             except Exception as error:  # noqa: BLE001 - raised again where the outcome is asked for
                 future.set_exception(error)
 
-        Thread(target=run, daemon=True).start()  # an interrupt must not wait for a client's answer
+        Thread(target=run, daemon=True).start()  # an interrupt must not wait for a client's response
         self._pending.append(future)
         return future
 

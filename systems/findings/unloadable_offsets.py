@@ -23,7 +23,7 @@ OFFSETS = "__consumer_offsets"
 BEFORE = range(10)
 AFTER = range(10, 20)
 WAIT_SECONDS = 90.0
-ANSWER_SECONDS = 30.0
+RESPONSE_SECONDS = 30.0
 """So long the consumer waits for its group's offset. In the control it has it within a second or two."""
 FILLER = "filler"
 SEGMENT_BYTES = 1 << 20
@@ -93,10 +93,10 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
     members = [first := Member(stage, group, work, protocol=protocol)]
     try:
         first.wait_for_partitions(2)
-        stage.tell("a member has both partitions of a topic; broker 1 is the coordinator, and broker 0 follows it")
+        stage.report("a member has both partitions of a topic; broker 1 is the coordinator, and broker 0 follows it")
         zero.kill()
         stage.cluster.wait_for_isr((OFFSETS, 0), 2, two)
-        stage.tell("broker 0 crashes")
+        stage.report("broker 0 crashes")
         meanwhile(stage, members, group, work)
         compact(stage)
     finally:
@@ -108,13 +108,13 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
     stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), two)
     line = zero.log.wait_for(rf"(Finished loading of|Failed to load) metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS)
     is_loaded = "Finished" in line
-    stage.tell(f"broker 0 is back, and is elected; it {'loads' if is_loaded else 'fails to load'} the offsets")
+    stage.report(f"broker 0 is back, and is elected; it {'loads' if is_loaded else 'fails to load'} the offsets")
 
     producer.send(stage.key, AFTER)
     bystander.reopen()
     bystander.assign(stage.key)
-    came = bystander.poll_until(stage.key, AFTER.stop, ANSWER_SECONDS)
-    stage.tell(f"another group's consumer restarts, and gets {'all' if came else 'none'} of the new records")
+    came = bystander.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
+    stage.report(f"another group's consumer restarts, and gets {'all' if came else 'none'} of the new records")
     if came != is_loaded:
         raise NoVerdict("the consumer was slow, or the broker has loaded the offsets after all")
 
@@ -135,7 +135,7 @@ def change_members(stage: Stage, members: list[Member], group: str, topic: str) 
     members.append(second)
     second.wait_for_partitions(1)
     members[0].wait_for_partitions(1)
-    stage.tell(f"a {'dynamic' if stage.is_control else 'static'} member joins, has one of the partitions, and stops")
+    stage.report(f"a {'dynamic' if stage.is_control else 'static'} member joins, has one of the partitions, and stops")
     second.close()
     members.remove(second)
     begin = one.log.end()
@@ -155,7 +155,7 @@ def compact(stage: Stage) -> None:
         requests.commit_offsets(port, FILLER, stage.topic, range(COMMITS_AT_ONCE))
     if not wait_until(lambda: closed_bytes(folder) < SEGMENT_BYTES / 2, WAIT_SECONDS):
         raise NoVerdict("the log was not compacted")
-    stage.tell("the coordinator compacts its log")
+    stage.report("the coordinator compacts its log")
 
 
 def segments(folder: Path) -> list[Path]:

@@ -40,11 +40,11 @@ class Consumer:
     others: list[str] = field(default_factory=list)
     """The member ids of a generation, if the consumer leads it."""
     awaited: str | None = None
-    """Its last request, if that has no answer yet."""
+    """Its last request, if that has no response yet."""
     sent: deque[tuple[str, int, Mapping[str, Any]]] = field(default_factory=lambda: deque(maxlen=OLD_REQUESTS))
     """Its last requests, also those of earlier processes."""
-    must_tell_all: bool = True
-    """Whether its next heartbeat has all fields (KIP-848), so that the answer does, too."""
+    must_send_all_fields: bool = True
+    """Whether its next heartbeat has all fields (KIP-848), so that the response does, too."""
 
     def restart(self) -> None:
         """Begin anew as another process."""
@@ -53,13 +53,13 @@ class Consumer:
         self.abandon()
 
     def abandon(self) -> None:
-        """Own nothing, be no member, and wait for no answer."""
+        """Own nothing, be no member, and wait for no response."""
         self.epoch = 0
         self.assigned = []
         self.owned = []
         self.must_sync = False
         self.awaited = None
-        self.must_tell_all = True
+        self.must_send_all_fields = True
 
     @property
     def client(self) -> str:
@@ -67,36 +67,36 @@ class Consumer:
         return f"{self.number}-{self.incarnation}"
 
     def give_up(self) -> None:
-        """Wait no longer for an answer. Who joins must begin anew."""
-        self.must_tell_all = True
+        """Wait no longer for a response. Who joins must begin anew."""
+        self.must_send_all_fields = True
         if self.awaited is not None and not self.is_modern:
             self.abandon()
         self.awaited = None
 
-    def receive(self, answer: Mapping[str, Any]) -> None:
-        """Take an answer."""
-        error = answer.get("errorCode", -1)
+    def receive(self, response: Mapping[str, Any]) -> None:
+        """Take a response."""
+        error = response.get("errorCode", -1)
         if self.is_modern:
             if error:
                 self.abandon()
             else:
-                self.epoch = max(answer["memberEpoch"], 0)
-                self.must_tell_all = False
-                if answer["assignment"] is not None:
-                    topics = answer["assignment"]["topicPartitions"]
+                self.epoch = max(response["memberEpoch"], 0)
+                self.must_send_all_fields = False
+                if response["assignment"] is not None:
+                    topics = response["assignment"]["topicPartitions"]
                     self.assigned = [number for topic in topics for number in topic["partitions"]]
                     self.owned = sorted({*self.owned, *self.assigned})
         elif error:
             self.abandon()
             if error == MEMBER_ID_REQUIRED:
-                self.member = answer["memberId"]
+                self.member = response["memberId"]
             elif error == UNKNOWN_MEMBER_ID:
                 self.member = ""
-        elif "generationId" in answer:
-            self.member = answer["memberId"]
-            self.epoch = answer["generationId"]
+        elif "generationId" in response:
+            self.member = response["memberId"]
+            self.epoch = response["generationId"]
             self.must_sync = True
-            self.others = [member["memberId"] for member in answer["members"]]
-        elif answer.get("assignment"):
-            topics = ASSIGNMENT.decode(b64decode(answer["assignment"]))[1]["assigned_partitions"]
+            self.others = [member["memberId"] for member in response["members"]]
+        elif response.get("assignment"):
+            topics = ASSIGNMENT.decode(b64decode(response["assignment"]))[1]["assigned_partitions"]
             self.assigned = self.owned = [number for topic in topics for number in topic["partitions"]]

@@ -89,7 +89,7 @@ class Consumers:
             for consumer in self.consumers:
                 consumer.give_up()
         elif what == "miss an answer":
-            self.miss_answer(which)
+            self.miss_response(which)
         else:
             self.act(self.consumers[which], what)
 
@@ -111,8 +111,8 @@ class Consumers:
         elif consumer.awaited is None:
             self.send_classic(consumer, what)
 
-    def miss_answer(self, number: int) -> None:
-        """Let a consumer send its next request, and wait in vain for the answer."""
+    def miss_response(self, number: int) -> None:
+        """Let a consumer send its next request, and wait in vain for the response."""
         before = replace(self.consumers[number])
         self.act(self.consumers[number], "heartbeat")
         if self.consumers[number].incarnation == before.incarnation:
@@ -122,7 +122,7 @@ class Consumers:
     def settle(self) -> list[int]:
         """Let all consumers run without disturbances. Returns the partitions that don't have exactly one owner then."""
         for consumer in self.consumers:
-            consumer.give_up()  # the answer to its last request may have gone to a connection that it has closed
+            consumer.give_up()  # the response to its last request may have gone to a connection that it has closed
         rests = dict.fromkeys(range(MEMBERS), 0)
         for number in range(ROUNDS):
             for consumer in self.consumers:
@@ -137,7 +137,7 @@ class Consumers:
     def send(
         self, consumer: Consumer | None, api: str, version: int, data: Mapping[str, Any], *, is_awaited: bool = True
     ) -> None:
-        """Send a request about the group. A consumer ends if the coordinator does not know what to answer."""
+        """Send a request about the group. A consumer ends if the coordinator does not know how to respond."""
         self.requests += 1
         sender = str(self.requests)
         client = "admin" if consumer is None else consumer.client
@@ -150,22 +150,22 @@ class Consumers:
             if crash.has_written:
                 raise
             self.crashes.append(crash)
-            self.deliver(crash.answers)
+            self.deliver(crash.responses)
             if consumer is not None and is_awaited:
                 consumer.restart()
 
     def take(self, reply: Reply) -> None:
-        """Keep what was written, and let the answers arrive."""
+        """Keep what was written, and let the responses arrive."""
         self.log += reply.written
-        self.deliver(reply.answers)
+        self.deliver(reply.responses)
 
-    def deliver(self, answers: Sequence[tuple[str, Mapping[str, Any]]]) -> None:
-        """Let answers arrive at the consumers that still wait for them."""
-        for sender, answer in answers:
+    def deliver(self, responses: Sequence[tuple[str, Mapping[str, Any]]]) -> None:
+        """Let responses arrive at the consumers that still wait for them."""
+        for sender, response in responses:
             for consumer in self.consumers:
                 if consumer.awaited == sender:
                     consumer.awaited = None
-                    consumer.receive(answer)
+                    consumer.receive(response)
 
     def commit(self, consumer: Consumer | None) -> None:
         """Commit an offset that is larger than all before, for a partition that the consumer owns."""
@@ -191,7 +191,7 @@ class Consumers:
         epoch = leaves.get(what, consumer.epoch)
         if epoch < 0 and consumer.epoch <= 0:
             return
-        tells_all = epoch == 0 or (epoch > 0 and consumer.must_tell_all)
+        sends_all_fields = epoch == 0 or (epoch > 0 and consumer.must_send_all_fields)
         if what == "give up":
             consumer.owned = consumer.assigned
         owned = consumer.owned if epoch > 0 else []
@@ -201,8 +201,8 @@ class Consumers:
             "memberEpoch": epoch,
             "instanceId": consumer.instance,
             "rackId": None,
-            "rebalanceTimeoutMs": REBALANCE_MS if tells_all else -1,
-            "subscribedTopicNames": [TOPIC] if tells_all else None,
+            "rebalanceTimeoutMs": REBALANCE_MS if sends_all_fields else -1,
+            "subscribedTopicNames": [TOPIC] if sends_all_fields else None,
             "subscribedTopicRegex": None,
             "serverAssignor": None,
             "topicPartitions": topics if epoch >= 0 else None,

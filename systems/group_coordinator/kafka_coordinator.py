@@ -34,8 +34,8 @@ class Reply(NamedTuple):
 
     written: list[list[RawRecord]]
     """The batches that were appended to the log."""
-    answers: list[tuple[str, dict[str, Any]]]
-    """The senders of requests, and the answers that they get."""
+    responses: list[tuple[str, dict[str, Any]]]
+    """The senders of requests, and the responses that they get."""
 
 
 class CoordinatorCrash(Exception):
@@ -47,8 +47,8 @@ class CoordinatorCrash(Exception):
         self.trace = trace
         self.place = next((line.split("(")[0].split(".")[-1] for line in lines if "at org.apache.kafka" in line), "")
         """The method in which it was thrown."""
-        self.answers = reply.answers
-        """What others were answered before."""
+        self.responses = reply.responses
+        """The responses that others got before."""
         self.has_written = bool(reply.written)
         """Whether it came after something was written. Then the state is not what the log says."""
 
@@ -106,7 +106,7 @@ class KafkaCoordinator:
         self._process.kill()
         self._process.communicate()
 
-    def ask(self, *commands: Mapping[str, Any]) -> list[dict[str, Any]]:
+    def send_request(self, *commands: Mapping[str, Any]) -> list[dict[str, Any]]:
         """Let the process carry out commands. `KafkaCoordinator.java` describes them."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
@@ -116,46 +116,46 @@ class KafkaCoordinator:
         lines = [self._process.stdout.readline() for _ in commands]
         if not lines[-1]:
             raise RuntimeError(f"the group coordinator has ended at {commands}")
-        answers = [json.loads(line) for line in lines]
-        for answer in answers:
-            if "crash" in answer:
-                raise CoordinatorCrash(answer["crash"], reply(answer))
-        return answers
+        responses = [json.loads(line) for line in lines]
+        for response in responses:
+            if "crash" in response:
+                raise CoordinatorCrash(response["crash"], reply(response))
+        return responses
 
     def begin(self, now: int = 0) -> None:
         """Forget everything, and begin to serve groups with an empty log."""
         begin = {"do": "begin", "topics": self.topics, "settings": self.settings, "now": now}
-        self.ask(begin, {"do": "serve"})
+        self.send_request(begin, {"do": "serve"})
 
     def load(self, records: Iterable[RawRecord], group: str) -> Loaded:
         """Read a log with a new coordinator, which then knows nothing else."""
         replay = {"do": "replay", "records": [(key.hex(), None if v is None else v.hex()) for key, v in records]}
-        _, replayed, _, answer = self.ask({"do": "load"}, replay, {"do": "serve"}, self._state(group))
-        return Loaded(answer["state"], replayed.get("failed_at"), replayed.get("error", ""))
+        _, replayed, _, response = self.send_request({"do": "load"}, replay, {"do": "serve"}, self._state(group))
+        return Loaded(response["state"], replayed.get("failed_at"), replayed.get("error", ""))
 
     def state(self, group: str) -> dict[str, Any]:
         """All that the coordinator knows of a group."""
-        state: dict[str, Any] = self.ask(self._state(group))[0]["state"]
+        state: dict[str, Any] = self.send_request(self._state(group))[0]["state"]
         return state
 
     def request(self, api: str, version: int, data: Mapping[str, Any], client: str, sender: str) -> Reply:
-        """Send a request. The answer may come later, with that to another one. `sender` tells to which one it is."""
+        """Send a request. The response may come later, with that to another one. `sender` tells to which one it is."""
         request = {"api": api, "version": version, "data": data, "client": client, "sender": sender}
-        return reply(self.ask({"do": "request"} | request)[0])
+        return reply(self.send_request({"do": "request"} | request)[0])
 
     def wait(self, ms: int) -> Reply:
         """Let time pass."""
-        return reply(self.ask({"do": "wait", "ms": ms})[0])
+        return reply(self.send_request({"do": "wait", "ms": ms})[0])
 
     def _state(self, group: str) -> dict[str, Any]:
         partitions = [(topic, number) for topic, count in self.topics.items() for number in range(count)]
         return {"do": "state", "group": group, "offsets": partitions}
 
 
-def reply(answer: Mapping[str, Any]) -> Reply:
-    """The records and answers that the process has printed."""
+def reply(response: Mapping[str, Any]) -> Reply:
+    """The records and responses that the process has printed."""
     return Reply(
-        [raw_batch(batch) for batch in answer["written"]], [(sender, data) for sender, data in answer["answers"]]
+        [raw_batch(batch) for batch in response["written"]], [(sender, data) for sender, data in response["answers"]]
     )
 
 

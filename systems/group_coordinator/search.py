@@ -1,6 +1,6 @@
 """Looks for what Apache Kafka's group coordinator does wrong: with requests, with its groups, and with its log.
 
-Consumers do random things to a group, and a spec judges all that the coordinator does. Then they all run without
+Consumers do random things to a group, and a spec checks all that the coordinator does. Then they all run without
 disturbances, and must share the partitions. Random stretches of the log are compacted, and new coordinators read the
 rest. The steps that lead to a problem are made as few as possible.
 
@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from logproof.checkers.counterexample.delta_debugging import minimise
 from logproof.checkers.environment.choices import Choices, choices_from_seed
+from logproof.systems.group_coordinator.checked_coordinator import LATE_COMMIT, CheckedCoordinator
 from logproof.systems.group_coordinator.compaction import Compaction, compactions, load, problem
 from logproof.systems.group_coordinator.consumers import (
     GROUP,
@@ -27,7 +28,6 @@ from logproof.systems.group_coordinator.consumers import (
     Consumers,
     Step,
 )
-from logproof.systems.group_coordinator.judged_coordinator import LATE_COMMIT, JudgedCoordinator
 from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash
 
 STEPS_OF_A_RUN = 60
@@ -137,7 +137,7 @@ def draw_plan(choices: Choices) -> Plan:
     return Plan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))
 
 
-def perform(coordinator: JudgedCoordinator, plan: Plan) -> Consumers:
+def perform(coordinator: CheckedCoordinator, plan: Plan) -> Consumers:
     """Let the consumers carry out their steps, until the coordinator contradicts its own log."""
     coordinator.begin()
     consumers = Consumers(coordinator, static=plan.static, modern=plan.modern)
@@ -150,7 +150,7 @@ def perform(coordinator: JudgedCoordinator, plan: Plan) -> Consumers:
     return consumers
 
 
-def problems_of(coordinator: JudgedCoordinator, seed: int) -> Iterator[CoordinatorViolation]:
+def problems_of(coordinator: CheckedCoordinator, seed: int) -> Iterator[CoordinatorViolation]:
     """All that goes wrong in the run of a seed."""
     choices = choices_from_seed(seed)
     plan = draw_plan(choices)
@@ -163,7 +163,7 @@ def problems_of(coordinator: JudgedCoordinator, seed: int) -> Iterator[Coordinat
     if (unsettled := settle(coordinator, consumers, plan)) is not None:
         yield unsettled
     so_far = plan._replace(steps=tuple(consumers.steps))
-    refused = [CoordinatorViolation(complaint, so_far) for complaint in coordinator.complaints]
+    refused = [CoordinatorViolation(message, so_far) for message in coordinator.problems]
     yield from {problem.kind: problem for problem in refused}.values()
     whole = load(coordinator, log, GROUP)
     if whole.failed_at is not None:
@@ -178,7 +178,7 @@ def problems_of(coordinator: JudgedCoordinator, seed: int) -> Iterator[Coordinat
             yield CoordinatorViolation(reason, plan, compaction)
 
 
-def settle(coordinator: JudgedCoordinator, consumers: Consumers, plan: Plan) -> CoordinatorViolation | None:
+def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: Plan) -> CoordinatorViolation | None:
     """Let the consumers run without disturbances. There is a problem if they don't share all partitions then."""
     try:
         if not consumers.settle():
@@ -188,7 +188,7 @@ def settle(coordinator: JudgedCoordinator, consumers: Consumers, plan: Plan) -> 
     return CoordinatorViolation(f"{UNSETTLED}, although the group is {coordinator.state(GROUP).get('state')}", plan)
 
 
-def shrink(coordinator: JudgedCoordinator, found: CoordinatorViolation) -> CoordinatorViolation:
+def shrink(coordinator: CheckedCoordinator, found: CoordinatorViolation) -> CoordinatorViolation:
     """Show a problem with as few steps as possible, and then with the longest stretch."""
     smallest = found
 
@@ -234,13 +234,13 @@ def begin_dynamic(plan: Plan, consumer: int) -> Plan:
     return plan._replace(static=tuple(is_static and number != consumer for number, is_static in enumerate(plan.static)))
 
 
-def find_again(coordinator: JudgedCoordinator, plan: Plan, found: CoordinatorViolation) -> CoordinatorViolation | None:
+def find_again(coordinator: CheckedCoordinator, plan: Plan, found: CoordinatorViolation) -> CoordinatorViolation | None:
     """A problem of the same kind in another run, if there is one."""
     consumers = perform(coordinator, plan)
     if found.reason.startswith(UNSETTLED):
         return settle(coordinator, consumers, plan)
     if found.compaction is None:
-        reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.complaints)
+        reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.problems)
         return next((p for reason in reasons if (p := CoordinatorViolation(reason, plan)).kind == found.kind), None)
     if not consumers.log or any(crash.has_written for crash in consumers.crashes):
         return None

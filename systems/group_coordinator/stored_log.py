@@ -1,7 +1,7 @@
-"""Reads the log of a partition of `__consumer_offsets` from its folder, and judges whether a coordinator can load it.
+"""Reads the log of a partition of `__consumer_offsets` from its folder, and checks whether a coordinator can load it.
 
 The folder may be a copy of that of a running broker, whose last batch may be incomplete. Then only the records before
-it are judged. Nothing is written.
+it are checked. Nothing is written.
 
 Source: CoordinatorLoaderImpl of Apache Kafka.
 Left out: indexes, which the coordinator needs only to find the beginning.
@@ -196,19 +196,19 @@ def load_folder(coordinator: KafkaCoordinator, folder: Path) -> Contents:
     while (failed := load(coordinator, left)) is not None:
         unreadable.append(failed)
         left = [record for record in left if record.group != failed.group]
-    coordinator.ask({"do": "serve"})
-    groups = coordinator.ask({"do": "groups"})[0]["groups"]
+    coordinator.send_request({"do": "serve"})
+    groups = coordinator.send_request({"do": "groups"})[0]["groups"]
     groups.sort(key=lambda group: str(group["group"]))
     return Contents(len(log), log[-1].offset + 1 if log else 0, tuple(unreadable), tuple(groups), incomplete)
 
 
 def load(coordinator: KafkaCoordinator, log: list[StoredRecord]) -> Unreadable | None:
     """Let a new coordinator read records. Returns the one at which it fails, if there is one."""
-    coordinator.ask({"do": "load"})
+    coordinator.send_request({"do": "load"})
     for first in range(0, len(log), RECORDS_AT_ONCE):
         chunk = log[first : first + RECORDS_AT_ONCE]
-        answer = coordinator.ask({"do": "replay", "records": [record.as_command() for record in chunk]})[0]
-        if "failed_at" in answer:
-            record = log[answer["failed_at"]]
-            return Unreadable(record.offset, record.group, answer["error"])
+        response = coordinator.send_request({"do": "replay", "records": [record.as_command() for record in chunk]})[0]
+        if "failed_at" in response:
+            record = log[response["failed_at"]]
+            return Unreadable(record.offset, record.group, response["error"])
     return None

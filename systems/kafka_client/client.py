@@ -232,8 +232,8 @@ class KafkaClient:
 
     def committed_offsets(self, keys: Sequence[str]) -> Mapping[str, int | None]:
         """The committed offsets of the group."""
-        asked = [self._partition(key) for key in keys]
-        found = self._call(self._consumer.committed, asked, timeout=self._settings.timeout_seconds)
+        requested = [self._partition(key) for key in keys]
+        found = self._call(self._consumer.committed, requested, timeout=self._settings.timeout_seconds)
         for partition in found:
             if partition.error is not None:
                 raise Refused(partition.error.name())

@@ -2,15 +2,15 @@
 
 The rule: the outcome is "fail" only if no copy of the record was appended and none will be. If the error depends on
 something that can change (the replicas in sync, the bytes on the wire, the batch, a setting, a right), this is certain
-only if the producer has not tried before, since an earlier attempt whose answer was lost may have been appended. It is
-never certain after a timeout: such writes were observed to take effect.
+only if the producer has not tried before, since an earlier attempt whose response was lost may have been appended. It
+is never certain after a timeout: such writes were observed to take effect.
 
 Even with `retries=0`, librdkafka may have tried before: it sends a record again after NOT_LEADER_FOR_PARTITION, without
 counting that. So only an error of `produce` itself is known to concern a first try.
 
 If committing a transaction raises an error, the outcome is always unknown, because the client retries by itself and the
-error may be the answer to its second request. If aborting raises an error, the transaction has still failed, since only
-a commit makes it visible.
+error may be the response to its second request. If aborting raises an error, the transaction has still failed, since
+only a commit makes it visible.
 
 Source: org.apache.kafka.common.protocol.Errors; rd_kafka_err_action and rd_kafka_handle_Produce_error of librdkafka.
 """
@@ -53,7 +53,8 @@ REFUSED_ON_FIRST_TRY: Mapping[str, str] = {
     "CLUSTER_AUTHORIZATION_FAILED": "the same",
 }
 """Refusals of one try, which say nothing about an earlier one. NOT_LEADER_FOR_PARTITION is not among them: a leader
-that has appended the record, and loses its leadership while it waits for the followers, answers with the same error."""
+that has appended the record, and loses its leadership while it waits for the followers, responds with the same
+error."""
 
 
 def outcome_of_error(error: str, *, may_be_retry: bool) -> Completion:

@@ -1,6 +1,6 @@
 """Asks a broker for the finalized features of its cluster (KIP-584), which librdkafka does not tell.
 
-Brokers answer ApiVersions before any login, so only TLS is needed.
+Brokers respond to ApiVersions before any login, so only TLS is needed.
 
 Source: ApiVersionsResponse.json of Apache Kafka.
 """
@@ -57,17 +57,19 @@ def log_in(connection: socket.socket, settings: Mapping[str, str]) -> None:
     if mechanism not in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
         raise UserError(f"sasl.mechanism={mechanism}: this command logs in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 
-    def ask(api: str, fields: Mapping[str, object]) -> str:
+    def send_request(api: str, fields: Mapping[str, object]) -> str:
         if (response := exchange(connection, api, 1, fields))["error_code"]:
             raise UserError(f"the login of {user} with {mechanism} is refused with error {response['error_code']}")
         return str(response.get("auth_bytes", b"").decode(errors="replace"))
 
-    ask("SaslHandshake", {"mechanism": mechanism})
+    send_request("SaslHandshake", {"mechanism": mechanism})
     if mechanism == "PLAIN":
-        ask("SaslAuthenticate", {"auth_bytes": f"\0{user}\0{password}".encode()})
+        send_request("SaslAuthenticate", {"auth_bytes": f"\0{user}\0{password}".encode()})
         return
     try:
-        log_in_by_scram(mechanism, user, password, lambda text: ask("SaslAuthenticate", {"auth_bytes": text.encode()}))
+        log_in_by_scram(
+            mechanism, user, password, lambda text: send_request("SaslAuthenticate", {"auth_bytes": text.encode()})
+        )
     except ValueError as error:
         raise UserError(f"the login of {user} with {mechanism} fails: {error}") from error
 

@@ -16,7 +16,7 @@ from logproof.systems.system import SendResult, parse_key
 
 PROGRAM = Path(__file__).with_name("NumberProducer.java")
 HEAP = ("-Xmx128m", "-XX:TieredStopAtLevel=1")
-ANSWER_SECONDS = 180.0
+RESPONSE_SECONDS = 180.0
 """Longer than delivery.timeout.ms, after which a producer gives up (two minutes)."""
 
 
@@ -44,7 +44,7 @@ class JavaProducer(Service):
             self.write_line(str(value))
         results = []
         for _, value in records:
-            line = self.log.wait_for(rf"^{value} (offset|failed) ", seconds=ANSWER_SECONDS)
+            line = self.log.wait_for(rf"^{value} (offset|failed) ", seconds=RESPONSE_SECONDS)
             _, outcome, what = line.split(" ", 2)
             results.append(SendResult("ok", int(what)) if outcome == "offset" else SendResult("info", error=what))
         return results
@@ -53,4 +53,4 @@ class JavaProducer(Service):
         """Begin or end a transaction, which needs a `transactional.id`. Raises TimeoutError unless that succeeds."""
         since = self.log.end()
         self.write_line(step)
-        self.log.wait_for("^done$", since, ANSWER_SECONDS)
+        self.log.wait_for("^done$", since, RESPONSE_SECONDS)

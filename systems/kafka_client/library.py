@@ -94,7 +94,7 @@ def connect_admin(at: Endpoint, seconds: float) -> tuple[Foreign, Foreign]:
         timeout = min(2 * timeout, max(end - now(), PAUSE_SECONDS))
     reasons = [error.str() for error in errors if error.code() != codes._ALL_BROKERS_DOWN]
     guess = "is it a broker, and does it need SASL or TLS? --command-config FILE sets security.protocol"
-    raise at.error(f"no broker has answered: {reasons[-1] if reasons else guess}")
+    raise at.error(f"no broker has responded: {reasons[-1] if reasons else guess}")
 
 
 def admin_library() -> Foreign:

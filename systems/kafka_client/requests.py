@@ -2,7 +2,7 @@
 
 librdkafka chooses the broker for a request by itself, and may choose one that is paused. Nor can it reassign
 partitions. Each function takes the port of the broker. It raises Refused, with the error number, if the broker refuses,
-and OSError if it doesn't answer.
+and OSError if it doesn't respond.
 
 Source: the protocol guide of Apache Kafka; org.apache.kafka.common.protocol.Errors for the numbers.
 """
@@ -20,10 +20,10 @@ from logproof.systems.system import Refused
 if TYPE_CHECKING:
     from logproof.systems.wire.codec import Header
 
-ANSWER_SECONDS = 60.0
-ANSWER_MILLISECONDS = 50_000
-"""How long a broker waits for the controller. It must answer before this program gives up."""
-ANSWER_BYTES_MAX = 100 << 20
+RESPONSE_SECONDS = 60.0
+RESPONSE_MILLISECONDS = 50_000
+"""How long a broker waits for the controller. It must respond before this program gives up."""
+RESPONSE_BYTES_MAX = 100 << 20
 ELECTION_NOT_NEEDED = 84
 GROUP_RESOURCE = 32
 
@@ -66,7 +66,7 @@ def read_frame(connection: socket.socket) -> bytes:
     from logproof.systems.wire import codec  # noqa: PLC0415
 
     start = read_exactly(connection, 4)
-    if (size := int.from_bytes(start)) > ANSWER_BYTES_MAX:
+    if (size := int.from_bytes(start)) > RESPONSE_BYTES_MAX:
         raise codec.Malformed(f"it begins with {start!r}, which is no size of a response")
     return read_exactly(connection, size)
 
@@ -76,15 +76,15 @@ def read_exactly(connection: socket.socket, size: int) -> bytes:
     data = bytearray()
     while len(data) < size:
         if not (chunk := connection.recv(size - len(data))):
-            raise ConnectionError("the broker has closed the connection instead of answering")
+            raise ConnectionError("the broker has closed the connection instead of responding")
         data += chunk
     return bytes(data)
 
 
-def ask(port: int, api: str, version: int, **fields: Any) -> dict[str, Any]:
+def send_request(port: int, api: str, version: int, **fields: Any) -> dict[str, Any]:
     """Send a request on a connection of its own, and return the response."""
-    with socket.create_connection((LOOPBACK, port), timeout=ANSWER_SECONDS) as connection:
-        return exchange(connection, api, version, {"timeout": ANSWER_MILLISECONDS} | fields)
+    with socket.create_connection((LOOPBACK, port), timeout=RESPONSE_SECONDS) as connection:
+        return exchange(connection, api, version, {"timeout": RESPONSE_MILLISECONDS} | fields)
 
 
 def errors_in(response: Any) -> Iterator[int]:
@@ -109,30 +109,38 @@ def create_topic(
     """Create a topic whose partitions have these replicas, preferred leader first."""
     placed = [{"partition_index": index, "broker_ids": brokers} for index, brokers in enumerate(replicas)]
     configs = [{"name": name, "value": value} for name, value in (settings or {}).items()]
-    asked = {"name": topic, "num_partitions": -1, "replication_factor": -1, "assignments": placed, "configs": configs}
-    require_success(ask(port, "CreateTopics", 4, topics=[asked]), f"creation of {topic}")
+    requested = {
+        "name": topic,
+        "num_partitions": -1,
+        "replication_factor": -1,
+        "assignments": placed,
+        "configs": configs,
+    }
+    require_success(send_request(port, "CreateTopics", 4, topics=[requested]), f"creation of {topic}")
 
 
 def delete_topic(port: int, topic: str) -> None:
     """Delete a topic."""
-    require_success(ask(port, "DeleteTopics", 1, topic_names=[topic]), f"deletion of {topic}")
+    require_success(send_request(port, "DeleteTopics", 1, topic_names=[topic]), f"deletion of {topic}")
 
 
 def elect_preferred_leader(port: int, topic: str, partition: int) -> None:
     """Make the first replica the leader, if it is in sync. Does nothing if it is the leader already."""
-    response = ask(port, "ElectLeaders", 1, topic_partitions=[{"topic": topic, "partitions": [partition]}])
+    response = send_request(port, "ElectLeaders", 1, topic_partitions=[{"topic": topic, "partitions": [partition]}])
     require_success(response, f"election for {topic}-{partition}", ELECTION_NOT_NEEDED)
 
 
 def reassign(port: int, topic: str, partition: int, replicas: Sequence[int]) -> None:
     """Assign these replicas to a partition, preferred leader first."""
     topics = [{"name": topic, "partitions": [{"partition_index": partition, "replicas": replicas}]}]
-    require_success(ask(port, "AlterPartitionReassignments", 0, topics=topics), f"reassignment of {topic}-{partition}")
+    require_success(
+        send_request(port, "AlterPartitionReassignments", 0, topics=topics), f"reassignment of {topic}-{partition}"
+    )
 
 
 def describe_topic(port: int, topic: str | None) -> tuple[tuple[int, ...], dict[int, PartitionState]]:
     """The brokers that a broker knows, and the partitions of a topic (none if `topic` is None)."""
-    response = ask(port, "Metadata", 1, topics=[] if topic is None else [{"name": topic}])
+    response = send_request(port, "Metadata", 1, topics=[] if topic is None else [{"name": topic}])
     found = {
         partition["partition_index"]: PartitionState(
             partition["leader_id"], tuple(partition["replica_nodes"]), tuple(partition["isr_nodes"])
@@ -145,29 +153,31 @@ def describe_topic(port: int, topic: str | None) -> tuple[tuple[int, ...], dict[
 
 def find_coordinator(port: int, group: str) -> int:
     """The id of the broker that coordinates a group."""
-    response = ask(port, "FindCoordinator", 1, key=group)
+    response = send_request(port, "FindCoordinator", 1, key=group)
     return int(require_success(response, f"search for the coordinator of {group}")["node_id"])
 
 
 def commit_offsets(port: int, group: str, topic: str, offsets: Sequence[int], partition: int = 0) -> None:
     """Commit several offsets of a partition in one request, for a group without members."""
     entries = [{"partition_index": partition, "committed_offset": offset} for offset in offsets]
-    response = ask(port, "OffsetCommit", 5, group_id=group, topics=[{"name": topic, "partitions": entries}])
+    response = send_request(port, "OffsetCommit", 5, group_id=group, topics=[{"name": topic, "partitions": entries}])
     require_success(response, f"commit of {group}")
 
 
 def delete_offset(port: int, group: str, topic: str) -> None:
     """Delete the committed offset of partition 0, as `kafka-consumer-groups.sh --delete-offsets` does."""
-    response = ask(port, "OffsetDelete", 0, group_id=group, topics=[{"name": topic, "partitions": [{}]}])
+    response = send_request(port, "OffsetDelete", 0, group_id=group, topics=[{"name": topic, "partitions": [{}]}])
     require_success(response, f"deletion of the offset of {group} for {topic}")
 
 
 def configure_group(port: int, group: str, name: str, value: str) -> None:
     """Change a setting of a group, as `kafka-configs.sh --group` does."""
     resource = {"resource_type": GROUP_RESOURCE, "resource_name": group, "configs": [{"name": name, "value": value}]}
-    require_success(ask(port, "IncrementalAlterConfigs", 0, resources=[resource]), f"{name}={value} for {group}")
+    require_success(
+        send_request(port, "IncrementalAlterConfigs", 0, resources=[resource]), f"{name}={value} for {group}"
+    )
 
 
 def fetch_all_offsets(port: int, groups: Sequence[str]) -> None:
-    """Ask for all committed offsets of many groups in one request, as monitors do. The answer is dropped."""
-    ask(port, "OffsetFetch", 8, groups=[{"group_id": group, "topics": None} for group in groups])
+    """Ask for all committed offsets of many groups in one request, as monitors do. The response is dropped."""
+    send_request(port, "OffsetFetch", 8, groups=[{"group_id": group, "topics": None} for group in groups])

@@ -17,7 +17,7 @@ from uuid import UUID
 from logproof.checkers.host.clock import now
 from logproof.model.group.coordinator.encoding.names import id_text
 from logproof.systems.kafka_client.library import Endpoint, admin_client, library
-from logproof.systems.kafka_client.requests import ask, require_success
+from logproof.systems.kafka_client.requests import require_success, send_request
 
 KNOWN_SECONDS = 30.0
 SHARE_KEY = 2
@@ -40,7 +40,7 @@ def topic_id(at: Endpoint, topic: str) -> str:
 
 def find_share_coordinator(port: int, key: str) -> int:
     """The broker that stores the state for GROUP:TOPIC_ID:PARTITION. Creates the internal topic if it doesn't exist."""
-    response = ask(port, "FindCoordinator", 6, key_type=SHARE_KEY, coordinator_keys=[key])
+    response = send_request(port, "FindCoordinator", 6, key_type=SHARE_KEY, coordinator_keys=[key])
     return int(require_success(response, f"search for the share coordinator of {key}")["coordinators"][0]["node_id"])
 
 
@@ -60,4 +60,4 @@ def write(port: int, group: str, topic: str, deliveries: dict[int, Deliveries]) 
 
 def _send(port: int, api: str, group: str, topic: str, partitions: Sequence[dict[str, Any]]) -> None:
     topics = [{"topic_id": UUID(bytes=base64.urlsafe_b64decode(f"{topic}==")), "partitions": partitions}]
-    require_success(ask(port, api, 0, group_id=group, topics=topics), f"state of {group}")
+    require_success(send_request(port, api, 0, group_id=group, topics=topics), f"state of {group}")

@@ -84,7 +84,7 @@ def encode_request(header: Header, client_id: str, fields: Fields) -> bytes:
 
 
 def encode_response(header: Header, fields: Fields) -> bytes:
-    """The frame, with its size, that answers a request."""
+    """The frame, with its size, that responds to a request."""
     return encode(response_schema(header.api_key, header.version), {"correlation_id": header.correlation_id}, fields)
 
 

@@ -64,11 +64,11 @@ class Control:
     """A live cluster. Its methods raise UserError for what does not exist."""
 
     def __init__(
-        self, transaction_version: int = 1, settings: Mapping[str, object] | None = None, *, is_judged: bool = True
+        self, transaction_version: int = 1, settings: Mapping[str, object] | None = None, *, is_checked: bool = True
     ) -> None:
-        """The specs pause the brokers for a while. Without them, heartbeats of KIP-848 can be answered in 200 ms."""
-        own = BrokerSettings({**({} if is_judged else {HEARTBEAT_INTERVAL: 200}), **(settings or {})})
-        self.cluster = LiveCluster(transaction_version, own, is_judged=is_judged)
+        """The specs pause the brokers for a while. Without them, heartbeats of KIP-848 can be served in 200 ms."""
+        own = BrokerSettings({**({} if is_checked else {HEARTBEAT_INTERVAL: 200}), **(settings or {})})
+        self.cluster = LiveCluster(transaction_version, own, is_checked=is_checked)
         self.registry = Registry()
         self._transactions = count()
 
@@ -82,7 +82,7 @@ class Control:
         defaults = self.cluster.settings.of_topics
         self.cluster.warn_of(f"all topics: {text}" for text in warnings_about(defaults))
         for topic in model.settings.internal_topics:
-            await self._call().ask(CreateTopicsRequest((topic,)))
+            await self._call().send_request(CreateTopicsRequest((topic,)))
         contexts = [context for broker in model.brokers for context in broker.groups.contexts.values()]
         await until(lambda: all(context.coordinator.is_active for context in contexts), "the coordinators to load")
 
@@ -132,16 +132,16 @@ class Control:
     async def write(self, topic: str, index: int, batch: bytes) -> int:
         """Append a batch with acks=all. Returns its offset."""
         request = ProduceRequest(ACKS_ALL, round(WAIT_SECONDS * 1000), ((self.partition(topic, index), batch),))
-        (result,) = (await self.cluster.ask(self.leader(topic, index), request)).partitions
+        (result,) = (await self.cluster.send_request(self.leader(topic, index), request)).partitions
         if result.error:
-            raise UserError(f"{topic}-{index}: the leader answers {result.error.name}")
+            raise UserError(f"{topic}-{index}: the leader responds with {result.error.name}")
         return int(result.base_offset)
 
     async def write_transaction(self, topic: str, index: int, found: Sequence[Record], *, commits: bool) -> int:
         """Append records in a transaction of their own. Returns their offset."""
 
-        async def ask(broker: int, request: Request) -> Any:
-            response = await self.cluster.ask(broker, request)
+        async def send_request(broker: int, request: Request) -> Any:
+            response = await self.cluster.send_request(broker, request)
             result = response.partitions[0] if isinstance(request, TransactionalProduceRequest) else response
             if result.error:
                 raise UserError(f"{topic}-{index}: a transaction fails with {result.error.name}")
@@ -150,13 +150,13 @@ class Control:
         name = f"logproof-{next(self._transactions)}"
         partition = self.partition(topic, index)
         coordinator = self.leader(TRANSACTIONS_TOPIC, 0)
-        begun = await ask(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
+        begun = await send_request(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
         producer = begun.producer_id, begun.producer_epoch
-        await ask(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
+        await send_request(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
         batch = encode(Batch(0, found, producer=Producer(*producer, 0), is_transactional=True))
         write = TransactionalProduceRequest(name, round(WAIT_SECONDS * 1000), partition, batch, version=1)
-        offset = (await ask(self.leader(topic, index), write)).base_offset
-        await ask(coordinator, EndTxnRequest(name, producer, commits, version=1))
+        offset = (await send_request(self.leader(topic, index), write)).base_offset
+        await send_request(coordinator, EndTxnRequest(name, producer, commits, version=1))
         return int(offset)
 
     def read(self, topic: str, index: int, offset: int = 0) -> list[StoredRecord]:
@@ -187,12 +187,12 @@ class Control:
     async def commit_the_start(self, group_id: str, topics: Sequence[str]) -> None:
         """Commit offset 0 of some topics for a group without members."""
         offsets = tuple(PartitionOffset(partition, 0) for topic in topics for partition in self.partitions(topic))
-        await self._ask_coordinator(OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group_id))
+        await self._send_to_coordinator(OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group_id))
 
-    def _ask_coordinator(self, request: GroupRequest) -> asyncio.Future[Any]:
+    def _send_to_coordinator(self, request: GroupRequest) -> asyncio.Future[Any]:
         partition = self.cluster.model.offsets_partition(request.group_id)
         assert partition is not None
-        return self.cluster.ask(partition.state.leader or 0, request)
+        return self.cluster.send_request(partition.state.leader or 0, request)
 
     def expel(self, group_id: str, member: int) -> None:
         """Remove a member as if its session had ended."""
@@ -201,7 +201,7 @@ class Control:
         request: GroupRequest = LeaveGroupRequest(member, group_id=group_id)
         if not isinstance(hosted.group, ClassicGroup):
             request = ConsumerGroupHeartbeatRequest(member, None, LEAVES, 0, group_id=group_id)
-        self._ask_coordinator(request).cancel()
+        self._send_to_coordinator(request).cancel()
 
     def rebalance(self, group_id: str) -> bool:
         """Let another member join and leave. Returns False if the group has no members."""
@@ -216,11 +216,11 @@ class Control:
                 join = JoinGroupRequest(
                     member, visitor, None, NO_GENERATION, like.owned, timeouts_ms=like.timeouts_ms, group_id=group_id
                 )
-                self._ask_coordinator(join).cancel()
+                self._send_to_coordinator(join).cancel()
             self.expel(group_id, visitor)
         else:
             topics = next(iter(group.members.values())).topics
-            self._ask_coordinator(
+            self._send_to_coordinator(
                 ConsumerGroupHeartbeatRequest(visitor, None, JOINS, 0, topics, group_id=group_id)
             ).cancel()
             seconds = VISIT_HEARTBEATS * self.cluster.settings.number(HEARTBEAT_INTERVAL) / 1000

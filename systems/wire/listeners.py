@@ -56,17 +56,17 @@ async def pass_through(_call: Call, serve: Serve) -> Fields | None:
 
 
 class Listeners:
-    """A port for each broker. `complain` is told why a connection was closed."""
+    """A port for each broker. `warn` is told why a connection was closed."""
 
     def __init__(
         self,
         endpoints: Endpoints,
         intercept: Interceptor = pass_through,
-        complain: Callable[[str], None] = lambda _: None,
+        warn: Callable[[str], None] = lambda _: None,
     ) -> None:
         self.endpoints = endpoints
         self.intercept = intercept
-        self.complain = complain
+        self.warn = warn
         self._servers: list[asyncio.Server] = []
         self._connections: dict[asyncio.Task[None], tuple[int, asyncio.StreamWriter]] = {}
         self._users: Mapping[str, str] = {}
@@ -164,14 +164,14 @@ class Listeners:
                 while not login.failure:
                     if not frames:
                         frames += await self._read_frames(reader, rest)
-                    writer.write(await self._answer(broker, login, frames))
+                    writer.write(await self._respond(broker, login, frames))
                     await writer.drain()
                 raise Malformed(login.failure)
         except Malformed as error:
-            self.complain(f"broker {broker} has closed a connection: {error}")
+            self.warn(f"broker {broker} has closed a connection: {error}")
         except Exception as error:  # noqa: BLE001 - it is raised when the cluster is closed
             self.endpoints.cluster.failure = self.endpoints.cluster.failure or error
-            self.complain(f"broker {broker} has closed a connection: internal error: {error!r}")
+            self.warn(f"broker {broker} has closed a connection: internal error: {error!r}")
         finally:
             writer.close()
 
@@ -217,7 +217,7 @@ class Listeners:
         del data[:at]
         return frames
 
-    async def _answer(self, broker: int, login: Login, frames: deque[bytes]) -> bytes:
+    async def _respond(self, broker: int, login: Login, frames: deque[bytes]) -> bytes:
         """The response to the first frame, and maybe to the next ones. They are removed."""
         frame = frames.popleft()
         if login.is_raw:

@@ -1,7 +1,8 @@
-"""The reference cluster in real time, on an event loop, with the specs as its judges.
+"""The reference cluster in real time, on an event loop, with the specs as its checkers.
 
-Messages between nodes arrive at once. So a request is replicated and answered before `ask` returns, unless a fault is
-in its way. The controller fences a broker as soon as it is killed or cut off, so that tests don't wait for its session.
+Messages between nodes arrive at once. So a request is replicated and served before `send_request` returns, unless a
+fault is in its way. The controller fences a broker as soon as it is killed or cut off, so that tests don't wait for its
+session.
 
 The timers of a partition whose replicas have nothing to do sleep until it changes, so that an idle one costs nothing.
 """
@@ -43,7 +44,7 @@ from logproof.model.protocol import (
 )
 from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.wire.cleanup import compactions, start_offsets, unread_deletions
-from logproof.systems.wire.judges import Judges
+from logproof.systems.wire.live_checkers import LiveCheckers
 from logproof.systems.wire.record_check import check_records_quickly
 from logproof.systems.wire.settings import BrokerSettings
 
@@ -67,7 +68,7 @@ FETCH_BATCHES_MAX: Final = 20_000
 """More than fit the 1 MiB that consumers usually ask of a partition."""
 LOSS_SECONDS: Final = 0.2
 """After so long, a node notices that a message is lost."""
-JUDGEMENT_SECONDS: Final = 1.0
+CHECK_INTERVAL_SECONDS: Final = 1.0
 COMPACTION_SECONDS: Final = 30.0
 """Apache Kafka's cleaner does not wait for the check of retention, either."""
 ROUTINE: Final = events.SendHeartbeat, events.CheckSessions, events.CheckLogs
@@ -107,20 +108,20 @@ def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settin
 class LiveCluster:
     """Three brokers and a controller. It must be created and used on a running event loop.
 
-    The judges take seconds to compile, and some of the time of each request. They can be left out.
+    The checkers take seconds to compile, and some of the time of each request. They can be left out.
     """
 
-    def __init__(self, transaction_version: int, settings: BrokerSettings, *, is_judged: bool = True) -> None:
-        self._is_judged = is_judged
+    def __init__(self, transaction_version: int, settings: BrokerSettings, *, is_checked: bool = True) -> None:
+        self._is_checked = is_checked
         self.settings = settings
         self.loop = asyncio.get_running_loop()
         self.transaction_version = transaction_version
         system = System(settings_of_model(transaction_version, settings))
         assert system.cluster.transactions is not None
         self.transactions = system.cluster.transactions
-        self.judges = Judges(self.transactions)
-        self._nodes = Deployment(system, self.judges if is_judged else Observer())
-        self.model = self.judges.cluster = self._nodes.cluster
+        self.checkers = LiveCheckers(self.transactions)
+        self._nodes = Deployment(system, self.checkers if is_checked else Observer())
+        self.model = self.checkers.cluster = self._nodes.cluster
         self.model.context.check_records = check_records_quickly
         self.model.context.fetch_batches_max = FETCH_BATCHES_MAX
         self.brokers = range(SETTINGS.brokers)
@@ -141,7 +142,7 @@ class LiveCluster:
         """The timers of partitions at rest, each with the life of its broker."""
         self._is_closed = self._has_news = False
         self._settle()
-        self._judge_regularly()
+        self._check_regularly()
         self.loop.call_later(COMPACTION_SECONDS, self._compact_regularly)
 
     @property
@@ -157,26 +158,26 @@ class LiveCluster:
                 return broker
         raise UserError("all brokers are killed or cut off; restart or reconnect one first")
 
-    def ask(self, broker: int, request: Request) -> asyncio.Future[Any]:
+    def send_request(self, broker: int, request: Request) -> asyncio.Future[Any]:
         """Take a request to a broker. Cancel the future if no response is to come."""
         request_id = RequestId(OUTSIDE, next(self._numbers))
         self._has_news = True
-        answer = self._waiting[request_id] = self.loop.create_future()
+        response = self._waiting[request_id] = self.loop.create_future()
         if broker not in self.down:
             self._handle(broker, request_id, request)
         self._settle()
-        if not answer.done():
-            answer.add_done_callback(partial(self._waiting.pop, request_id))
-        return answer
+        if not response.done():
+            response.add_done_callback(partial(self._waiting.pop, request_id))
+        return response
 
     def _handle(self, broker: int, request_id: RequestId, request: Request) -> None:
-        if self._is_judged and isinstance(request, GroupRequest):
-            self.judges.show_group(broker, request, is_handled=False)
+        if self._is_checked and isinstance(request, GroupRequest):
+            self.checkers.show_group(broker, request, is_handled=False)
             self.model.handle(broker, request_id, request, self.now)
-            self.judges.show_group(broker, request, is_handled=True)
+            self.checkers.show_group(broker, request, is_handled=True)
         else:
             self.model.handle(broker, request_id, request, self.now)
-        self._nodes.send_answers()
+        self._nodes.send_responses()
 
     def perform(self, event: Event) -> bool:
         """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
@@ -195,8 +196,8 @@ class LiveCluster:
         self._is_closed = True
         if self.failure is not None:
             raise self.failure
-        self.judges.judge(is_last=True)
-        assert not self.judges.wrong, f"the reference cluster has broken its spec: {self.judges.wrong[0]}"
+        self.checkers.check(is_last=True)
+        assert not self.checkers.wrong, f"the reference cluster has broken its spec: {self.checkers.wrong[0]}"
 
     # -- faults
 
@@ -204,8 +205,8 @@ class LiveCluster:
         """Stop a broker. Its connections close, and its log stays."""
         self.down.add(broker)
         self._lives[broker] += 1
-        for tell in self.on_kill:
-            tell(broker)
+        for notify in self.on_kill:
+            notify(broker)
         self._wake(*self._asleep)
         self.perform(events.Fence(broker))
 
@@ -231,7 +232,7 @@ class LiveCluster:
         """Abort the open transaction of a producer, and fence it, as if its time were up."""
         metadata = self.model.metadata
         leader = metadata.partitions[metadata.topics[TRANSACTIONS_TOPIC][0]].leader
-        self.ask(leader or 0, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
+        self.send_request(leader or 0, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
 
     def move_leader(self, partition: PartitionId) -> int | None:
         """Let the next replica that is in sync lead. Returns it, or None if there is none."""
@@ -257,13 +258,13 @@ class LiveCluster:
             model.effects.clear()
             if self._arrivals:
                 self._deliver(self._arrivals.popleft(), now)
-        for answer in model.answers:
-            future = self._waiting.pop(answer.request_id, None)
-            if future is not None and not future.done() and answer.broker not in self.down:
-                future.set_result(answer.response)
-        model.answers.clear()
-        if self._is_judged:
-            self.judges.renew()
+        for response in model.responses:
+            future = self._waiting.pop(response.request_id, None)
+            if future is not None and not future.done() and response.broker not in self.down:
+                future.set_result(response.response)
+        model.responses.clear()
+        if self._is_checked:
+            self.checkers.renew()
 
     def _fetch(self, timer: Timer, partition: PartitionId) -> None:
         """A follower fetches again after each change of its partition. It need not wait for the event loop."""
@@ -336,11 +337,11 @@ class LiveCluster:
             for timer, life in self._asleep.pop(partition, ()):
                 self._start_timer(timer, life)
 
-    def _judge_regularly(self) -> None:
+    def _check_regularly(self) -> None:
         if not self._is_closed:
             if self._has_news:
                 self._has_news = False
-                self.judges.judge()
+                self.checkers.check()
             if len(self._asleep) > len(self.model.partitions):  # some were deleted
                 self._asleep = {p: timers for p, timers in self._asleep.items() if p in self.model.partitions}
-            self.loop.call_later(JUDGEMENT_SECONDS, self._judge_regularly)
+            self.loop.call_later(CHECK_INTERVAL_SECONDS, self._check_regularly)

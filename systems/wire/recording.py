@@ -56,7 +56,7 @@ class Recording:
         self._messages = count(1)
         self._processes = count()
         self._idle: list[int] = []
-        self._unanswered: dict[Content, deque[Send]] = defaultdict(deque)
+        self._awaiting_response: dict[Content, deque[Send]] = defaultdict(deque)
         self._latest: dict[Content, str] = {}
         self._places: dict[tuple[Content, int], str] = {}
         """The message of which the broker has said that it has an offset."""
@@ -76,8 +76,8 @@ class Recording:
         """A batch has arrived."""
         sends = list[Send]()
         for content in (content_of(key, record) for record in records(batch)):
-            if self._unanswered[content]:
-                sends.append(self._unanswered[content].popleft())
+            if self._awaiting_response[content]:
+                sends.append(self._awaiting_response[content].popleft())
                 continue
             text = (content[3] or b"")[:TEXT_MAX].decode(errors="replace")
             message = self._latest[content] = self._latest[untimed(content)] = f"{next(self._messages)}: {text}"
@@ -85,7 +85,7 @@ class Recording:
             self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
         return sends
 
-    def answer(self, sends: Iterable[Send], offset: int, *, is_acknowledged: bool) -> None:
+    def complete(self, sends: Iterable[Send], offset: int, *, is_acknowledged: bool) -> None:
         """The broker has put a batch at an offset, or (-1) does not say so."""
         for place, send in enumerate(sends, offset):
             if offset >= 0:
@@ -94,7 +94,7 @@ class Recording:
                 self.record(Event("ok", send.process, "send", [["send", send.content[0], [place, send.message]]]))
                 self._idle.append(send.process)
             else:
-                self._unanswered[send.content].append(send)
+                self._awaiting_response[send.content].append(send)
 
     def poll(self, client: str, key: str, offset: int, found: Iterable[Record | StoredRecord]) -> None:
         """A client has got records from an offset on."""
@@ -115,31 +115,31 @@ class Recording:
 
     # -- requests
 
-    async def intercept(self, call: Call, serve: Serve, *, is_answered: bool = True) -> Fields | None:
-        """Serve a request, and record it. `is_answered` is whether the client will get the response."""
+    async def intercept(self, call: Call, serve: Serve, *, has_response: bool = True) -> Fields | None:
+        """Serve a request, and record it. `has_response` is whether the client will get the response."""
         if call.api == "Produce":
-            return await self._produce(call, serve, is_answered=is_answered)
+            return await self._produce(call, serve, has_response=has_response)
         response = await serve()
-        if call.api == "Fetch" and response is not None and is_answered:
-            asked = call.partitions(call.body["topics"], "partitions", "partition")
-            for one, answer in zip(asked, answers_in(response, "partitions"), strict=True):
-                if answer["records"] and (key := self._key(call, one)):
-                    batches = (batch for header, batch in split_batches(answer["records"]) if not header.is_control)
+        if call.api == "Fetch" and response is not None and has_response:
+            requested = call.partitions(call.body["topics"], "partitions", "partition")
+            for one, reply in zip(requested, responses_in(response, "partitions"), strict=True):
+                if reply["records"] and (key := self._key(call, one)):
+                    batches = (batch for header, batch in split_batches(reply["records"]) if not header.is_control)
                     found = (record for batch in batches for record in records(batch))
                     self.poll(call.client_id, key, one.fields["fetch_offset"], found)
         return response
 
-    async def _produce(self, call: Call, serve: Serve, *, is_answered: bool) -> Fields | None:
+    async def _produce(self, call: Call, serve: Serve, *, has_response: bool) -> Fields | None:
         sends = [self._send(call, one) for one in call.partitions(call.body["topic_data"], "partition_data", "index")]
         offsets = [-1] * len(sends)
         try:
             response = await serve()
             if response is not None:
-                offsets = [answer["base_offset"] for answer in answers_in(response, "partition_responses")]
+                offsets = [reply["base_offset"] for reply in responses_in(response, "partition_responses")]
             return response
         finally:
             for batch, offset in zip(sends, offsets, strict=True):
-                self.answer(batch, offset, is_acknowledged=is_answered and call.body["transactional_id"] is None)
+                self.complete(batch, offset, is_acknowledged=has_response and call.body["transactional_id"] is None)
 
     def _send(self, call: Call, one: RequestedPartition) -> list[Send]:
         try:
@@ -154,6 +154,6 @@ class Recording:
         return self.key_of(name, call.metadata.topics[name][0], one.number)
 
 
-def answers_in(response: Fields, key: str) -> Iterator[Fields]:
+def responses_in(response: Fields, key: str) -> Iterator[Fields]:
     """Those for the partitions of a Produce or a Fetch, in the order of the request."""
-    return (answer for topic in response["responses"] for answer in topic[key])
+    return (reply for topic in response["responses"] for reply in topic[key])

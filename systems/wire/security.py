@@ -111,12 +111,12 @@ class Login:
         if self.is_done or not self.mechanism:
             return {"error_code": ErrorCode.illegal_sasl_state, "error_message": "No login is under way."}
         try:
-            answer = self._check_plain(token) if self.mechanism == "PLAIN" else self._continue_scram(token.decode())
+            response = self._check_plain(token) if self.mechanism == "PLAIN" else self._continue_scram(token.decode())
         except (ValueError, KeyError, library("scramp").ScramException):
             self.failure = f"Authentication failed: invalid credentials with SASL mechanism {self.mechanism}"
             return {"error_code": ErrorCode.sasl_authentication_failed, "error_message": self.failure}
         self.is_raw &= not self.is_done
-        return {"auth_bytes": answer.encode()}
+        return {"auth_bytes": response.encode()}
 
     def _check_plain(self, token: bytes) -> str:
         acts_as, name, password = token.split(b"\0")

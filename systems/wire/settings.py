@@ -33,7 +33,7 @@ class Setting(NamedTuple):
     values: range | str
     of_broker: str = ""
 
-    def complaint(self, name: str, value: str | None) -> str | None:
+    def problem(self, name: str, value: str | None) -> str | None:
         """What is wrong with a value."""
         text = (value or "").strip()
         values = self.values
@@ -149,16 +149,16 @@ class BrokerSettings:
             if name not in OF_BROKERS:
                 known = get_close_matches(name, OF_BROKERS) or OF_BROKERS
                 raise UserError(f"the brokers have no setting {name!r}, but they have {', '.join(known)}")
-            if complaint := OF_BROKERS[name].complaint(name, value):
-                raise UserError(complaint)
+            if problem := OF_BROKERS[name].problem(name, value):
+                raise UserError(problem)
         self.of_topics = {
             name: self.given[setting.of_broker]
             for name, setting in OF_TOPICS.items()
             if setting.of_broker in self.given
         }
         """What a topic has unless it says otherwise."""
-        if complaint := complaint_about(self.of_topics):
-            raise UserError(f"with these settings of the brokers, no topic can be created: {complaint}")
+        if problem := config_error(self.of_topics):
+            raise UserError(f"with these settings of the brokers, no topic can be created: {problem}")
         for lower, higher, gap in ORDERED:
             if self.number(lower) + gap > self.number(higher):
                 right = f"be {'below' if gap else 'at most'} {higher}, which is {self.number(higher)}"
@@ -183,13 +183,13 @@ def value_in(config: Mapping[str, str], name: str) -> str:
     return config.get(name, OF_TOPICS[name].default).strip()
 
 
-def complaint_about(config: Mapping[str, str | None]) -> str | None:
+def config_error(config: Mapping[str, str | None]) -> str | None:
     """What is wrong with the configuration of a topic."""
     for name, value in config.items():
         if name not in OF_TOPICS:
             return f"Unknown topic config name: {name}"
-        if complaint := OF_TOPICS[name].complaint(name, value):
-            return complaint
+        if problem := OF_TOPICS[name].problem(name, value):
+            return problem
     least, most = (int(config.get(name) or OF_TOPICS[name].default) for name in COMPACTION_TIMES[:2])
     return f"min.compaction.lag.ms is {least}, above max.compaction.lag.ms, {most}" if least > most else None
 

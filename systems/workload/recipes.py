@@ -16,14 +16,14 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Recipe:
-    """Settings, the question that they answer, and the answer."""
+    """Settings, the question that they answer, and the explanation."""
 
     question: str
-    answer: str
+    explanation: str
     settings: Mapping[str, object]
     operations: int
     outcome: str
-    """What a recording shows if the answer is right."""
+    """What a recording shows if the explanation is right."""
     shows: frozenset[str] = frozenset()
     """The findings of `logproof check` of which one must occur. If there are none, it must find nothing wrong."""
     needs: tuple[str, ...] = ()
@@ -32,7 +32,7 @@ class Recipe:
     """A bug of Apache Kafka that can break the promise, by its name in `specs.findings`."""
     control: str | None = None
     """The recipe that differs in one setting only, and has the other outcome."""
-    mutant: str | None = None
+    bug: str | None = None
     """The injected bug of transactions that it needs. Only the simulated cluster can be given one."""
 
 
@@ -46,7 +46,7 @@ COMMON: Final[Mapping[str, object]] = {
     "pause_milliseconds_max": 150, "faults": 1, "fault_kinds": "cut_peers", "fault_seconds": 12.0,
 }  # fmt: skip
 """Four clients that send to one partition of three replicas and read it. One fault outlasts the brokers' sessions."""
-ANSWERS_LOST: Final = {
+RESPONSES_LOST: Final = {
     **COMMON, "pause_milliseconds_max": 60, "fault_kinds": "cut_clients", "faults": 4, "fault_seconds": 4.0,
     "timeout_seconds": 20.0, "retries": 9,
 }  # fmt: skip
@@ -105,7 +105,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         "Can Kafka have a message twice that was sent once?",
         "Yes, if enable.idempotence is false. A producer that gets no response in time sends again, although the "
         "leader may have the message already.",
-        {**ANSWERS_LOST, "idempotent": False},
+        {**RESPONSES_LOST, "idempotent": False},
         operations=1500,
         outcome="messages that were sent once are there twice",
         shows=frozenset({"duplicate"}),
@@ -114,7 +114,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
     "idempotence": Recipe(
         "Does enable.idempotence=true prevent this?",
         "Yes. Each batch has a sequence number, so the leader recognises what it has already, and confirms it again.",
-        {**ANSWERS_LOST, "idempotent": True},
+        {**RESPONSES_LOST, "idempotent": True},
         operations=1500,
         outcome="every message is there once",
         needs=("fault",),
@@ -150,7 +150,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         outcome="committed messages are never handed to consumers",
         shows=frozenset({"unseen"}),
         needs=("txn",),
-        mutant="unverified_transaction",
+        bug="unverified_transaction",
     ),
     "members-die": Recipe(
         "When members of a consumer group die, can two others get the same partition?",

@@ -67,12 +67,12 @@ def record(
     system: System,
     plan: Plan,
     recorder: Recorder,
-    tell: Callable[[str], None] = lambda _: None,
+    report: Callable[[str], None] = lambda _: None,
     duration: Duration | None = None,
 ) -> Recording:
     """Start a system, record a history of it, and stop it. Raises UserError if it can't be started or recorded.
 
-    `tell` is called with messages about the progress. After an interrupt, the clients and the system are stopped
+    `report` is called with messages about the progress. After an interrupt, the clients and the system are stopped
     properly, and the exception is passed on.
     """
     started = now()
@@ -89,11 +89,11 @@ def record(
             Event("info", "workload", "workload", cast("Json", {"system": system.name} | workload.as_json()))
         )
         if hasattr(system, "notice"):
-            tell("recording; cause your faults now")
-        faults, missing = _main_phase(session, workers, plan.faults, tell, now() + duration.seconds)
+            report("recording; cause your faults now")
+        faults, missing = _main_phase(session, workers, plan.faults, report, now() + duration.seconds)
         if missing:
             recorder.record(Event("info", FAULTS, MISSING_FAULTS, missing))
-        tell("final reads")
+        report("final reads")
         behind = _final_phase(session, workers)
     finally:
         system.stop()
@@ -146,7 +146,7 @@ def _run_in_threads(session: Session, tasks: Sequence[Callable[[], None]]) -> It
 
 
 def _main_phase(
-    session: Session, workers: Sequence[Worker], faults: Sequence[FaultPlan], tell: Callable[[str], None], end: float
+    session: Session, workers: Sequence[Worker], faults: Sequence[FaultPlan], report: Callable[[str], None], end: float
 ) -> tuple[list[str], str]:
     """Perform the planned operations, with the faults when they are due.
 
@@ -155,12 +155,15 @@ def _main_phase(
     done: list[str] = []
     due = list(faults)
     heal_at: float | None = None
-    with _noticing(session, done, tell), _run_in_threads(session, [worker.run for worker in workers]) as still_running:
+    with (
+        _noticing(session, done, report),
+        _run_in_threads(session, [worker.run for worker in workers]) as still_running,
+    ):
         while still_running():
             if now() >= end:
                 session.enough.set()
             if heal_at is not None and now() >= heal_at:
-                _heal(session, done, tell)
+                _heal(session, done, report)
                 heal_at = None
             elif (
                 heal_at is None
@@ -169,18 +172,18 @@ def _main_phase(
             ):
                 fault = due.pop(0)
                 session.recorder.record(Event("info", FAULTS, FAULT_BEGINS, fault.kind))
-                _record_fault_event(session, "fault", session.system.inject(fault.kind, fault.key), done, tell)
+                _record_fault_event(session, "fault", session.system.inject(fault.kind, fault.key), done, report)
                 heal_at = now() + fault.seconds
     missing = [describe_missing(len(faults), len(faults) - len(due))] if due else []
     if heal_at is not None:
         if heal_at > now():
             missing.append(f"the last fault ended {heal_at - now():.0f} s early")
-        _heal(session, done, tell)
+        _heal(session, done, report)
     return done, "; ".join(missing)
 
 
 @contextmanager
-def _noticing(session: Session, done: list[str], tell: Callable[[str], None]) -> Iterator[None]:
+def _noticing(session: Session, done: list[str], report: Callable[[str], None]) -> Iterator[None]:
     """Record the faults that others cause, if the system can notice them."""
     notice = getattr(session.system, "notice", None)
     stop = threading.Event()
@@ -190,10 +193,10 @@ def _noticing(session: Session, done: list[str], tell: Callable[[str], None]) ->
         while notice is not None and not stop.is_set():
             faults, is_whole = notice()
             for text in faults:
-                _record_fault_event(session, "fault", text, done, tell)
+                _record_fault_event(session, "fault", text, done, report)
             is_disturbed |= bool(faults)
             if is_disturbed and is_whole:
-                _record_fault_event(session, "heal", HEALED, done, tell)
+                _record_fault_event(session, "heal", HEALED, done, report)
                 is_disturbed = False
             stop.wait(NOTICE_SECONDS)
 
@@ -204,17 +207,17 @@ def _noticing(session: Session, done: list[str], tell: Callable[[str], None]) ->
             stop.set()
 
 
-def _heal(session: Session, done: list[str], tell: Callable[[str], None]) -> None:
+def _heal(session: Session, done: list[str], report: Callable[[str], None]) -> None:
     session.system.heal()
-    _record_fault_event(session, "heal", HEALED, done, tell)
+    _record_fault_event(session, "heal", HEALED, done, report)
 
 
 def _record_fault_event(
-    session: Session, function: str, text: str, done: list[str], tell: Callable[[str], None]
+    session: Session, function: str, text: str, done: list[str], report: Callable[[str], None]
 ) -> None:
     session.recorder.record(Event("info", FAULTS, function, text))
     done.append(text)
-    tell(text)
+    report(text)
 
 
 def _final_phase(session: Session, workers: Sequence[Worker]) -> dict[str, Mapping[str, int]]:

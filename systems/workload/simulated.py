@@ -81,7 +81,7 @@ def faults_of(workload: Workload, share: float) -> list[PlannedFault]:
     ]
 
 
-def record_workload(workload: Workload, seed: int, mutant: str | None = None) -> Recording:
+def record_workload(workload: Workload, seed: int, bug: str | None = None) -> Recording:
     """Record the history of a workload. Raises UserError if the simulated cluster lacks something for it."""
     missing = missing_parts(workload.as_json())
     if missing:
@@ -93,11 +93,11 @@ def record_workload(workload: Workload, seed: int, mutant: str | None = None) ->
     faults = plan_faults(faults_of(workload, 1 - workload.poll_share), Leader("t"), lambda run: run.sends, sends)
     scenario = replace(scenario, faults=(NETWORK, *faults))
     if workload.transactional_share:
-        scenario = add_processors(scenario, workload, mutant)
-    return record(scenario, seed, lambda simulation: simulation.state.sends >= sends, HANGING_MS if mutant else 0)
+        scenario = add_processors(scenario, workload, bug)
+    return record(scenario, seed, lambda simulation: simulation.state.sends >= sends, HANGING_MS if bug else 0)
 
 
-def add_processors(scenario: Scenario, workload: Workload, mutant: str | None) -> Scenario:
+def add_processors(scenario: Scenario, workload: Workload, bug: str | None) -> Scenario:
     """Put two transactional ids in place of the consumers. With a bug, transactions have version 1."""
     assert isinstance(scenario.system, System)
     cluster = scenario.system.cluster
@@ -106,13 +106,13 @@ def add_processors(scenario: Scenario, workload: Workload, mutant: str | None) -
         Protocol.CONSUMER, "server-uniform", "processors", session_timeout_ms=6000, heartbeat_interval_ms=500
     )
     transactions = TransactionSettings(
-        version=2 if mutant is None else 1,
+        version=2 if bug is None else 1,
         topic=replace(topic, name=TRANSACTIONS_TOPIC, partitions=1, unclean_leader_election_enable=False),
         output_topic=replace(topic, name=OUTPUT_TOPIC),
         group=replace(group, enable_auto_commit=False, max_poll_records=4),
         transaction_timeout_ms=10_000,
         request_timeout_ms=2000,
-        switches=bugs_of(mutant).transactions,
+        switches=bugs_of(bug).transactions,
     )
     offsets = replace(topic, name=OFFSETS_TOPIC, partitions=1, unclean_leader_election_enable=False)
     cluster = replace(
@@ -125,10 +125,10 @@ def add_processors(scenario: Scenario, workload: Workload, mutant: str | None) -
         (workload.crash_share, Kill(AnyOf(Role.MEMBERS), 1)),
     )
     faults = [replace(fault, when=Every(round(pause_ms / 2 / share))) for share, fault in shares if share]
-    if mutant is not None:
+    if bug is not None:
         faults.append(OutliveTransaction(when=OnRequest("Produce", times=1)))
     system = System(cluster, scenario.system.producers, processors=("a", "b", "a", "b"))
-    return Scenario(system, scenario.workload, (*scenario.faults, *faults), () if mutant else (Transactions,))
+    return Scenario(system, scenario.workload, (*scenario.faults, *faults), () if bug else (Transactions,))
 
 
 def record_group(

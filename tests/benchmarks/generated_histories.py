@@ -53,7 +53,7 @@ def codes(count: int) -> Codes:
     return made
 
 
-def history(plan: Schedule, keys: int, asked: dict[str, Any], answered: dict[str, Any]) -> History:
+def history(plan: Schedule, keys: int, requested: dict[str, Any], responded: dict[str, Any]) -> History:
     """A history of one row an event: kind, key, offset and value on invocation and on completion."""
     events = 2 * plan.size
 
@@ -62,7 +62,7 @@ def history(plan: Schedule, keys: int, asked: dict[str, Any], answered: dict[str
         cells[plan.invoke], cells[plan.complete] = begins, ends
         return cells
 
-    rows = {name: column(asked[name], answered[name], dtype) for name, dtype in ROWS.items()}
+    rows = {name: column(requested[name], responded[name], dtype) for name, dtype in ROWS.items()}
     function = Codes()
     function.code("generated")
     return History(
@@ -127,9 +127,9 @@ def logs(plan: Schedule, seed: int, keys: int) -> History:
     reads = ~sends & (last != NIL)
     offset[reads] = offset[last[reads]]
     kind = np.where(sends, Kind.SEND, Kind.POLL)
-    asked = {"kind": kind, "key": key, "offset": NIL}
-    answered = {"kind": np.where(reads, Kind.RECORD, kind), "key": key, "offset": offset, "value": last}
-    return history(plan, keys, asked | {"value": np.where(sends, number, NIL)}, answered)
+    requested = {"kind": kind, "key": key, "offset": NIL}
+    responded = {"kind": np.where(reads, Kind.RECORD, kind), "key": key, "offset": offset, "value": last}
+    return history(plan, keys, requested | {"value": np.where(sends, number, NIL)}, responded)
 
 
 def crashing_registers(operations: int, clients: int, seed: int, *, values: int) -> list[tuple[Any, ...]]:
@@ -143,11 +143,11 @@ def crashing_registers(operations: int, clients: int, seed: int, *, values: int)
     late: list[tuple[str, Any]] = []
     held, begun = None, 0
 
-    def take_effect(f: str, asked: Any) -> Any:
+    def take_effect(f: str, requested: Any) -> Any:
         nonlocal held
-        if f != "read" and (f == "write" or asked[0] == held):
-            held = asked if f == "write" else asked[1]
-            return asked
+        if f != "read" and (f == "write" or requested[0] == held):
+            held = requested if f == "write" else requested[1]
+            return requested
         return held if f == "read" else None
 
     while begun < operations or running:
@@ -158,19 +158,19 @@ def crashing_registers(operations: int, clients: int, seed: int, *, values: int)
             if begun < operations:
                 f = ("read", "write", "cas")[int(rng.integers(3))]
                 one, other = rng.integers(1, values + 1, 2).tolist()
-                asked = {"read": None, "write": one, "cas": [one, other]}[f]
-                running[client] = (begun, f, asked, ...)
-                spoken.append((begun, "invoke", f, asked))
+                requested = {"read": None, "write": one, "cas": [one, other]}[f]
+                running[client] = (begun, f, requested, ...)
+                spoken.append((begun, "invoke", f, requested))
                 begun += 1
             continue
-        process, f, asked, found = running[client]
+        process, f, requested, found = running[client]
         crashes = rng.random() < 0.05
         if crashes or found is not ...:
             del running[client]
         if crashes:
-            late += [(f, asked)] if found is ... else []
+            late += [(f, requested)] if found is ... else []
         elif found is ...:
-            running[client] = (process, f, asked, take_effect(f, asked))
+            running[client] = (process, f, requested, take_effect(f, requested))
         else:
             spoken.append((process, "fail" if f == "cas" and found is None else "ok", f, found))
     return spoken

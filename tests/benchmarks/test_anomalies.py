@@ -2,7 +2,7 @@
 
 A micro-operation is a message that is sent or a record that is polled. Making the history and reading it are not timed.
 The limits are those that the project promises: 1 million in 10 s, 10 million in 2 minutes and 8 GiB. The memory is the
-peak of the process while it judges, with the history.
+peak of the process while it checks, with the history.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ SIZES = {"1 million": (12_500, 10), "10 million": (125_000, 120)}
 GIBIBYTES_MAX = 8
 
 
-def planted(history: History, count: int, seed: int) -> History:
+def injected(history: History, count: int, seed: int) -> History:
     """The history with so many pairs of neighbouring records exchanged, and as many records dropped from polls."""
     chance = np.random.default_rng(seed)
     rows = np.flatnonzero((history.kind[1:] == Kind.RECORD) & (history.kind[:-1] == Kind.RECORD)) + 1
@@ -44,15 +44,15 @@ def planted(history: History, count: int, seed: int) -> History:
 def test_anomalies(size: str, mistakes: int, ww_deps: bool, benchmark: Any) -> None:  # noqa: FBT001 - of pytest
     rounds, seconds_max = SIZES[size]
     gc.collect()  # an analysis has cycles, and too few objects to make Python look for them
-    history = planted(generate_history(Shape(rounds), 1), mistakes, 2)
+    history = injected(generate_history(Shape(rounds), 1), mistakes, 2)
 
     Path("/proc/self/clear_refs").write_text("5", encoding="ascii")  # the peak starts anew: proc(5)
 
-    def judge() -> dict[str, int]:
+    def check() -> dict[str, int]:
         found = find_anomalies(history, Settings(ww_deps=ww_deps))
         return {name: len(evidence) for name, evidence in found.items() if evidence[0]}
 
-    found = benchmark.pedantic(judge, rounds=3 if size == "1 million" else 1)
+    found = benchmark.pedantic(check, rounds=3 if size == "1 million" else 1)
     gibibytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / (1 << 20)
     benchmark.extra_info |= {"found": found, "gibibytes": round(gibibytes, 2)}
     if mistakes:

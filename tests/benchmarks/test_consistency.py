@@ -29,21 +29,24 @@ def history_of(rows: int, lagging: float) -> History:
         process, key, drawn = int(chance.integers(PROCESSES)), int(chance.integers(KEYS)), chance.random()
         log = logs[key]
         if drawn < 0.5:
-            asked, told = [(Kind.SEND, keys[key], NIL, count)], [(Kind.SEND, keys[key], len(log), count)]
+            requested, reported = [(Kind.SEND, keys[key], NIL, count)], [(Kind.SEND, keys[key], len(log), count)]
             log.append(count)
         elif drawn < 0.8:
             first = position.get((process, key), 0)
             position[process, key] = last = min(len(log), first + BATCH_MAX)
             records = [(Kind.RECORD, keys[key], offset, log[offset]) for offset in range(first, last)]
-            asked, told = [(Kind.POLL, -1, NIL, NIL)], [(Kind.POLL, -1, NIL, NIL), *records]
+            requested, reported = [(Kind.POLL, -1, NIL, NIL)], [(Kind.POLL, -1, NIL, NIL), *records]
         else:
             lag = int(chance.integers(1, LAG_MAX)) if chance.random() < lagging else 0
-            asked, told = [(Kind.END, keys[key], NIL, NIL)], [(Kind.END, keys[key], max(len(log) - lag, 0), NIL)]
-        for type_, parts in ((EventType.INVOKE, asked), (EventType.OK, told)):
+            requested, reported = (
+                [(Kind.END, keys[key], NIL, NIL)],
+                [(Kind.END, keys[key], max(len(log) - lag, 0), NIL)],
+            )
+        for type_, parts in ((EventType.INVOKE, requested), (EventType.OK, reported)):
             builder.begin_event(type_, process, "txn", index=len(builder))
             for part in parts:
                 builder.add_row(*part)
-        count += len(asked) + len(told)
+        count += len(requested) + len(reported)
     return builder.build()
 
 

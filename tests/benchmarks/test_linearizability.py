@@ -1,4 +1,4 @@
-"""How fast histories are judged linearizable: `pytest -m deep -o addopts= --benchmark-only tests/benchmarks`.
+"""How fast histories are checked linearizable: `pytest -m deep -o addopts= --benchmark-only tests/benchmarks`.
 
 The histories have half reads and half writes, by 10 or 50 clients that are never idle for long. Compiling and
 generating are not timed; the peak of memory is that of the whole process so far, the history included, so run a test

@@ -80,7 +80,7 @@ def test_records_for_each_cpu_second(benchmark, records, in_a_batch):
         pause(2)
         before = {name: usage_of(pid)[0] for name, (pid, _) in servers.items()}
         benchmark.pedantic(write, (records,), rounds=TURNS)
-        pause(2)  # the specs judge once a second
+        pause(2)  # the specs check once a second
         for name, (pid, _) in servers.items():
             rate = TURNS * records / (usage_of(pid)[0] - before[name])
             print(f"\n{name}: {rate:,.0f} records for each CPU second, {in_a_batch} in a batch")

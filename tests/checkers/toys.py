@@ -1,4 +1,4 @@
-"""Small specs of nothing in particular, each with something planted: what the tests of counterexamples run on."""
+"""Small specs of nothing in particular, each with something injected: what the tests of counterexamples run on."""
 
 from __future__ import annotations
 

@@ -21,16 +21,18 @@ def audit(kafka_cluster):
 
 
 def test_it_only_reads_and_prints_what_the_manual_shows(audit, monkeypatch, tmp_path):
-    asked = set()
+    requested = set()
     for key, api in APIS.items():
-        monkeypatch.setitem(APIS, key, api._replace(handle=lambda it, api=api: asked.add(api.name) or api.handle(it)))
+        monkeypatch.setitem(
+            APIS, key, api._replace(handle=lambda it, api=api: requested.add(api.name) or api.handle(it))
+        )
     monkeypatch.setenv("COLUMNS", "120")
     monkeypatch.chdir(tmp_path)
     Path("producer.properties").write_text("enable.idempotence=true\nbuffer.memory=1000000\nssl.key.password=hunter2\n")
     code, lines = logproof(*audit, "--client", "producer.properties", "--html", "page.html")
     (shown,) = re.findall(r"```console\n\$ logproof audit --bootstrap.*\n((?:.*\n)*?)```", PAGE.read_text("utf-8"))
     assert (code, lines[: len(shown.splitlines())]) == (1, shown.splitlines())
-    assert asked == {"ApiVersions", "Metadata", "DescribeConfigs", "ListGroups"}
+    assert requested == {"ApiVersions", "Metadata", "DescribeConfigs", "ListGroups"}
     page = Path("page.html").read_text("utf-8")
     assert ("logproof model failure last-replica" in page, "hunter2" in page + "".join(lines)) == (True, False)
     assert logproof_json(*audit, "--topic", "missing")[1]["unknown"][0]["topics"] == ["missing"]
@@ -42,7 +44,7 @@ def test_it_only_reads_and_prints_what_the_manual_shows(audit, monkeypatch, tmp_
 def test_each_command_shows_its_harm_also_to_the_history_checkers(audit, tmp_path):
     (tmp_path / "f").write_text("acks=0")
     _, found = logproof_json(*audit, "--topic", "clicks", "--client", "librdkafka", "aiokafka", tmp_path / "f")
-    risks = {risk["failure"]: risk for answer in found["answers"] for risk in answer["risks"]}
+    risks = {risk["failure"]: risk for assessment in found["answers"] for risk in assessment["risks"]}
     assert set(risks) == set(FAILURES) - {"unclean-election"}
     for risk in risks.values():
         code, shown = logproof_json(*risk["command"].split()[1:], "--out", tmp_path / "history.jsonl")

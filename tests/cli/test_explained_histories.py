@@ -17,9 +17,9 @@ Spoken = tuple[Any, ...]
 HOWEVER = "however the earlier operations are ordered"
 
 
-def call(process: int, f: str, value: Any = None, answer: Any = None) -> list[Spoken]:
+def call(process: int, f: str, value: Any = None, response: Any = None) -> list[Spoken]:
     """An operation that completes before anything else happens."""
-    return [(process, "invoke", f, value), (process, "ok", f, value if answer is None else answer)]
+    return [(process, "invoke", f, value), (process, "ok", f, value if response is None else response)]
 
 
 def print_explanation(path: Path, capsys: pytest.CaptureFixture[str], *spoken: Spoken) -> list[str]:

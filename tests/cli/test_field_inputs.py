@@ -1,4 +1,4 @@
-"""Small inputs that once got a wrong answer, or none, each with the answer that it must get from the command line."""
+"""Small inputs that once got a wrong result, or none, each with the result that it must get from the command line."""
 
 from __future__ import annotations
 
@@ -66,29 +66,29 @@ DEEP = {"tie_break_by_id"}
 """Those that take some seconds to search."""
 
 
-def answer(*arguments: str) -> tuple[int, str]:
+def respond(*arguments: str) -> tuple[int, str]:
     """The exit code of a command, and all that it prints."""
     code, lines = logproof(*arguments)
     return code, "\n".join(lines)
 
 
-def test_every_input_has_its_answer() -> None:
+def test_every_input_has_its_result() -> None:
     assert set(SPECS) == {path.stem for path in (HERE / "specs").glob("*.py")}
     assert set(HISTORIES) == {path.name for path in (HERE / "histories").iterdir()}
 
 
 @pytest.mark.parametrize("name", [pytest.param(n, marks=pytest.mark.deep if n in DEEP else ()) for n in SPECS])
-def test_a_spec_gets_its_answer(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    code, text = answer("explore", f"{HERE / 'specs' / name}.py:SPEC")
+def test_a_spec_gets_its_result(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    code, text = respond("explore", f"{HERE / 'specs' / name}.py:SPEC")
     assert (code, SPECS[name][1] in text + capsys.readouterr().err) == (SPECS[name][0], True), text
 
 
 @pytest.mark.parametrize("name", HISTORIES)
-def test_a_history_gets_its_answer(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    code, text = answer("check", str(HERE / "histories" / name))
+def test_a_history_gets_its_result(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    code, text = respond("check", str(HERE / "histories" / name))
     assert (code, HISTORIES[name][1] in text + capsys.readouterr().err) == (HISTORIES[name][0], True), text
 
 
 def test_a_core_of_two_operations_is_explained_in_few_lines() -> None:
-    _, text = answer("check", str(HERE / "histories" / "13_long_explanation.edn"))
+    _, text = respond("check", str(HERE / "histories" / "13_long_explanation.edn"))
     assert len(text.splitlines()) < 30

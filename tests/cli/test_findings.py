@@ -53,7 +53,7 @@ def test_an_unknown_finding_is_an_error_that_names_near_ones(capsys: pytest.Capt
 
 
 def check_recorded_round(name: str, file: str) -> Round:
-    """A round with a recorded history, as the reproduction of a finding judges it."""
+    """A round with a recorded history, as the reproduction of a finding checks it."""
     return check_round(REPRODUCTIONS[name], FOLDER / file)
 
 
@@ -95,7 +95,7 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
 
 
 @pytest.mark.parametrize(
-    ("arguments", "complaint"),
+    ("arguments", "message"),
     [
         (("returning-leader", "--reproduce", "--rounds", "0"), "--rounds 0: must be 1 or more"),
         (("returning-leader", "--reproduce", "--kafka", "newest"), "'newest' is not a version of Apache Kafka"),
@@ -107,7 +107,7 @@ def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.Mo
     ],
 )
 def test_what_can_not_be_reproduced_is_an_error(
-    arguments: tuple[str, ...], complaint: str, capsys: pytest.CaptureFixture[str]
+    arguments: tuple[str, ...], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert logproof("findings", *arguments)[0] == 2
-    assert complaint in capsys.readouterr().err
+    assert message in capsys.readouterr().err

@@ -49,7 +49,7 @@ def test_a_log_that_ends_within_a_batch_has_no_verdict(monkeypatch: pytest.Monke
     assert (code, lines[1:4]) == (
         2,
         [
-            "0.log ends within the batch at offset 99: 7 bytes not judged",
+            "0.log ends within the batch at offset 99: 7 bytes not checked",
             "no verdict: if a broker was still writing that batch, copy the directory again",
             "Apache Kafka 4.4.0 can load the records before it:",
         ],

@@ -367,16 +367,16 @@ def test_an_internal_error_is_reported_and_is_not_a_verdict(
     monkeypatch.delenv("LOGPROOF_TRACEBACK", raising=False)
     monkeypatch.setattr("logproof.cli.list.run", broken)
     assert logproof("list") == (2, [])
-    told = capsys.readouterr().err
+    reported = capsys.readouterr().err
     expected = "logproof: internal error, no verdict: ZeroDivisionError: a hole ("
-    assert told.startswith(f"{expected}{__file__}, line ")
-    assert told.endswith("); LOGPROOF_TRACEBACK=1 in the environment shows the traceback\n")
+    assert reported.startswith(f"{expected}{__file__}, line ")
+    assert reported.endswith("); LOGPROOF_TRACEBACK=1 in the environment shows the traceback\n")
     monkeypatch.setenv("LOGPROOF_TRACEBACK", "1")
     assert logproof("list") == (2, [])
-    told = capsys.readouterr().err
-    assert told.startswith("logproof: Traceback (most recent call last):\n")
-    assert "raise ZeroDivisionError(message)\n" in told
-    assert told.splitlines()[-1].startswith("internal error, no verdict: ZeroDivisionError: a hole (")
+    reported = capsys.readouterr().err
+    assert reported.startswith("logproof: Traceback (most recent call last):\n")
+    assert "raise ZeroDivisionError(message)\n" in reported
+    assert reported.splitlines()[-1].startswith("internal error, no verdict: ZeroDivisionError: a hole (")
 
 
 # ----------------------------------------------------------------------------------------------------------------- list

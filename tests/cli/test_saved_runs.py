@@ -65,7 +65,7 @@ def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, c
 
 
 @pytest.mark.slow
-def test_a_trace_is_judged_and_not_believed(saved: Path, tmp_path: Path) -> None:
+def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
     code = 1
     while code == 1:  # the event that has the wrong step may have further ones
@@ -100,7 +100,7 @@ def test_damaged_evidence_is_refused(
 
 
 @pytest.mark.deep
-def test_a_run_with_a_complaint_of_clients_can_be_saved(tmp_path: Path) -> None:
+def test_a_run_with_a_warning_of_clients_can_be_saved(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
     assert (
         logproof("simulate", "groups", "--seeds", 60, "--bug", "commit_of_prefetched_records", "--save", file)[0] == 1

@@ -1,4 +1,4 @@
-"""`logproof simulate counterexamples` and `simulate bugs cluster` tell which judge finds which bug."""
+"""`logproof simulate counterexamples` and `simulate bugs cluster` tell which checker finds which bug."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def test_a_bug_that_only_the_spec_finds_is_a_gap() -> None:
 
 
 @pytest.mark.slow
-def test_a_bug_that_both_judges_find() -> None:
+def test_a_bug_that_both_checkers_find() -> None:
     code, (found,) = logproof_json(*COMMAND, "high_watermark_below_min_isr")
     assert code == 0
     assert (found["found_at"], found["found_without_bug"]) == (found["refused_step"], None)

@@ -80,7 +80,7 @@ SHORTER = {
 RUN_ELSEWHERE = {
     *(f"record cluster --recipe {name}" for name in RECIPES),  # tests/systems/workload/test_recipes.py
     "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py
-    "simulate bugs groups --seeds 1000",  # tests/cli/test_group_mutants.py, as a deep test
+    "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
     *re.findall(r"^logproof (verify) --jobs", (ROOT / ".ci" / "run").read_text(), re.MULTILINE),
 }

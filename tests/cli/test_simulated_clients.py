@@ -23,10 +23,10 @@ def test_the_same_seed_records_the_same_bytes_and_they_hold(tmp_path: Path) -> N
 
 @pytest.mark.slow
 def test_a_cluster_with_a_bug_records_a_history_that_shows_it(tmp_path: Path) -> None:
-    file, mutant = tmp_path / "history", "one_batch_remembered"
+    file, bug = tmp_path / "history", "one_batch_remembered"
 
     def is_seen(seed: int) -> bool:
-        logproof("record", "cluster", "--out", file, "--operations", 200, "--seed", seed, "--bug", mutant)
+        logproof("record", "cluster", "--out", file, "--operations", 200, "--seed", seed, "--bug", bug)
         code, found = logproof_json("check", file)
         return code == 1 and "duplicate" in found["anomalies"]
 

@@ -48,7 +48,7 @@ def test_the_kinds_of_faults_are_told_with_their_sizes() -> None:
     ],
 )
 def test_an_option_without_an_effect_is_refused(command: str, error: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Otherwise, the verdict would look like an answer about a known bug or about another size."""
+    """Otherwise, the verdict would look like a result about a known bug or about another size."""
     assert logproof("simulate", *command.split()) == (2, [])
     assert error in capsys.readouterr().err
 

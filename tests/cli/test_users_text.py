@@ -10,8 +10,11 @@ from tests.command_line import logproof
 EVIL = "x\x1b[31m\n::error::no ##[error]\u202e " + "y " * 60 + "::error::z"
 
 
-def call(f, asked, told=None, process=EVIL, **fields):
-    return [(process, "invoke", f, asked, fields), (process, "ok", f, asked if told is None else told, fields)]
+def call(f, requested, reported=None, process=EVIL, **fields):
+    return [
+        (process, "invoke", f, requested, fields),
+        (process, "ok", f, requested if reported is None else reported, fields),
+    ]
 
 
 KEY = f"{EVIL}-0"

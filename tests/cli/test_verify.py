@@ -172,7 +172,7 @@ def test_on_a_terminal_a_line_appears_when_its_guarantee_is_decided(monkeypatch,
     def check(name, outcome, *ids):
         return Check(name, "", "", tuple(replace(STRONG_ISR, guarantee=it) for it in ids), partial(replace, outcome))
 
-    def run_and_tell(checks, *_):
+    def run_and_report(checks, *_):
         for one in checks:
             print(f"run {one.name}")
             yield Result(one, *run_one(one.run))
@@ -180,7 +180,7 @@ def test_on_a_terminal_a_line_appears_when_its_guarantee_is_decided(monkeypatch,
     breaks = replace(LOST, breaks="REP-4")
     checks = check("a", HOLDS, "REP-4", "REP-5"), check("b", HOLDS, "REP-5"), check("c", breaks, "REP-6")
     monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
-    monkeypatch.setattr(verify, "run_checks", run_and_tell)
+    monkeypatch.setattr(verify, "run_checks", run_and_report)
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     assert main(["verify", "REP"]) == 1
     lines = capsys.readouterr().out.splitlines()
@@ -215,7 +215,7 @@ def test_an_error_in_a_check_is_no_verdict(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_a_junit_report_has_a_case_for_each_check(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    give(monkeypatch, HOLDS, LOST, UNKNOWN, replace(LOST, complaint='<a> & "b" \x00\x1b[1m'))
+    give(monkeypatch, HOLDS, LOST, UNKNOWN, replace(LOST, problem='<a> & "b" \x00\x1b[1m'))
     assert logproof("verify", "REP-3", "--junit", tmp_path / "junit.xml")[0] == 1
     suites = fromstring((tmp_path / "junit.xml").read_bytes())  # noqa: S314 - we have written it
     (suite,) = suites
@@ -284,8 +284,12 @@ def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeyp
     lines = logproof("verify")[1]
     assert [line.split()[0] for line in lines[: len(GUARANTEES)]] == list(GUARANTEES)
     assert lines[list(GUARANTEES).index("REP-3")].startswith(begins)
-    asked = (["REP"], ["REP-3"], ["--verbose"])
-    assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in asked] == [0, 1, 1]
+    requested = (["REP"], ["REP-3"], ["--verbose"])
+    assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in requested] == [
+        0,
+        1,
+        1,
+    ]
 
 
 def test_a_run_fails_only_the_guarantee_that_its_violation_names(monkeypatch):
@@ -331,7 +335,7 @@ def test_the_list_has_each_guarantee_with_its_sentence_in_natural_order():
 
 def test_the_job_summary_keeps_text_as_text(monkeypatch, tmp_path):
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "summary.md"))
-    failure = partial(replace, LOST, complaint="<b> *a* _b_ c_d")
+    failure = partial(replace, LOST, problem="<b> *a* _b_ c_d")
     check = Check("own", "", "./broker `pwd` | tee", (STRONG_ISR,), failure)
     monkeypatch.setattr(catalogue, "all_checks", lambda: (check,))
     logproof("verify", "REP-3", "--format", "github")

@@ -15,7 +15,7 @@ from logproof.checkers.results.violation import count_examined
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.saved import file as saved_run
 from logproof.checkers.simulator.shrink import shrink
-from logproof.checkers.simulator.story import tell_story
+from logproof.checkers.simulator.story import build_story
 from logproof.reports.counterexample import draw
 from logproof.reports.run_story import describe_violation, story_lines
 from logproof.specs.catalogue import NAMES, find_spec
@@ -24,21 +24,21 @@ from logproof.testing.kept_files import shorten_path
 from logproof.testing.message import message_look
 from logproof.testing.pytest_plugin import kept_file
 from logproof.testing.spec_assertion import explore_everything
+from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.machines import Violated as RunViolated
-from tests.guarantees.mutants import find_mutant
 from tests.guarantees.plugin import is_long
 from tests.guarantees.summary import BROKEN, CAUSE, FAILING_SEED, SUPPORTS
 
 
 @pytest.fixture
-def mutant(request):
-    """The known bug that `--bug` plants, or None."""
-    name = request.config.option.mutant
-    return find_mutant(name) if name else None
+def bug(request):
+    """The known bug that `--bug` injects, or None."""
+    name = request.config.option.bug
+    return find_injected_bug(name) if name else None
 
 
 @pytest.fixture
-def verify(request, mutant):
+def verify(request, bug):
     """Run a check. If a spec is violated, the test fails with the shortest counterexample, which is saved."""
 
     def fail_if_violated(instance, verdict):
@@ -49,14 +49,14 @@ def verify(request, mutant):
             pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
 
     def run(check):
-        for expected in mutant.violations_of(check) if mutant else ():
+        for expected in bug.violations_of(check) if bug else ():
             fail_if_violated(expected.instance, search_violation(expected).verdict)
         outcome = ForkingPickler.loads(ForkingPickler.dumps(check.run))()  # as another process gets it
         subject = check.evidence[0].subject if check.evidence else None
-        if outcome.complaint and outcome.verdict == "violated" and outcome.caught is None and subject in NAMES:
+        if outcome.problem and outcome.verdict == "violated" and outcome.caught is None and subject in NAMES:
             instance = at(find_spec(subject), **outcome.figures.get("bounds", {}))
             fail_if_violated(instance, explore_everything(instance, SearchOptions(workers=1)).verdict)
-        if outcome.complaint:
+        if outcome.problem:
             fail_with_outcome(request, check, outcome)
         if outcome.caught is None:
             supported = sorted({evidence.guarantee for evidence in Result(check, outcome).evidence})
@@ -82,15 +82,15 @@ def fail_with_outcome(request, check, outcome):
         properties.append((BROKEN, outcome.breaks))
     if check.group == "bugs":
         properties.append((CAUSE, "the saved run of a bug has changed"))
-    pytest.fail(f"{outcome.complaint}\nto reproduce: {command}", pytrace=False)
+    pytest.fail(f"{outcome.problem}\nto reproduce: {command}", pytrace=False)
 
 
 def fail_with_story(request, failure):
     """Save a run, and fail with its story."""
-    file, told = kept_file(request, ".json"), tell_story(failure)
+    file, reported = kept_file(request, ".json"), build_story(failure)
     saved_run.save(failure, file)
-    blame(request, told.violation.guarantee, told.violation.property)
-    story = "\n".join((*describe_violation(told.violation), *story_lines(told, 200)))
+    blame(request, reported.violation.guarantee, reported.violation.property)
+    story = "\n".join((*describe_violation(reported.violation), *story_lines(reported, 200)))
     pytest.fail(f"{story}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
 
 
@@ -108,7 +108,7 @@ def fail_with_run(request):
 
 
 @pytest.fixture
-def drive(request, mutant, fail_with_run):
+def drive(request, bug, fail_with_run):
     """Let Hypothesis drive a machine: a few seeded runs, or many random ones with `--hypothesis-profile long`.
 
     The events of a run that fails are shrunk, which leaves less than shrinking its steps would. With a known bug, the
@@ -120,15 +120,18 @@ def drive(request, mutant, fail_with_run):
         limits = settings(
             deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck), database=None, **few
         )
-        bug, found = mutant and mutant.switch_of(machine), None
+        switch = bug and bug.switch_of(machine)
+        found = None
         try:
             with count_examined() as examined:
-                run_state_machine_as_test(type(machine.__name__, (machine,), {"bugs": bugs_of(bug)}), settings=limits)
+                run_state_machine_as_test(
+                    type(machine.__name__, (machine,), {"bugs": bugs_of(switch)}), settings=limits
+                )
         except RunViolated as violation:
             found = violation.result
         if found is not None:
             fail_with_run(found)
-        if bug and (kept := saved_run.known_run(bug)) and (failure := kept.replay()):
+        if switch and (kept := saved_run.known_run(switch)) and (failure := kept.replay()):
             fail_with_story(request, failure)
         request.node.user_properties.append((SUPPORTS, sorted({rule.guarantee for rule in examined})))
 

@@ -1,7 +1,7 @@
 """Hypothesis drives the whole reference cluster: its clients, its faults and its time.
 
-After each step, the specs judge every event so far. At the end all faults stop, the cluster must converge, and the
-history checkers, linearizability among them, judge what the clients saw.
+After each step, the specs check every event so far. At the end all faults stop, the cluster must converge, and the
+history checkers, linearizability among them, check what the clients saw.
 """
 
 from dataclasses import replace
@@ -103,7 +103,7 @@ class ClusterMachine(RuleBasedStateMachine):
         if self.run is not None:
             self.run.heal(loses_members=True)
             self.require_right()
-            for spec in self.run.judges:
+            for spec in self.run.spec_checkers:
                 spec.count_steps()
 
 

@@ -1,4 +1,4 @@
-"""What pytest does for these tests: it selects by guarantee, plants a known bug, and ends with a summary by area."""
+"""What pytest does for these tests: it selects by guarantee, injects a known bug, and ends with a summary by area."""
 
 import secrets
 from pathlib import Path
@@ -76,7 +76,7 @@ def keep_only(config, items, wanted):
 
 def is_plain(config):
     """Whether the usual tests of the whole tree run. The guarantees then get the budget of `verify --quick`."""
-    asks_for_more = config.option.keyword or config.option.mutant or is_long(config)
+    asks_for_more = config.option.keyword or config.option.bug or is_long(config)
     is_whole = config.args_source is pytest.Config.ArgsSource.TESTPATHS
     return is_whole and not asks_for_more and "not slow" in config.option.markexpr
 
@@ -102,10 +102,10 @@ def pytest_collection_modifyitems(config, items):
         keep_only(config, items, lambda item: item.get_closest_marker("gate") is None)
     if selected := selected_guarantee(config):
         keep_only(config, items, lambda item: selected in guarantees_of(item))
-    if config.option.mutant:
-        from tests.guarantees.mutants import find_mutant  # noqa: PLC0415 - it imports all specs
+    if config.option.bug:
+        from tests.guarantees.injected_bugs import find_injected_bug  # noqa: PLC0415 - it imports all specs
 
-        keep_only(config, items, find_mutant(config.option.mutant).concerns)
+        keep_only(config, items, find_injected_bug(config.option.bug).concerns)
         for item in items:
             item.own_markers = [marker for marker in item.own_markers if marker.name != "deep"]
 
@@ -114,7 +114,7 @@ def lacks_evidence(config, reports):
     """Whether `-k` has asked all tests about a guarantee, and none has examined it."""
     selected = selected_guarantee(config)
     has_all_tests = any(Path(__file__).is_relative_to(Path(path).resolve()) for path in config.args)
-    is_of_the_reference = not has_broker(config) and not config.option.mutant
+    is_of_the_reference = not has_broker(config) and not config.option.bug
     return selected is not None and has_all_tests and is_of_the_reference and selected not in verdicts_of(reports)
 
 
@@ -132,7 +132,7 @@ def pytest_sessionfinish(session):
 
         outcome = check_of_goals([Goals(*each["goals"]) for each in shared]).run()
         session.config.stash[GOALS_OUTCOME] = outcome
-        if outcome.complaint:
+        if outcome.problem:
             session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
 
 
@@ -153,11 +153,11 @@ def pytest_terminal_summary(terminalreporter, config):
     if goals is not None and goals.failing_seed is not None:
         seeds.append(goals.failing_seed)
     for seed in seeds[:STORIES_MAX]:
-        tell_story(terminalreporter, config, seed)
+        report_run(terminalreporter, config, seed)
     print_guarantees(terminalreporter, config, [*stats.get("passed", ()), *failed, *stats.get("error", ())], goals)
 
 
-def tell_story(reporter, config, fields):
+def report_run(reporter, config, fields):
     from logproof.reports.fuzzer_failure import FailingSeed, explain_seed  # noqa: PLC0415 - it imports the cluster
 
     seed = FailingSeed(*fields)
@@ -171,8 +171,8 @@ def tell_story(reporter, config, fields):
 def print_guarantees(reporter, config, reports, goals):
     selected = selected_guarantee(config)
     lines = sentence_lines(selected, reports) if selected and reports else list(summary_lines(reports))
-    if goals is not None and goals.complaint:
-        lines.append(f"FAILED: {goals.complaint}")
+    if goals is not None and goals.problem:
+        lines.append(f"FAILED: {goals.problem}")
     if lines:
         reporter.section("guarantees")
         if is_long(config):

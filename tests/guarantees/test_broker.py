@@ -35,9 +35,9 @@ def results(request):
 @pytest.mark.parametrize("name", [*OF_GUARANTEES, RANDOM, PROTOCOL])
 def test_broker(name, results, request):
     result = results[name]
-    if result.outcome.complaint:
+    if result.outcome.problem:
         request.node.user_properties.append((BROKEN, result.outcome.breaks))
-        pytest.fail(f"{result.outcome.complaint}\nto reproduce: {result.check.command}", pytrace=False)
+        pytest.fail(f"{result.outcome.problem}\nto reproduce: {result.check.command}", pytrace=False)
     if result.outcome.verdict != "holds":
         (pytest.xfail if result.outcome.figures["is_expected"] else pytest.skip)(result.outcome.summary)
     request.node.user_properties.append((SUPPORTS, [name]))

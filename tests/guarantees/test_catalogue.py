@@ -7,7 +7,7 @@ from logproof.checkers.evidence.results.coverage import all_evidence, coverage
 from logproof.specs.guarantees import GUARANTEES
 from tests.command_line import logproof
 from tests.guarantees.cases import CHECKS, IN_GATE, checks_of, guarantees_of
-from tests.guarantees.mutants import find_mutant
+from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.summary import ABOUT, BROKEN, CAUSE, SUPPORTS, first_of_each_cause, summary_lines
 
 
@@ -74,9 +74,9 @@ def test_of_the_failures_with_one_cause_only_the_first_is_shown():
     assert [failed.nodeid for failed in first_of_each_cause(reports)] == ["a", "b", "d"]
 
 
-def test_an_unknown_mutant_is_refused_with_near_names():
+def test_an_unknown_injected_bug_is_refused_with_near_names():
     with pytest.raises(pytest.UsageError, match="no such known bug; did you mean late_commit"):
-        find_mutant("late_comit")
+        find_injected_bug("late_comit")
 
 
 def run_pytest(capsys, tmp_path, *arguments):

@@ -46,11 +46,11 @@ class Brokers:
         """Returns a function that gives the response, or None while there is none."""
         request_id = RequestId(OUTSIDE, next(self.numbers))
         self.cluster.handle(broker, request_id, request, self.scheduler.now)
-        self.system.send_answers()
+        self.system.send_responses()
         self.scheduler.schedule_effects()
-        return lambda: next((it.response for it in self.system.answers if it.request_id == request_id), None)
+        return lambda: next((it.response for it in self.system.responses if it.request_id == request_id), None)
 
-    def ask(self, request, broker=0):
+    def send_request(self, request, broker=0):
         """The response to a request after a while, or None."""
         response = self.send(request, broker)
         self.wait(30)
@@ -61,5 +61,5 @@ class Brokers:
 
     def produce(self, records=1, broker=0, **fields):
         """The result of a batch with acks=all for the first partition, or None."""
-        response = self.ask(ProduceRequest(-1, LONG_MS, ((0, self.batch(records, **fields)),)), broker)
+        response = self.send_request(ProduceRequest(-1, LONG_MS, ((0, self.batch(records, **fields)),)), broker)
         return response and response.partitions[0]

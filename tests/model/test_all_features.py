@@ -161,7 +161,7 @@ def check_outputs(run, inputs, outputs):
     sources = [tuple(map(int, it.value.split(b":")[1:])) for it in committed.values()]
     assert len(sources) == len(set(sources)) > 0
     assert set(sources) >= due(written, inputs)
-    polls = [it.item for it in run.system.supervisor.told if it.what == "poll"]
+    polls = [it.item for it in run.system.supervisor.reported if it.what == "poll"]
     read = {(poll.partition, it.offset) for poll in polls for it in poll.records}
     accepted = {(it.request.partition, record.offset) for it in run.system.shared for record in it.records}
     starts = {it.request.partition: it.response.start_offset for it in run.system.shared[::-1] if it.what == "acquired"}

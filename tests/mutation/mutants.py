@@ -165,7 +165,7 @@ class Replace(ast.NodeTransformer):
         return ast.copy_location(self.new, node) if node is self.old else self.generic_visit(node)
 
 
-def plant(mutant):
+def inject(mutant):
     """Returns the code that the functions had. Results that the model has cached are dropped."""
     tree = ast.parse(source_of(mutant.file))
     function = functions_of(tree)[mutant.function]

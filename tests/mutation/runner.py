@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from itertools import accumulate
 from typing import NamedTuple
 
-from tests.mutation.mutants import plant, restore
+from tests.mutation.mutants import inject, restore
 from tests.mutation.probes import Probes
 
 CAUGHT, CRASH, TIME_OUT, SURVIVES, NOT_REACHED = "caught", "crash", "time-out", "survives", "not reached"
@@ -119,7 +119,7 @@ class MutationRunner:
     def run_with(self, mutant, tasks, pipe):
         """Run tasks until one fails. The last line in the pipe is the result, also if the process dies."""
         if mutant is not None:
-            plant(mutant)
+            inject(mutant)
         for task in tasks:
             print(json.dumps(Result(CRASH, task.name, "the process has died")), file=pipe)
             signal.setitimer(signal.ITIMER_PROF, SLOWDOWN_MAX * self.seconds[task] + SPARE_SECONDS)

@@ -33,7 +33,7 @@ def violation_of_seed(fuzzer, seed):
 
 
 def failure_of_check(check):
-    return check.run().complaint
+    return check.run().problem
 
 
 def all_tasks():

@@ -58,7 +58,7 @@ IN_RUNS = {
     "a consumer drops the first record of a fetch": (
         "client/fetcher.py", "if r.offset >= self.offset", "if r.offset > self.offset", "cluster", "take_batches",
     ),
-    "a group coordinator answers before the commit": (
+    "a group coordinator responds before the commit": (
         "group/coordinator/coordinator.py", "if self.end_offset <= self.high_watermark or", "if True or",
         "groups", "responses_follow_commits",
     ),
@@ -70,7 +70,7 @@ IN_RUNS = {
         "transactions/coordinator.py", " and pending.end_offset <= self.log.high_watermark", "",
         "transactions", "_follow_commits",
     ),
-    "a share coordinator answers before the commit": (
+    "a share coordinator responds before the commit": (
         "share/coordinator.py", " and self.waiting[0][0] <= self.log.high_watermark", "",
         "share_groups", "responses_follow_commits",
     ),
@@ -112,7 +112,7 @@ IN_RUNS = {
 }  # fmt: skip
 """A file of the model, a text in it, what replaces that, the profile of the runs, and a part of the violation."""
 BY_STRAY_REQUESTS = {
-    "a controller answers before the commit": (
+    "a controller responds before the commit": (
         "cluster/controller_quorum.py", "member.replies.append((member.node.log.end_offset, reply))", "reply()",
         "cluster", "responses_follow_commits",
     ),
@@ -120,7 +120,7 @@ BY_STRAY_REQUESTS = {
         "cluster/controller.py", "return (RemoveTopic(name, self.metadata.topics[name]),)",
         "return Error.UNKNOWN_TOPIC_OR_PARTITION", "cluster", "refusals_have_causes",
     ),
-    "a broker drops the answer of the controller": (
+    "a broker drops the response of the controller": (
         "cluster/broker.py", "forwarded is not None and client != NOBODY", "False", "cluster", "requests_are_answered",
     ),
     "no request reaches a controller": (

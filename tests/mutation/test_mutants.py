@@ -7,7 +7,7 @@ import pytest
 from logproof.model.share import coordinator
 from tests.mutation.__main__ import read_reasons
 from tests.mutation.branches import branches_of
-from tests.mutation.mutants import all_mutants, model_files, mutants_of, plant, restore, source_of
+from tests.mutation.mutants import all_mutants, inject, model_files, mutants_of, restore, source_of
 from tests.mutation.runner import CAUGHT, NOT_REACHED, MutationRunner
 from tests.mutation.tasks import all_tasks
 
@@ -28,13 +28,13 @@ def test_only_what_a_cluster_without_known_bugs_does_is_mutated():
     assert "log/a.py step: low < high -> low <= high" in {it.name for it in mutants}
 
 
-def test_a_mutant_is_planted_and_removed():
-    file, method = "share/coordinator.py", coordinator.ShareCoordinator.take_answers
+def test_a_mutant_is_injected_and_removed():
+    file, method = "share/coordinator.py", coordinator.ShareCoordinator.take_responses
     code = method.__code__
-    before = plant(next(it for it in mutants_of(file, source_of(file)) if it.function.endswith(".take_answers")))
-    planted = method.__code__
+    before = inject(next(it for it in mutants_of(file, source_of(file)) if it.function.endswith(".take_responses")))
+    injected = method.__code__
     restore(before)
-    assert planted.co_code != code.co_code
+    assert injected.co_code != code.co_code
     assert method.__code__ is code
 
 

@@ -15,7 +15,7 @@ def all_of(history: History) -> list[int]:
 
 
 def register() -> Timeline:
-    """Three processes, a lost answer, two operations that are still open, and a read of what nobody wrote."""
+    """Three processes, a lost response, two operations that are still open, and a read of what nobody wrote."""
     history = history_from(
         *events(
             (0, "invoke", "write", 1),

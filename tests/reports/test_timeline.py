@@ -69,9 +69,9 @@ def test_hostile_texts_do_not_reach_the_terminal() -> None:
     assert [] == [character for line in lines for character in line if not character.isprintable()]
 
 
-def test_failed_operations_are_answered_and_lost_ones_are_not() -> None:
+def test_failed_operations_get_responses_and_lost_ones_do_not() -> None:
     timeline = register()
     assert {EventType.OK: True, EventType.INFO: False, None: False} == {
-        None if bar.end is None else EventType(timeline.history.type[timeline.instants()[bar.end]]): bar.is_answered
+        None if bar.end is None else EventType(timeline.history.type[timeline.instants()[bar.end]]): bar.has_response
         for bar in timeline.bars()
     }

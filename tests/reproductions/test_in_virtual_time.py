@@ -15,5 +15,5 @@ async def test_a_consumer_that_must_join_twice_stops(kafka_cluster, history, cas
     kafka_cluster.create_topic("in", partitions=1)
     kafka_cluster.create_topic("in-more", partitions=1)
     servers = kafka_cluster.bootstrap_servers
-    await join_twice(SimpleNamespace(case=case, servers=servers, history=history, directory=Path("in"), tell=print))
+    await join_twice(SimpleNamespace(case=case, servers=servers, history=history, directory=Path("in"), report=print))
     assert history.check(STORY.model).verdict == verdict

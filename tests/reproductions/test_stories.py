@@ -1,4 +1,4 @@
-"""Findings outside Apache Kafka: how their rounds are judged, and each of them on the real software (marker `real`)."""
+"""Findings outside Apache Kafka: how their rounds are checked, and each on the real software (marker `real`)."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def forget_unless_remedied(trial):
         (("--control",), 2, "seen in 0 of 2 rounds; clean: 0; without a verdict: 2"),
     ],
 )
-def test_the_rounds_of_a_story_are_judged_and_saved(monkeypatch, tmp_path, options, code, counts):
+def test_the_rounds_of_a_story_are_checked_and_saved(monkeypatch, tmp_path, options, code, counts):
     monkeypatch.setitem(STORIES, NAME, Story(forget_unless_remedied, "register", lambda: "a store 1.0"))
     found, lines = logproof("findings", NAME, "--reproduce", "--rounds", "2", "--out", tmp_path / "h.jsonl", *options)
     assert (found, lines[0].endswith(": a store 1.0"), lines[-1].endswith(counts)) == (code, True, True)

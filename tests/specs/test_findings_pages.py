@@ -21,7 +21,7 @@ def test_a_page_has_a_header_and_sections():
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "complaint"),
+    ("old", "new", "message"),
     [
         ("```toml", "```", "must begin with '# TITLE'"),
         ("clients =", "client =", "unexpected keyword argument 'client'"),
@@ -32,9 +32,9 @@ def test_a_page_has_a_header_and_sections():
         ("novelty =", 'no_promise = "none"\nnovelty =', "needs either promise"),
     ],
 )
-def test_what_is_wrong_with_a_page_is_named(tmp_path, old, new, complaint):
+def test_what_is_wrong_with_a_page_is_named(tmp_path, old, new, message):
     (tmp_path / "bug.md").write_text(PAGE.replace(old, new), encoding="utf-8")
-    with pytest.raises(ValueError, match=f"^bug.md: .*{complaint}"):
+    with pytest.raises(ValueError, match=f"^bug.md: .*{message}"):
         read_page(tmp_path / "bug.md")
 
 

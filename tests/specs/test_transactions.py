@@ -47,7 +47,7 @@ def test_version_2_holds_in_so_many_states(size: Size) -> None:
 @pytest.mark.parametrize(
     ("variant", "bounds"),
     [("verification_outlives_marker", {}), ("version_1", {"max_coordinator_epoch": 0})],
-    ids=["version 2 whose leaders keep old answers", "version 1 with one coordinator"],
+    ids=["version 2 whose leaders keep old responses", "version 1 with one coordinator"],
 )
 @pytest.mark.one_by_default
 def test_nothing_hangs_where_one_guard_is_off_but_the_other_on(variant: str, bounds: dict[str, int]) -> None:

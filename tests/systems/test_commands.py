@@ -117,9 +117,9 @@ def test_a_recipe_needs_its_fault_or_somebody_who_causes_it(toy: ToyLog, tmp_pat
     assert "acks-1: inconclusive, because this run has none of inconsistent_offsets, lost_write" in printed
 
 
-def test_a_cluster_that_does_not_answer_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_cluster_that_does_not_respond_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("confluent_kafka")
-    monkeypatch.setattr("logproof.systems.brokers.existing_cluster.ANSWER_SECONDS", 0.1)
+    monkeypatch.setattr("logproof.systems.brokers.existing_cluster.RESPONSE_SECONDS", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         address = f"127.0.0.1:{silent.getsockname()[1]}"
         with pytest.raises(UserError, match=f"^{address}: "):
@@ -147,8 +147,8 @@ def test_a_recording_that_breaks_off_says_what_there_is_of_it(
     with pytest.raises(type(error)) as caught:
         call(record, "toy", "--out", str(path))
     left = f"what was recorded until then, events: 1, is in {path}.partial"
-    told = (str(caught.value), "") if isinstance(error, UserError) else ("", capsys.readouterr().err)
-    assert (f"it broke; {left}", "") if isinstance(error, UserError) else ("", f"logproof: {left}\n") == told
+    reported = (str(caught.value), "") if isinstance(error, UserError) else ("", capsys.readouterr().err)
+    assert (f"it broke; {left}", "") if isinstance(error, UserError) else ("", f"logproof: {left}\n") == reported
     assert ("kept", 1) == (path.read_text(), len(Path(f"{path}.partial").read_text().splitlines()))
 
 
@@ -253,13 +253,13 @@ class Client:
 def test_a_system_needs_only_what_its_workload_uses(tmp_path: Path) -> None:
     path, history = tmp_path / "own.py", tmp_path / "h"
     path.write_text(SMALL, encoding="utf-8")
-    asked = [record, f"{path}:Small", "--out", str(history), "--operations", "60"]
-    assert call(*asked, "--set", "clients=3")[0] == 0
+    requested = [record, f"{path}:Small", "--out", str(history), "--operations", "60"]
+    assert call(*requested, "--set", "clients=3")[0] == 0
     found = check_history(history)
     assert (found.verdict, found.operations) == ("holds", 67)
     refused = "Client has no method subscribe, which this workload needs: .* or use --set subscribe_share=0"
     with pytest.raises(UserError, match=refused):
-        call(*asked, "--set", "subscribe_share=1")
+        call(*requested, "--set", "subscribe_share=1")
 
 
 @pytest.mark.parametrize("name", ["READY", "made"])

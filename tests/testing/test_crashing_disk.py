@@ -1,4 +1,4 @@
-"""The fixture `crashing_disk`: what a crash leaves is judged, and a failure shows the crash."""
+"""The fixture `crashing_disk`: what a crash leaves is checked, and a failure shows the crash."""
 
 from __future__ import annotations
 
@@ -57,18 +57,18 @@ def writer(disk: CrashingDisk, *, flush: bool) -> Callable[[], None]:
 def test_what_was_acknowledged_but_not_flushed_is_lost(disk: CrashingDisk) -> None:
     (disk.folder / "log").touch()
 
-    def judge(acknowledged: list[bytes]) -> None:
+    def check(acknowledged: list[bytes]) -> None:
         assert (disk.folder / "log").read_bytes().startswith(b"".join(acknowledged))
 
     with pytest.raises(AssertionError) as failed:
-        disk.assert_survives(writer(disk, flush=False), judge)
+        disk.assert_survives(writer(disk, flush=False), check)
     assert failed.value.__notes__ == [f"{NEVER_FLUSHED}{disk.folder.parent / 'kept'}"]
     (disk.folder / "log").write_bytes(b"")
-    assert disk.assert_survives(writer(disk, flush=True), judge).outcomes == 13
+    assert disk.assert_survives(writer(disk, flush=True), check).outcomes == 13
 
 
-def test_a_judge_may_return_false(disk: CrashingDisk) -> None:
-    with pytest.raises(AssertionError, match="the judge returned False"):
+def test_a_checker_may_return_false(disk: CrashingDisk) -> None:
+    with pytest.raises(AssertionError, match="the check returned False"):
         disk.assert_survives(writer(disk, flush=True), lambda _: (disk.folder / "log").exists())
 
 
@@ -78,11 +78,15 @@ def test_only_the_program_acknowledges(disk: CrashingDisk) -> None:
 
 
 @pytest.mark.slow
-def test_a_judge_can_not_check_what_was_never_acknowledged(disk: CrashingDisk) -> None:
+def test_a_checker_can_not_check_what_was_never_acknowledged(disk: CrashingDisk) -> None:
     file = disk.folder / "log"
-    for judge in (lambda told: all(file.read_text() == one for one in told), lambda told: not told, len):
+    for check in (
+        lambda reported: all(file.read_text() == one for one in reported),
+        lambda reported: not reported,
+        len,
+    ):
         with pytest.raises(UserError, match=r"but the program never calls crashing_disk.acknowledge\(VALUE\)"):
-            disk.assert_survives(lambda: file.write_text("a"), judge)
+            disk.assert_survives(lambda: file.write_text("a"), check)
     disk.assert_survives(lambda: file.write_text("a"), lambda _: file.exists() or True)
 
 
@@ -154,7 +158,7 @@ def size_of(path: Path) -> int:
 def test_a_long_program_fails_by_a_simple_crash(disk: CrashingDisk) -> None:
     with pytest.raises(AssertionError) as failed:
         disk.assert_survives(
-            append_to_three_files(disk, 100), lambda told: size_of(disk.folder / "a") > 0 or len(told) < 100
+            append_to_three_files(disk, 100), lambda reported: size_of(disk.folder / "a") > 0 or len(reported) < 100
         )
     lines = failed.value.__notes__[0].splitlines()
     assert lines[1:3] == ["if power fails after the program:", "        ... 263 changes and 86 acknowledgements"]
@@ -168,55 +172,55 @@ def test_a_long_program_fails_by_a_random_crash_or_has_no_verdict(
     monkeypatch.setattr(any_program, "OUTCOMES_MAX", 20)
     monkeypatch.setattr(any_program, "MOMENTS_MAX", 10)
     program = append_to_three_files(disk, 4)
-    with pytest.raises(AssertionError, match="the judge returned False"):
+    with pytest.raises(AssertionError, match="the check returned False"):
         disk.assert_survives(program, lambda _: size_of(disk.folder / "a") >= size_of(disk.folder / "b"))
     with pytest.raises(
-        UserError, match="no verdict: the judge accepts some simple and random crashes, but the program"
+        UserError, match="no verdict: the check accepts some simple and random crashes, but the program"
     ):
         disk.assert_survives(program, lambda _: size_of(disk.folder / "a") < 100)
 
 
 @pytest.mark.slow
-def test_a_judge_that_never_looks_at_the_folder_is_no_pass(disk: CrashingDisk, tmp_path: Path) -> None:
+def test_a_checker_that_never_looks_at_the_folder_is_no_pass(disk: CrashingDisk, tmp_path: Path) -> None:
     (tmp_path / "elsewhere").write_text("ab")
-    for judge in (
+    for check in (
         lambda _: None,
         lambda _: (tmp_path / "elsewhere").read_text(),
         lambda _: disk.folder.mkdir(exist_ok=True),
     ):
-        with pytest.raises(UserError, match="no verdict: the judge never looks at the files in"):
-            disk.assert_survives(writer(disk, flush=False), judge)
+        with pytest.raises(UserError, match="no verdict: the check never looks at the files in"):
+            disk.assert_survives(writer(disk, flush=False), check)
 
 
-def test_a_judge_may_look_through_c_code(disk: CrashingDisk) -> None:
-    def judge(_: object) -> None:
+def test_a_checker_may_look_through_c_code(disk: CrashingDisk) -> None:
+    def check(_: object) -> None:
         io.FileIO(disk.folder / "log").close()  # without reading, so its access time stays
 
-    def tolerant_judge(_: object) -> None:
+    def tolerant_check(_: object) -> None:
         with suppress(FileNotFoundError), io.FileIO(disk.folder / "log") as file:
             file.read()
 
     (disk.folder / "log").touch()
-    disk.assert_survives(writer(disk, flush=True), judge)
+    disk.assert_survives(writer(disk, flush=True), check)
     if not os.statvfs(disk.folder).f_flag & getattr(os, "ST_NOATIME", 0):
-        disk.assert_survives(writer(disk, flush=True), tolerant_judge)
+        disk.assert_survives(writer(disk, flush=True), tolerant_check)
 
 
 @pytest.mark.parametrize("within_loop", [False, True])
 @pytest.mark.slow
-def test_programs_and_judges_are_awaited(disk: CrashingDisk, *, within_loop: bool) -> None:
+def test_programs_and_checks_are_awaited(disk: CrashingDisk, *, within_loop: bool) -> None:
     async def program(*, flush: bool) -> None:
         await asyncio.to_thread(writer(disk, flush=flush))
 
-    async def judge(acknowledged: list[bytes]) -> bool:
+    async def check(acknowledged: list[bytes]) -> bool:
         await asyncio.sleep(0)
         return (disk.folder / "log").read_bytes().startswith(b"".join(acknowledged))
 
     def test() -> None:
         (disk.folder / "log").touch()
-        disk.assert_survives(lambda: program(flush=True), judge, during_recovery=True)
-        with pytest.raises(AssertionError, match="the judge returned False"):
-            disk.assert_survives(lambda: program(flush=False), judge)
+        disk.assert_survives(lambda: program(flush=True), check, during_recovery=True)
+        with pytest.raises(AssertionError, match="the check returned False"):
+            disk.assert_survives(lambda: program(flush=False), check)
 
     async def async_test() -> None:
         test()
@@ -233,7 +237,7 @@ def test_work_that_never_runs_is_refused(disk: CrashingDisk) -> None:
         yield
 
     for function in (generator, async_generator):
-        with pytest.raises(UserError, match="the judge returned a generator, whose body never runs"):
+        with pytest.raises(UserError, match="the check returned a generator, whose body never runs"):
             disk.assert_survives(writer(disk, flush=True), function)
         with pytest.raises(UserError, match="the program returned a generator"):
             disk.assert_survives(function, len)
@@ -242,11 +246,11 @@ def test_work_that_never_runs_is_refused(disk: CrashingDisk) -> None:
 
 
 def crash_reference_log(disk: CrashingDisk, **options: bool) -> tuple[int, int]:
-    """Try crashes of the reference log on real files. Returns how many outcomes there are, and how many were judged.
+    """Try crashes of the reference log on real files. Returns how many outcomes there are, and how many were checked.
 
     Its crashes are tried thoroughly on the simulated disk. This is about `FileDisk`, which is below it otherwise.
     """
-    judged = []
+    checked = []
 
     def open_log() -> PartitionLog:
         return PartitionLog.open(FileDisk(disk.folder), "orders-0", LogConfig(), 0)
@@ -257,12 +261,12 @@ def crash_reference_log(disk: CrashingDisk, **options: bool) -> tuple[int, int]:
         log.flush()
         disk.acknowledge(b"a")
 
-    def judge(acknowledged: list[bytes]) -> None:
-        judged.append(acknowledged)
+    def check(acknowledged: list[bytes]) -> None:
+        checked.append(acknowledged)
         found = [record.value for data in content(open_log()) for record in records(data)]
         assert found in ([b"a"], acknowledged)
 
-    return disk.assert_survives(program, judge, **options).outcomes, len(judged)
+    return disk.assert_survives(program, check, **options).outcomes, len(checked)
 
 
 def test_the_reference_log_survives_on_real_files(disk: CrashingDisk) -> None:

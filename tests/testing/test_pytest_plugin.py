@@ -31,7 +31,7 @@ def test_crash(crashing_disk):
     file = crashing_disk.folder / "file"
     crashing_disk.assert_survives(file.touch, lambda _: file.stat())
 """
-UNJUDGED = """
+UNCHECKED = """
 import pytest
 
 
@@ -41,7 +41,7 @@ def write(history):
 
 
 @pytest.fixture
-def judging(history):
+def checking(history):
     yield
     history.check()
 
@@ -71,15 +71,15 @@ def test_saved(history):
     history.save("saved.jsonl")
 
 
-def test_judged_by_fixture(history, judging):
+def test_checked_by_fixture(history, checking):
     write(history)
 
 
-def test_judged_by_request(judging_by_request, history):
+def test_checked_by_request(judging_by_request, history):
     write(history)
 
 
-def test_judged_by_finalizer(history, request):
+def test_checked_by_finalizer(history, request):
     request.addfinalizer(history.check)
     write(history)
 
@@ -116,12 +116,12 @@ def test_failed_tests_keep_their_histories_and_files(pytester: pytest.Pytester) 
     assert list((pytester.path / kept).iterdir()) == []
 
 
-def test_a_history_that_is_neither_judged_nor_saved_is_no_pass(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(test_own=UNJUDGED)
+def test_a_history_that_is_neither_checked_nor_saved_is_no_pass(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(test_own=UNCHECKED)
     tested = pytester.runpytest_inprocess("-q", *PLUGINS)
     tested.assert_outcomes(passed=6, failed=1, errors=1, skipped=1)
     tested.stdout.fnmatch_lines(["FAILED *::test_forgotten - *", "ERROR *::test_forgotten_by_fixture - *"])
-    tested.stdout.fnmatch_lines(["*never judged; end the test with history.assert_linearizable(), *"])
+    tested.stdout.fnmatch_lines(["*never checked; end the test with history.assert_linearizable(), *"])
     kept = sorted(path.name for path in (pytester.path / ".pytest_cache/d/logproof").iterdir())
     assert kept == ["test_own.py-test_forgotten.jsonl", "test_own.py-test_forgotten_by_fixture.jsonl"]
     assert logproof.check_history(pytester.path / "saved.jsonl").operations == 1

@@ -91,12 +91,12 @@ def test_after_an_unknown_outcome_the_client_is_a_new_one_and_the_call_may_take_
     history: RecordedHistory,
 ) -> None:
     with pytest.raises(TimeoutError), history.call("write", "x", 1):
-        raise TimeoutError("no answer")
+        raise TimeoutError("no response")
     for value in (None, 1):
         with history.call("read", "x") as call:
             call.ok(value)
     assert lines(history)[1:3] == [
-        ["client-0", "info", "write", 1, "TimeoutError: no answer", "x"],
+        ["client-0", "info", "write", 1, "TimeoutError: no response", "x"],
         ["client-0/2", "invoke", "read", None, "x"],
     ]
     history.assert_linearizable("register")

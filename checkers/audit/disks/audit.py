@@ -132,9 +132,9 @@ def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
     if os.path.lexists(directory.path / BOOTSTRAP):
         check_snapshot(directory.path / BOOTSTRAP, directory.findings)
     elif directory.is_of_broker and any(copy.is_metadata for copy in copies):
-        directory.findings.excuse(directory.path / BOOTSTRAP, "missing")
+        directory.findings.skip(directory.path / BOOTSTRAP, "missing")
     if directory.is_of_broker and not directory.is_clean and not all(copy.is_metadata for copy in copies):
-        directory.findings.excuse(directory.path / CLEAN_SHUTDOWN, "unclean")
+        directory.findings.skip(directory.path / CLEAN_SHUTDOWN, "unclean")
 
 
 def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Findings], directories: int) -> Conclusion:
@@ -143,9 +143,9 @@ def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Finding
     unread = Findings()
     for name, count in Counter(one.partition.directory for one in partitions).items():
         if count > 1:
-            unread.excuse(name, "other id")
+            unread.skip(name, "other id")
     for one in (one for one in partitions if len(one.audits) == 1):
-        unread.excuse(one.partition.directory, "single")
+        unread.skip(one.partition.directory, "single")
     findings = (*others, *(audit.findings for audit in audits), unread)
     examined = (
         Examined(directories, "log directory", plural="log directories"),
@@ -212,7 +212,7 @@ def report_gaps(audit: CopyAudit, cleaned: int | None) -> None:
             replace(last, kind="not decided", text=f"{last.text}, and no copy is compacted so far; {hint}")
         )
     else:
-        audit.findings.excuse(copy.path, "compacted")
+        audit.findings.skip(copy.path, "compacted")
 
 
 def check_commits(partitions: Sequence[PartitionAudit]) -> None:

@@ -96,7 +96,7 @@ def list_files(copy: Copy) -> Copy:
                 DiskFinding("damaged file", copy.path / TOPIC_ID, "it should have `version: 0` and a topic id")
             )
     elif data is not None:
-        copy.findings.excuse(copy.path / TOPIC_ID, "missing")
+        copy.findings.skip(copy.path / TOPIC_ID, "missing")
     return copy
 
 
@@ -106,7 +106,7 @@ def add_file(copy: Copy, path: Path) -> None:
     file = None if name.startswith("._") else parse_file_name(name)  # macOS puts such files beside copies
     copy.files += filter(None, [file])
     if LEFTOVER.fullmatch(name):
-        copy.findings.excuse(path, "leftover")
+        copy.findings.skip(path, "leftover")
     elif file is not None and file.stage == SWAP:
         copy.findings.add(
             DiskFinding("not read", path, "compaction was interrupted, and a broker will put it in place")
@@ -116,4 +116,4 @@ def add_file(copy: Copy, path: Path) -> None:
     elif file is None and re.match(r"[0-9]{20}\.log\W", name):
         copy.findings.add(DiskFinding("not read", path, "it is named like a segment, but has another suffix"))
     elif file is None and name not in (OF_METADATA_LOG if copy.is_metadata else OF_ANY_LOG):
-        copy.findings.excuse(path, "foreign")
+        copy.findings.skip(path, "foreign")

@@ -1,4 +1,4 @@
-"""Judges one copy of a partition by itself, while its batches are read."""
+"""Checks one copy of a partition by itself, while its batches are read."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ class CopyAudit:
         return self.copy.checkpoint(HIGH_WATERMARK)
 
     def read(self, on_bytes: Callable[[int], None]) -> Iterator[Table]:
-        """Judge all files, and yield the sound batches whose offsets rise."""
+        """Check all files, and yield the sound batches whose offsets rise."""
         reader = SegmentReader(on_bytes)
         for base_offset in self.segments:
             try:
@@ -206,7 +206,7 @@ class CopyAudit:
             return
         is_tiered = noted is not None and noted < self.start and (self.may_be_tiered or noted == 0)
         if is_tiered or (copy.path / REMOTE_SNAPSHOT).exists():
-            self.findings.excuse(copy.path, "tiered")
+            self.findings.skip(copy.path, "tiered")
         elif copy.directory.is_clean:
             self.note_gap(copy.file(self.start), 0, min(first, first if noted is None else noted), self.start)
         elif first < self.start > (noted or 0) and not any(file.stage == DELETED for file in copy.files):
@@ -236,12 +236,12 @@ class CopyAudit:
         elif not self.segments:
             self.findings.add(DiskFinding("not decided", path, "it has no segment, though a broker always keeps one"))
         elif copy.is_metadata or (offset is None and not (copy.directory.path / META).exists()):
-            self.findings.excuse(copy.path, "metadata" if copy.is_metadata else "alone")
+            self.findings.skip(copy.path, "metadata" if copy.is_metadata else "alone")
         elif offset is None:
             self.findings.add(DiskFinding("not decided", copy.path, "no checkpoint says where its log should end"))
         elif None in noted.values():
             name = HIGH_WATERMARK if self.high_watermark is None else RECOVERY_POINT
-            self.findings.excuse(f"the line of {copy.path.name} in {copy.directory.path / name}", "missing")
+            self.findings.skip(f"the line of {copy.path.name} in {copy.directory.path / name}", "missing")
 
     def check_other_files(self) -> None:
         """An index must have its segment, and a snapshot of producers must be sound."""

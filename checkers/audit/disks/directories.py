@@ -44,7 +44,7 @@ class LogDirectory:
         self.offsets = {name: read_checkpoint(path / name, self.findings, parse_offsets) for name in CHECKPOINTS}
         self.cluster_id = self._read_cluster_id()
         if not self.is_of_broker:
-            self.findings.excused.clear()
+            self.findings.skipped.clear()
 
     def _read_cluster_id(self) -> str | None:
         data = self.findings.read(self.path / META)
@@ -74,7 +74,7 @@ def read_checkpoint(path: Path, findings: Findings, parse: Callable[[bytes, str]
         findings.add(DiskFinding("damaged file", path, str(error).partition(": ")[2]))
         return None
     if data == b"" and path.name != CLEANER:  # a broker creates that one empty
-        findings.excuse(path, "missing")
+        findings.skip(path, "missing")
     if data and not data.endswith(b"\n"):
         findings.add(DiskFinding("damaged file", path, "its last line is cut off"))
         return None

@@ -113,7 +113,7 @@ class Discovery:
         if directory is None and len(unused) == len(names):
             return False
         for name in unused:
-            (self.outside if directory is None else directory.findings).excuse(path / name, "foreign")
+            (self.outside if directory is None else directory.findings).skip(path / name, "foreign")
         if directory is not None:
             self._add_missing(directory, names)
         return True
@@ -127,9 +127,9 @@ class Discovery:
                 self._add_copy(path, TopicPartition(match[1], int(match[2])), directory)
                 return True
         if SET_ASIDE.fullmatch(path.name):
-            directory.findings.excuse(path, "set aside")
+            directory.findings.skip(path, "set aside")
         elif path.name in (CLEAN_SHUTDOWN, ".lock", REMOTE_CACHE):
-            directory.findings.excuse(path, "foreign")
+            directory.findings.skip(path, "foreign")
         else:
             return path.name in OWN_FILES
         return True
@@ -160,7 +160,7 @@ class Discovery:
             offset = directory.noted(partition)
             may_be_deleted = is_stale and partition not in (points or {})
             if may_be_deleted and directory.is_clean:
-                directory.findings.excuse(path, "deleted")
+                directory.findings.skip(path, "deleted")
                 continue
             copy = self._copies[directory.path.resolve() / partition.directory] = Copy(path, partition, directory)
             kind = "records are missing" if offset and not may_be_deleted else "not decided"

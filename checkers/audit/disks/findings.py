@@ -33,7 +33,7 @@ KINDS: Final[Mapping[str, Severity]] = {
 }
 OF_THE_PARTITION: Final = frozenset({"sequence repeats", "hanging transaction", "committed offset beyond the log"})
 """Damage that a faithful copy has, too. It does not count against the copy."""
-EXCUSES: Final[Mapping[str, tuple[str, str]]] = {
+SKIP_REASONS: Final[Mapping[str, tuple[str, str]]] = {
     "foreign": ("no segment, index or checkpoint", "a broker reads no records from there"),
     "missing": ("missing or empty", "such files have no records, and a broker writes them again"),
     "leftover": ("left by an unfinished operation", "a broker removes such files when it starts"),
@@ -80,7 +80,7 @@ class Findings:
 
     shown: list[DiskFinding] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
-    excused: list[NotExamined] = field(default_factory=list)
+    skipped: list[NotExamined] = field(default_factory=list)
     snapshots: int = 0
     """The number of snapshots that were read."""
 
@@ -90,9 +90,9 @@ class Findings:
             self.shown.append(finding)
         self.counts[finding.kind] += 1 + more
 
-    def excuse(self, what: object, why: str) -> None:
-        """Note something that is not examined, for one of the `EXCUSES`."""
-        self.excused.append(NotExamined(str(what), *EXCUSES[why]))
+    def skip(self, what: object, why: str) -> None:
+        """Note something that is not examined, for one of the `SKIP_REASONS`."""
+        self.skipped.append(NotExamined(str(what), *SKIP_REASONS[why]))
 
     def read(self, path: Path, bytes_max: int = 1 << 28) -> bytes | None:
         """The content of a file that a broker can do without. None if it is missing or unreadable, which is noted."""
@@ -102,15 +102,15 @@ class Findings:
             self.add(DiskFinding("not read", path, str(error.strerror)))
             return None
         if data is None:
-            self.excuse(path, "missing")
+            self.skip(path, "missing")
         return data
 
     @property
     def not_examined(self) -> list[NotExamined]:
-        """What could not be read or decided, and what is excused."""
+        """What could not be read or decided, and what is skipped."""
         return [
             *(NotExamined(finding.place, finding.text) for finding in self.shown if finding.severity == "unknown"),
-            *self.excused,
+            *self.skipped,
         ]
 
     def has(self, severity: Severity) -> bool:

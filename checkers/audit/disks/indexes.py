@@ -215,4 +215,4 @@ class Indexes:
                 )
                 self.aborted.report(int(np.searchsorted(self.aborted.offsets, marker)), text, marker)
             else:
-                self.aborted.findings.excuse(self.aborted.path, "missing")
+                self.aborted.findings.skip(self.aborted.path, "missing")

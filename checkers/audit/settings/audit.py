@@ -29,7 +29,7 @@ WRITTEN_BY_BROKERS: Final = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__sha
 """Coordinators wait for all replicas in sync, and neither repeat nor reorder what they write."""
 
 
-class Answer(NamedTuple):
+class Assessment(NamedTuple):
     """All that is said of a topic."""
 
     setup: Setup
@@ -63,10 +63,10 @@ class Answer(NamedTuple):
 
 
 class Section(NamedTuple):
-    """The topics by their answers, the worst first, if a client writes them. Without one, the brokers do."""
+    """The topics by their assessments, the worst first, if a client writes them. Without one, the brokers do."""
 
     client: Client | None
-    topics: Mapping[Answer, Sequence[str]]
+    topics: Mapping[Assessment, Sequence[str]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class SettingsAudit:
     clients: Sequence[Client]
     sections: Sequence[Section]
     unknown: Mapping[str, Sequence[str]]
-    """The topics without a whole answer, by the reason."""
+    """The topics without a whole assessment, by the reason."""
     findings: Mapping[str, Sequence[str]]
     """The names of the findings that apply, by the reason."""
     fail_on: Collection[str]
@@ -109,7 +109,7 @@ class SettingsAudit:
 def audit_settings(
     cluster: ClusterFacts, clients: Sequence[Client], fail_on: Collection[str] = HARMS, files: Scope | None = None
 ) -> SettingsAudit:
-    """Judge each topic as if each of the producers wrote it. `files` says what was read of the clients."""
+    """Check each topic as if each of the producers wrote it. `files` says what was read of the clients."""
     unknown = defaultdict[str, list[str]](list)
     own = list[TopicFacts]()
     internal = list[TopicFacts]()
@@ -119,9 +119,11 @@ def audit_settings(
         if has_replicas(topic):
             (internal if topic.name.partition(" ")[0] in WRITTEN_BY_BROKERS else own).append(topic)
     sections = [
-        Section(client, answers_for(own, client.producer, cluster)) for client in clients if client.producer is not None
+        Section(client, assess_topics(own, client.producer, cluster))
+        for client in clients
+        if client.producer is not None
     ]
-    sections.append(Section(None, answers_for(internal, Producer(), cluster)))
+    sections.append(Section(None, assess_topics(internal, Producer(), cluster)))
     filled = [section for section in sections if section.topics]
     producers = sum(section.client is not None for section in filled)
     examined = (
@@ -140,15 +142,15 @@ def not_examined(
 ) -> Iterator[NotExamined]:
     """What is not known of the cluster. Its settings decide only whether messages are lost."""
     rule = "" if {"lost", BY_SETTINGS} & set(fail_on) else "--fail-on leaves losses out"
-    judged = {topic.name for topic in cluster.topics if has_replicas(topic)}
+    audited = {topic.name for topic in cluster.topics if has_replicas(topic)}
     for why, names in unknown.items():
-        yield from (NotExamined(name, why, rule if name in judged else "") for name in names)
+        yield from (NotExamined(name, why, rule if name in audited else "") for name in names)
     yield from (
         NotExamined(*text.split(": ", 1)) if ": " in text else NotExamined(text, "unread") for text in cluster.unread
     )
     if cluster.commits and not cluster.topics:
         return
-    if not judged and not unknown:
+    if not audited and not unknown:
         yield NotExamined("any topic", "none was found")
     if cluster.has_elr is None and (cluster.is_kafka or not unknown):
         rule = "" if "lost" in fail_on else "--fail-on leaves out what only they prevent"
@@ -180,19 +182,21 @@ def min_isr_of(topic: TopicFacts) -> int | None:
     return int(text) if text.isdecimal() and len(text) < 11 and int(text) > 0 else None
 
 
-def answers_for(topics: Sequence[TopicFacts], producer: Producer, cluster: ClusterFacts) -> dict[Answer, list[str]]:
-    """The topics by their answers, the worst first."""
-    found = defaultdict[Answer, list[str]](list)
+def assess_topics(
+    topics: Sequence[TopicFacts], producer: Producer, cluster: ClusterFacts
+) -> dict[Assessment, list[str]]:
+    """The topics by their assessments, the worst first."""
+    found = defaultdict[Assessment, list[str]](list)
     for topic in topics:
-        for answer in answers_of(topic, producer, cluster):
-            found[answer].append(topic.name)
+        for assessment in assess_topic(topic, producer, cluster):
+            found[assessment].append(topic.name)
     return dict(
         sorted(found.items(), key=lambda line: ([not line[0].failures(harm) for harm in HARMS], line[0].brokers))
     )
 
 
-def answers_of(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -> Iterator[Answer]:
-    """One answer for each number of replicas that its partitions have. The weakest partition counts."""
+def assess_topic(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -> Iterator[Assessment]:
+    """One assessment for each number of replicas that its partitions have. The weakest partition counts."""
     by_size = defaultdict[int, list[Placement]](list)
     for partition in topic.partitions:
         by_size[len(partition.replicas)].append(partition)
@@ -202,7 +206,7 @@ def answers_of(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -> 
         setup = Setup(replicas, min_isr, is_unclean, cluster.has_elr is not False, producer)
         needed = setup.needed_for_write
         racks = {tuple(map(cluster.racks.get, partition.replicas)) for partition in partitions}
-        yield Answer(
+        yield Assessment(
             setup,
             cluster.has_elr is not None,
             replicas - needed,

@@ -22,8 +22,8 @@ IDEMPOTENCE = "enable.idempotence"
 RETRIES = "retries"
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 TRANSACTIONAL_ID = "transactional.id"
-JUDGED = ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT, TRANSACTIONAL_ID
-"""The settings that decide the answers, by Java's names."""
+AUDITED = ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT, TRANSACTIONAL_ID
+"""The settings that decide the assessments, by Java's names."""
 IN_FLIGHT_MAX: Final = 5
 """The most that idempotence allows."""
 
@@ -35,9 +35,9 @@ class Library:
     acks: Acks
     is_idempotent: bool
     names: Mapping[str, str]
-    """Java's name for each of its settings that is judged."""
+    """Java's name for each of its settings that is checked."""
     pipelines: Literal["always", "never", "unless limited"] = "unless limited"
-    """librdkafka prepares the next request before it has the answer, so this overtakes a retry even with a limit."""
+    """librdkafka prepares the next request before it has the response, so this overtakes a retry even with a limit."""
     retries: Literal["always", "by default", "if asked"] = "by default"
     """librdkafka does not count a retry after NOT_LEADER_OR_FOLLOWER, though the batch may have been written."""
     gives_up_idempotence: bool = True
@@ -46,8 +46,8 @@ class Library:
     """Its default limit on requests in flight without idempotence; 5 stands for any higher one, too."""
 
 
-JAVA_NAMES: Final = {name: name for name in JUDGED}
-PYTHON_NAMES: Final = {name.replace(".", "_"): name for name in JUDGED}
+JAVA_NAMES: Final = {name: name for name in AUDITED}
+PYTHON_NAMES: Final = {name.replace(".", "_"): name for name in AUDITED}
 ALIASES: Final = {"request.required.acks": ACKS, "message.send.max.retries": RETRIES, "max.in.flight": IN_FLIGHT}
 AIOKAFKA_NAMES: Final = {name: java for name, java in PYTHON_NAMES.items() if java not in (RETRIES, IN_FLIGHT)}
 OLD_PYTHON_NAMES: Final = {name: java for name, java in PYTHON_NAMES.items() if java in (ACKS, RETRIES, IN_FLIGHT)}
@@ -89,7 +89,7 @@ OF_PYTHON: Final = re.compile(r"(bootstrap|enable|security|sasl|ssl|max|transact
 OF_CONSUMERS: Final = re.compile(r"group\.(id|protocol|instance\.id)|(key|value)\.deserializer|auto\.offset\.reset")
 OF_PRODUCERS: Final = re.compile(r".*[._]serializer|linger[._]ms|batch[._]size|compression[._]type|buffer[._]memory")
 OF_ANY_CLIENT: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
-LOOKS_JUDGED: Final = re.compile(
+LOOKS_AUDITED: Final = re.compile(
     r"(^|\.)(acks|idempoten(ce|t)|max\.in\.flight|transaction(al)?\.id)(\.|$)|(^|producer\.|kafka\.|send\.max\.)retries$"
 )
 VALUES: Final[Mapping[str, Mapping[str, Acks | bool]]] = {
@@ -138,10 +138,12 @@ def read_properties(path: Path, library: str | None = None) -> tuple[Properties,
     if not any(OF_ANY_CLIENT.fullmatch(name) for name in properties):
         raise UserError(f"{path}: has no setting of a Kafka client; it must have lines such as acks=all")
     marks = {"java": OF_JAVA, "librdkafka": OF_LIBRDKAFKA, "kafka-python": OF_PYTHON}
-    told = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
-    if library is None and len(told) > 1:
-        raise UserError(f"{path}: has names of {' and of '.join(told)}; say who reads it, as in {told[0]}:{path}")
-    library = library or next(iter(told), None)
+    reported = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
+    if library is None and len(reported) > 1:
+        raise UserError(
+            f"{path}: has names of {' and of '.join(reported)}; say who reads it, as in {reported[0]}:{path}"
+        )
+    library = library or next(iter(reported), None)
     is_java = library is None or library.startswith("java")
     return properties if is_java else parse_properties(text, str(path), has_escapes=False), library
 
@@ -150,7 +152,7 @@ def client_of(name: str, library: str | None, properties: Properties, *, is_prod
     """A client with these settings. Java's is assumed if the library is not known. Raises UserError."""
     is_assumed = library is None
     library = library or "java"
-    given = judged_settings(properties, library)
+    given = audited_settings(properties, library)
     is_consumer = any(OF_CONSUMERS.fullmatch(key.replace("_", ".")) for key in properties)
     if is_producer is None:
         is_producer = not is_consumer or bool(given) or any(map(OF_PRODUCERS.fullmatch, properties))
@@ -162,9 +164,9 @@ def client_of(name: str, library: str | None, properties: Properties, *, is_prod
     return replace(client, has_no_retries=not retries_of(given, LIBRARIES[library]))
 
 
-def looks_judged(name: str) -> bool:
-    """Whether a name has the words of a setting that decides the answers, however they are joined."""
-    return bool(LOOKS_JUDGED.search(".".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)).lower()))
+def looks_audited(name: str) -> bool:
+    """Whether a name has the words of a setting that decides the assessments, however they are joined."""
+    return bool(LOOKS_AUDITED.search(".".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)).lower()))
 
 
 def retries_of(given: Properties, library: Library) -> int:
@@ -172,11 +174,14 @@ def retries_of(given: Properties, library: Library) -> int:
     return count_of(given.get(RETRIES), least=0, default=int(library.retries != "if asked"))
 
 
-def judged_settings(properties: Properties, library: str) -> Properties:
-    """The settings that decide the answers, by Java's names. One that only looks like them is refused, not ignored."""
+def audited_settings(properties: Properties, library: str) -> Properties:
+    """The settings that decide the assessments, by Java's names.
+
+    One that only looks like them is refused, not ignored.
+    """
     names = LIBRARIES[library].names
     for key, found in properties.items():
-        if key not in names and looks_judged(key):
+        if key not in names and looks_audited(key):
             shown = key if re.fullmatch(r"[\w.\"'{-]{1,100}", key) else "this"
             raise UserError(f"{found.place}: {shown} is not a setting of {library}; its names are {', '.join(names)}")
     return {
@@ -189,18 +194,18 @@ def judged_settings(properties: Properties, library: str) -> Properties:
 def producer_of(given: Properties, library: Library, in_flight: int) -> Producer:
     """What a library makes of settings. A conflict switches idempotence off, unless that was asked for."""
     acks = choice_of(given.get(ACKS), ACKS)
-    asked = choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
+    requested = choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
     does_retry = retries_of(given, library) > 0
     conflicts = {ACKS: acks in ("0", "1"), RETRIES: not does_retry, IN_FLIGHT: in_flight > IN_FLIGHT_MAX}
-    is_needed = asked is True or TRANSACTIONAL_ID in given
-    for name, is_conflict in (conflicts | {IDEMPOTENCE: asked is False}).items():
+    is_needed = requested is True or TRANSACTIONAL_ID in given
+    for name, is_conflict in (conflicts | {IDEMPOTENCE: requested is False}).items():
         if is_needed and is_conflict:
             given[name].refuse("a producer with idempotence or transactions does not start with this")
-    if conflicts[IN_FLIGHT] and asked is None and not library.gives_up_idempotence:
+    if conflicts[IN_FLIGHT] and requested is None and not library.gives_up_idempotence:
         given[IN_FLIGHT].refuse(
             "the producer of Kafka 4 does not start with this; for Kafka 3, use --client java-3:FILE"
         )
-    is_idempotent = is_needed or (library.is_idempotent and asked is None and not any(conflicts.values()))
+    is_idempotent = is_needed or (library.is_idempotent and requested is None and not any(conflicts.values()))
     if not is_idempotent and IN_FLIGHT not in given:
         in_flight = library.in_flight
     is_pipelined = library.pipelines == "always" or (library.pipelines != "never" and in_flight > 1)

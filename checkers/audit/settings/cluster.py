@@ -38,7 +38,7 @@ class TopicFacts:
 
 @dataclass(frozen=True)
 class ClusterFacts:
-    """The topics of a cluster, and what else decides their answers."""
+    """The topics of a cluster, and what else decides their assessments."""
 
     racks: Mapping[int, str | None]
     """The rack of each broker that is alive."""

@@ -1,4 +1,4 @@
-"""Tells what a file of settings is for. Only a file that is known to be a client's or a framework's is judged."""
+"""Tells what a file of settings is for. Only a file that is known to be a client's or a framework's is checked."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ KINDS: Final[Mapping[str, str]] = {
     "a file of Quarkus without a channel of mp.messaging": r"(%[^.]+\.)?quarkus\..*",
 }
 """The names that give each kind away. The first kind that fits counts."""
-JUDGED_KINDS: Final = (SPRING, QUARKUS, CONNECT, STREAMS, *PROGRAMS)
+AUDITED_KINDS: Final = (SPRING, QUARKUS, CONNECT, STREAMS, *PROGRAMS)
 OF_CLIENTS: Final = re.compile(
     r"acks|retries|debug|log\.level"
     r"|partitioner(\..*)?|(bootstrap|sasl|ssl|security|client|group|fetch|metadata|reconnect|socket"
@@ -71,11 +71,11 @@ def read_documents(path: Path) -> list[Properties]:
 
 
 def kind_of(path: Path, documents: Sequence[Properties]) -> str:
-    """One of the `JUDGED_KINDS`, or `PLAIN`. Raises UserError for any other."""
+    """One of the `AUDITED_KINDS`, or `PLAIN`. Raises UserError for any other."""
     names = {name: setting for document in documents for name, setting in document.items()}
     for kind, pattern in KINDS.items():
         if found := next(filter(re.compile(pattern).fullmatch, names), None):
-            if kind in JUDGED_KINDS:
+            if kind in AUDITED_KINDS:
                 return kind
             if QUARKUS in kind and any(name.endswith("kafka.bootstrap.servers") for name in names):
                 return QUARKUS
@@ -95,6 +95,6 @@ def is_of_clients(name: str) -> bool:
 def what_is_right() -> str:
     """The end of a refusal."""
     return (
-        f"--client takes a client's properties, such as acks=all, or the file of {', '.join(JUDGED_KINDS)}; "
+        f"--client takes a client's properties, such as acks=all, or the file of {', '.join(AUDITED_KINDS)}; "
         "for another program, say with --prefix what stands before the names"
     )

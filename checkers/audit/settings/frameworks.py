@@ -14,11 +14,11 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.audit.settings.clients import (
     ACKS,
+    AUDITED,
     IDEMPOTENCE,
-    JUDGED,
     RETRIES,
     TRANSACTIONAL_ID,
-    looks_judged,
+    looks_audited,
 )
 from logproof.checkers.audit.settings.file_kinds import CONNECT, QUARKUS, SPRING, STREAMS, read_documents
 from logproof.checkers.audit.settings.prefixes import (
@@ -63,7 +63,7 @@ def defaults(framework: str, values: Mapping[str, str]) -> dict[str, Property]:
 
 def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
     """With exactly-once, Streams uses transactions, and ignores what contradicts that."""
-    own = {name: setting for name, setting in settings.items() if name in JUDGED} | below(settings, "producer.")
+    own = {name: setting for name, setting in settings.items() if name in AUDITED} | below(settings, "producer.")
     if "processing.guarantee" in settings:
         guarantee = settings["processing.guarantee"]
         if not re.fullmatch(r"at_least_once|exactly_once(_v2|_beta)?", guarantee.value):
@@ -180,19 +180,19 @@ def clients_in(settings: Properties, path: Path, kind: str, program: Program | N
 
 
 def what_counts(client: Settings) -> Properties:
-    """The settings that decide answers or select findings."""
-    names = (*JUDGED, *OF_CONSUMERS) if client.is_producer else OF_CONSUMERS
+    """The settings that decide assessments or select findings."""
+    names = (*AUDITED, *OF_CONSUMERS) if client.is_producer else OF_CONSUMERS
     return {name: setting for name, setting in client.properties.items() if name in names}
 
 
 def not_understood(kind: str, settings: Properties, understood: re.Pattern[str]) -> Iterator[NotExamined]:
-    """The settings that may decide the answers, but not in a way that is known."""
+    """The settings that may decide the served, but not in a way that is known."""
     for name, setting in settings.items():
         if ELSEWHERE.fullmatch(name):
             yield NotExamined(setting.place, "it takes further settings from elsewhere")
         elif name.lower().endswith(".waitforwritecompletion") and setting.value.lower() == "false":
-            yield NotExamined(setting.place, "the channel acknowledges messages before Kafka has answered")
-        elif looks_judged(setting.name) and not understood.fullmatch(name):
+            yield NotExamined(setting.place, "the channel acknowledges messages before Kafka has responded")
+        elif looks_audited(setting.name) and not understood.fullmatch(name):
             yield NotExamined(setting.place, f"it looks like a setting of producers, but {kind} does not pass it on")
 
 
@@ -201,7 +201,7 @@ READERS: Final[Mapping[str, Callable[[Properties], Iterator[Settings]]]] = {
     CONNECT: of_connect,
     STREAMS: of_streams,
 }
-ANY: Final = "|".join(map(re.escape, JUDGED))
+ANY: Final = "|".join(map(re.escape, AUDITED))
 UNDERSTOOD: Final = {
     SPRING: re.compile(
         rf"spring\.kafka\.(producer\.({'|'.join(SPRING_NAMES)})|(\w+\.)?properties\.(producer\.)?({ANY})|(consumer|admin|template)\..*)"
@@ -210,4 +210,4 @@ UNDERSTOOD: Final = {
     CONNECT: re.compile(rf"(producer\.)?({ANY})|(consumer|admin)\..*"),
     STREAMS: re.compile(rf"(producer\.)?({ANY})|(\w+\.)?(consumer|admin)\..*"),
 }
-"""The names of each framework that look as if they were judged, and whose effect is known."""
+"""The names of each framework that look as if they were checked, and whose effect is known."""

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.audit.settings.client_versions import java_library
-from logproof.checkers.audit.settings.clients import ACKS, IDEMPOTENCE, IN_FLIGHT, JUDGED, RETRIES, Client, client_of
+from logproof.checkers.audit.settings.clients import ACKS, AUDITED, IDEMPOTENCE, IN_FLIGHT, RETRIES, Client, client_of
 from logproof.checkers.audit.settings.properties import Property
 from logproof.checkers.host.files.decompress import numbered_lines, read_chunks
 from logproof.checkers.results.scope import Examined, NotExamined, Scope
@@ -51,7 +51,7 @@ def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | N
     for line, block in blocks.items():
         if missing := [name for name in (ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT) if name not in block]:
             skipped.append(NotExamined(f"{path}, line {line}", f"the producer's values lack {', '.join(missing)}"))
-        settings = {name: setting for name, setting in block.items() if name in JUDGED and setting.value != "null"}
+        settings = {name: setting for name, setting in block.items() if name in AUDITED and setting.value != "null"}
         values = {name: setting.value for name, setting in settings.items()}
         # 3.0.0 and 3.1.0 print a default of true that takes no effect (KAFKA-13598).
         if values.get(IDEMPOTENCE) == "true" and (values.get(ACKS) in ("0", "1") or values.get(RETRIES) == "0"):

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from logproof.checkers.audit.settings.clients import ACKS, IDEMPOTENCE, IN_FLIGHT, JUDGED, RETRIES, TRANSACTIONAL_ID
+from logproof.checkers.audit.settings.clients import ACKS, AUDITED, IDEMPOTENCE, IN_FLIGHT, RETRIES, TRANSACTIONAL_ID
 from logproof.checkers.audit.settings.properties import Properties, Property, below
 
 CLOUD_STREAM = "Spring Cloud Stream"
@@ -105,7 +105,7 @@ def producers_of(name: str, program: Program, settings: Properties) -> Iterator[
         own = {key: Property(key, value, f"the default of {name}") for key, value in program.defaults.items()}
         own |= {java: settings[alias] for alias, java in program.aliases.items() if alias in settings}
         for prefix in prefixes:
-            own |= {key: setting for key, setting in below(settings, prefix).items() if key in JUDGED}
+            own |= {key: setting for key, setting in below(settings, prefix).items() if key in AUDITED}
         support = settings.get(prefixes[0].removesuffix("producer.") + "exactly.once.source.support")
         if support is not None and support.value.lower() == "enabled":
             own |= {key: Property(key, "true", support.place) for key in (IDEMPOTENCE, TRANSACTIONAL_ID)}
@@ -115,5 +115,5 @@ def producers_of(name: str, program: Program, settings: Properties) -> Iterator[
 def understood_by(program: Program) -> re.Pattern[str]:
     """The names of settings whose effect on the producers is known."""
     prefixes = "|".join((*map(re.escape, program.prefixes), program.own_prefix))
-    judged = "|".join(map(re.escape, JUDGED))
-    return re.compile("|".join((f"({prefixes})({judged})", *map(re.escape, program.aliases))))
+    audited = "|".join(map(re.escape, AUDITED))
+    return re.compile("|".join((f"({prefixes})({audited})", *map(re.escape, program.aliases))))

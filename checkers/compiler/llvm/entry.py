@@ -31,7 +31,7 @@ from logproof.checkers.compiler.llvm.kinds import (
 )
 from logproof.checkers.compiler.llvm.source import Source
 from logproof.checkers.compiler.llvm.unit import Unit
-from logproof.checkers.host.cache_folder import cached_answer, path_of
+from logproof.checkers.host.cache_folder import cached_result, path_of
 from logproof.checkers.host.cache_key import CacheKey, digest_of, digest_of_modules
 from logproof.checkers.results.verdict import UserError
 
@@ -107,13 +107,13 @@ class Entry:
             returns = write(unit)
             return f"{describe_result(returns)}\n".encode() + object_code(str(unit.module), self.optimisation)
 
-        returns, _, code = cached_answer(*self.place_in_cache(kinds), compile_now).partition(b"\n")
+        returns, _, code = cached_result(*self.place_in_cache(kinds), compile_now).partition(b"\n")
         return link(code), result_from(returns.decode())
 
     def place_in_cache(self, kinds: tuple[Kind, ...]) -> tuple[str, CacheKey]:
-        """The name and the question of the machine code."""
-        asked = {"source": digest_of([self.text]), "arguments": f"{kinds} {self.optimisation}"}
-        return f"{self.folder}/{self.name}", toolchain() | asked
+        """The name and the cache key of the machine code."""
+        key_parts = {"source": digest_of([self.text]), "arguments": f"{kinds} {self.optimisation}"}
+        return f"{self.folder}/{self.name}", toolchain() | key_parts
 
     def is_cached(self, *arguments: Any) -> bool:
         """Whether a call with such arguments would most likely compile nothing."""

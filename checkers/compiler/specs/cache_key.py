@@ -1,13 +1,13 @@
-"""The question that an instance of a spec asks: its state, its bounds, and the code of all its functions.
+"""The cache key of an instance of a spec: its state, its bounds, and the code of all its functions.
 
 Code is described by its syntax tree and by the values of the names that it reads, and so is all code that it calls. So
 comments, docstrings, annotations, the names of files and the version of Python make no difference, but a constant in
 another module does.
 
-To parse the files takes longer than to load a spec. So what stays on one machine asks the `local_question_of` it, which
-describes code by its bytecode and its lines instead.
+To parse the files takes longer than to load a spec. So what stays on one machine asks the `local_cache_key_of` it,
+which describes code by its bytecode and its lines instead.
 
-`initial` may be any Python code, and may read a file. What depends on its results must add them to the question.
+`initial` may be any Python code, and may read a file. What depends on its results must add them to the cache key.
 """
 
 from __future__ import annotations
@@ -36,22 +36,22 @@ WITHOUT_MEANING: Final = frozenset({"annotation", "returns", "decorator_list", "
 
 Reader = Callable[[FunctionType], tuple[str, tuple[str, ...]]]
 """Gives a text that identifies the code of a function, and the names that it may read from outside."""
-_questions: WeakKeyDictionary[Instance, dict[Reader, CacheKey]] = WeakKeyDictionary()
+_cache_keys: WeakKeyDictionary[Instance, dict[Reader, CacheKey]] = WeakKeyDictionary()
 
 
-def question_of(instance: Instance) -> CacheKey:
+def cache_key_of(instance: Instance) -> CacheKey:
     """What an instance asks. Like its functions, this keeps the values that names had when it was first used."""
-    return question_by(instance, text_and_names)
+    return cache_key_by(instance, text_and_names)
 
 
-def local_question_of(instance: Instance) -> CacheKey:
+def local_cache_key_of(instance: Instance) -> CacheKey:
     """What an instance asks, for a cache. It changes with the version of Python, and when code moves."""
-    return question_by(instance, bytecode_and_names)
+    return cache_key_by(instance, bytecode_and_names)
 
 
-def question_by(instance: Instance, read: Reader) -> CacheKey:
+def cache_key_by(instance: Instance, read: Reader) -> CacheKey:
     """What an instance asks, with one way to describe its functions."""
-    known = _questions.setdefault(instance, {})
+    known = _cache_keys.setdefault(instance, {})
     if read not in known:
         spec = instance.spec
         functions: dict[str, Iterable[object]] = {
@@ -60,7 +60,7 @@ def question_by(instance: Instance, read: Reader) -> CacheKey:
             "properties": (spec.invariants, spec.step_properties, spec.reachable),
             "constraints": spec.constraints,
             LIVENESS: [(e.name, e.goal, e.trigger) for e in spec.liveness],
-            "refinements": [(r.mapping, question_by(upper_instance(instance, r), read).digest) for r in spec.refines],
+            "refinements": [(r.mapping, cache_key_by(upper_instance(instance, r), read).digest) for r in spec.refines],
         }
         parts = {
             "spec": spec.name,

@@ -12,11 +12,11 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.compiler.llvm.module import CompiledModule
-from logproof.checkers.compiler.specs.cache_key import ABLATIONS, INITIAL, local_question_of
+from logproof.checkers.compiler.specs.cache_key import ABLATIONS, INITIAL, local_cache_key_of
 from logproof.checkers.compiler.specs.dtypes import dtype_of, fill_defaults, pad_dtype
 from logproof.checkers.compiler.specs.runtime import NAMES
 from logproof.checkers.compiler.specs.successors import AFTER, BLANK, END_OF_PACKING, Generator, Options, ablation_names
-from logproof.checkers.host.cache_folder import cached_answer
+from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import digest_of, digest_of_modules
 from logproof.specs import language
 from logproof.specs.language.instance import Instance
@@ -107,9 +107,9 @@ class Form:
     def __init__(self, instance: Instance, options: Options, *, with_initial: bool = False) -> None:
         self.instance = instance
         self.options = options
-        question = local_question_of(instance).without(ABLATIONS, *(() if with_initial else (INITIAL,)))
+        cache_key = local_cache_key_of(instance).without(ABLATIONS, *(() if with_initial else (INITIAL,)))
         actions = tuple(action.source for action in instance.actions)
-        self._key = (id(instance.spec), actions, question.digest, options)
+        self._key = (id(instance.spec), actions, cache_key.digest, options)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Form) and self._key == other._key
@@ -138,9 +138,9 @@ def cached_text(generator: Generator, purpose: str, write: Callable[[], str]) ->
     """
     widths = [generator.instance.storage_bits, *(upper.instance.storage_bits for upper in generator.uppers)]
     form = f"{generator.options} {ablation_names(generator.spec)} {widths}"
-    question = local_question_of(generator.instance).without(ABLATIONS, INITIAL)
-    question |= {"purpose": purpose, "form": form, "translator": translator_version()}
-    return cached_answer("specs/text", question, lambda: write().encode()).decode()
+    cache_key = local_cache_key_of(generator.instance).without(ABLATIONS, INITIAL)
+    cache_key |= {"purpose": purpose, "form": form, "translator": translator_version()}
+    return cached_result("specs/text", cache_key, lambda: write().encode()).decode()
 
 
 @cache

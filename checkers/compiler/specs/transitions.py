@@ -37,8 +37,8 @@ def all_steps(generator: Generator) -> tuple[Step, ...]:
 def compile_graph(instance: Instance, predicates: tuple[Member, ...] = ()) -> CompiledSpec:
     """A module with `edges`, and with `hold` for the given predicates over one state."""
     source = _Source(instance)
-    asked = code_digest(instance, (member.key for member in predicates))
-    return source.compile_module("graph", asked, lambda: (source.edges(), source.hold(predicates)))
+    key_parts = code_digest(instance, (member.key for member in predicates))
+    return source.compile_module("graph", key_parts, lambda: (source.edges(), source.hold(predicates)))
 
 
 def compile_walk(instance: Instance) -> CompiledSpec:
@@ -62,8 +62,8 @@ class _Source:
     def predicate_name(self, predicate: Callable[..., bool]) -> str:
         return self.generator.translator.predicate_name(predicate)
 
-    def compile_module(self, purpose: str, asked: str, functions: Callable[[], tuple[str, ...]]) -> CompiledSpec:
-        """A module with some functions. `asked` has what they depend on in addition to the instance."""
+    def compile_module(self, purpose: str, key_parts: str, functions: Callable[[], tuple[str, ...]]) -> CompiledSpec:
+        """A module with some functions. `key_parts` has what they depend on in addition to the instance."""
         generator = self.generator
 
         def write() -> str:
@@ -71,7 +71,7 @@ class _Source:
             parts = [*generator.pack.tables(), *generator.translator.texts, *generator.pack.functions(), *own]
             return "\n\n".join(parts) + "\n"
 
-        text = cached_text(generator, f"{purpose} {asked}", write)
+        text = cached_text(generator, f"{purpose} {key_parts}", write)
         return CompiledSpec(generator.instance, generator, f"{generator.spec.name}_{purpose}", text)
 
     # -- the edges of a state graph

@@ -51,7 +51,7 @@ class CoveredLines:
     ) -> Iterator[tuple[Line, Line | None]]:
         """The lines of some statements that count."""
         for node in block:
-            if not hasattr(node, "lineno") or self.is_excused(node):
+            if not hasattr(node, "lineno") or self.is_exempt(node):
                 continue
             line = Line(source.function.__code__.co_filename, node.lineno, source.function.__name__)
             if line != before:
@@ -64,7 +64,7 @@ class CoveredLines:
                 yield from self.walk(source, node.body, line)
                 yield from self.walk(source, node.orelse, line)
 
-    def is_excused(self, node: ast.stmt) -> bool:
+    def is_exempt(self, node: ast.stmt) -> bool:
         """Whether a statement is no code, or runs only if something is violated."""
         value = node.test if isinstance(node, ast.Assert) else getattr(node, "value", None)
         is_false = isinstance(value, ast.Constant) and value.value is False

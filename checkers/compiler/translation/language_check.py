@@ -19,10 +19,10 @@ def check_language(instance: Instance, translator: Translator, effects: Effects)
     spec = instance.spec
     refused: list[str] = []
     others = Translator.of(instance)  # what only some modules need
-    asked: tuple[Function, ...] = (*spec.invariants, *spec.step_properties, *spec.reachable, *spec.constraints)
+    predicates: tuple[Function, ...] = (*spec.invariants, *spec.step_properties, *spec.reachable, *spec.constraints)
     for one, functions in (
         (translator, tuple(action.source for action in instance.actions)),
-        (translator, asked),
+        (translator, predicates),
         (others, (*liveness_predicates(spec), *(r.mapping for r in spec.refines))),
     ):
         try:
@@ -32,7 +32,9 @@ def check_language(instance: Instance, translator: Translator, effects: Effects)
         if translator.covered is not None:
             translator.covered.is_in_properties = True
     with suppress(SpecError):  # a function without a source has been refused above
-        refused += [line for predicate in (*asked, *liveness_predicates(spec)) for line in effects.forbidden(predicate)]
+        refused += [
+            line for predicate in (*predicates, *liveness_predicates(spec)) for line in effects.forbidden(predicate)
+        ]
         refused += [line for r in spec.refines for line in effects.forbidden(r.mapping, allowed=(1,))]
         refused += [line for action in instance.actions for line in effects.lost_changes(action.source)]
     if refused:

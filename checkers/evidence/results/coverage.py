@@ -80,7 +80,7 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
     violated_by_bugs = set[Evidence]()
     unfinished = set[str]()
     for result in results:
-        if result.outcome.complaint is not None:
+        if result.outcome.problem is not None:
             failed.update(result.evidence)
             unfinished |= result.check.may_examine
         elif result.outcome.caught is None:

@@ -1,6 +1,6 @@
-"""Results of checks, kept between runs. A result is used again only for the same question.
+"""Results of checks, kept between runs. A result is used again only for the same cache key.
 
-A check runs in its own process. Its question is the function that it calls, with the arguments, and the code that the
+A check runs in its own process. Its cache key is the function that it calls, with the arguments, and the code that the
 process has used in the end.
 
 Only results that are as expected are kept, and a check that fails deletes its earlier result. A result is not kept if
@@ -30,7 +30,7 @@ CALL: Final = "the call"
 class Kept(msgspec.Struct, frozen=True):
     """A result on the disk."""
 
-    question: CacheKey
+    cache_key: CacheKey
     outcome: CheckOutcome
     seconds: float = 0.0
 
@@ -65,7 +65,7 @@ class KeptResults:
 
     def code_of(self, modules: Iterable[str]) -> CacheKey:
         """What `code_in_use` gives in a process of this machine that has imported some modules."""
-        return self._code.question((*self._installed, *modules))
+        return self._code.cache_key((*self._installed, *modules))
 
     @cached_property
     def _installed(self) -> tuple[str, ...]:
@@ -76,7 +76,7 @@ class KeptResults:
     ) -> None:
         """Keep a result that is as expected, unless the code that has found it is not, or no longer, the code here."""
         kept = Kept(code | {CALL: describe_call(run)}, outcome, seconds)
-        if outcome.complaint is not None:
+        if outcome.problem is not None:
             self.forget(name)
         elif self._is_valid(kept, run) and (code is self._unchanged or not self._code.changed(code.parts)):
             self._unchanged = code
@@ -104,11 +104,11 @@ class KeptResults:
         return self.folder / f"{digest_of([name])}.json"
 
     def _is_valid(self, kept: Kept, run: Callable[..., Any]) -> bool:
-        asked = self._question(kept.question.parts.keys() - {CALL}, run)
-        return kept.outcome.complaint is None and kept.question == asked and all(asked.parts.values())
+        requested = self._cache_key(kept.cache_key.parts.keys() - {CALL}, run)
+        return kept.outcome.problem is None and kept.cache_key == requested and all(requested.parts.values())
 
-    def _question(self, code: Iterable[str], run: Callable[..., Any]) -> CacheKey:
-        return self._code.question((PYTHON, *code)) | {CALL: describe_call(run)}
+    def _cache_key(self, code: Iterable[str], run: Callable[..., Any]) -> CacheKey:
+        return self._code.cache_key((PYTHON, *code)) | {CALL: describe_call(run)}
 
 
 def describe_call(run: Callable[..., Any]) -> str:

@@ -48,7 +48,7 @@ class Result:
 
     def concerns(self, guarantee: str) -> bool:
         """Whether the check is evidence for a guarantee, has found it broken, or has ended before it could tell."""
-        if self.outcome.complaint is not None and guarantee in (self.outcome.breaks, *self.check.may_examine):
+        if self.outcome.problem is not None and guarantee in (self.outcome.breaks, *self.check.may_examine):
             return True
         return any(evidence.guarantee == guarantee for evidence in self.evidence)
 

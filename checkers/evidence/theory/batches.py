@@ -35,7 +35,7 @@ GAIN_MIN: Final = 1.1
 
 
 def mean_batch(settings: ProducerSettings, seed: int) -> float:
-    """Records per batch of the reference producer, when records arrive at random and every request is answered."""
+    """Records per batch of the reference producer, when records arrive at random and every request gets a response."""
     producer = Producer(0, settings)
     chance = np.random.default_rng(seed)
     producer.update_leader(0, Leader(0, 0))

@@ -1,7 +1,7 @@
-"""The CAP theorem as evidence: small protocols and Kafka's settings, judged by the history checkers.
+"""The CAP theorem as evidence: small protocols and Kafka's settings, checked by the history checkers.
 
 The proof `cap` covers all protocols. Here, each protocol with two states per replica is a table that is carried out,
-and nothing is assumed of what linearizability means for its answers. The settings are tried on the reference cluster.
+and nothing is assumed of what linearizability means for its responses. The settings are tried on the reference cluster.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from logproof.model.theory.cap import Operation, Replicas, Run, every_run, steps
 STATES, VALUES = range(2), range(2)
 """The value 0 is the initial one."""
 OPERATIONS = 2
-Answers = tuple[tuple[Operation, int | None], ...]
+Responses = tuple[tuple[Operation, int | None], ...]
 """The operations of a run, one after the other, each with what was read."""
 
 
@@ -30,10 +30,10 @@ def every_protocol(messages: int) -> Iterator[Replicas[int]]:
     pairs = len(STATES) * len(STATES)
     hearing = list(product(STATES, repeat=pairs)) if messages else [(0, 0, 1, 1)]
     tables = product(product(STATES, repeat=pairs), product(STATES, repeat=2), hearing, product(VALUES, repeat=2))
-    for write, read, hear, answer in tables:
+    for write, read, hear, respond in tables:
         for second in STATES:
             yield Replicas(
-                (0, second), partial(look_up, write), read.__getitem__, partial(look_up, hear), answer.__getitem__
+                (0, second), partial(look_up, write), read.__getitem__, partial(look_up, hear), respond.__getitem__
             )
 
 
@@ -43,10 +43,10 @@ def look_up(table: Sequence[int], state: int, value: int) -> int:
 
 
 @cache
-def is_linearizable(answers: Answers) -> bool:
+def is_linearizable(responses: Responses) -> bool:
     """What the history checkers say of a run."""
     events = list[dict[str, object]]()
-    for (replica, written), read in answers:
+    for (replica, written), read in responses:
         function = "read" if written is None else "write"
         events += [
             {"process": replica, "type": "invoke", "f": function, "value": written},
@@ -56,22 +56,22 @@ def is_linearizable(answers: Answers) -> bool:
     return check_history(history, CheckOptions(initial=0)).linearizability.verdict == "holds"
 
 
-def answers_of(replicas: Replicas[int], run: Run, messages: int) -> Answers:
+def responses_of(replicas: Replicas[int], run: Run, messages: int) -> Responses:
     """Carry out a run."""
     return tuple(
-        (operation, replicas.answer(state) if operation.written is None else None)
+        (operation, replicas.respond(state) if operation.written is None else None)
         for operation, state in steps(replicas, run, messages)
     )
 
 
 def linearizable_protocols(messages: int) -> tuple[int, int]:
-    """How many protocols answer every run as one copy would, and how many there are."""
+    """How many protocols serve every run as one copy would, and how many there are."""
     runs = list(every_run(VALUES, OPERATIONS))
     tried = 0
     right = 0
     for replicas in every_protocol(messages):
         tried += 1
-        right += all(is_linearizable(answers_of(replicas, run, messages)) for run in runs)
+        right += all(is_linearizable(responses_of(replicas, run, messages)) for run in runs)
     return right, tried
 
 

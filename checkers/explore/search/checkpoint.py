@@ -4,11 +4,11 @@ The file is a zip archive of arrays with checksums. It has the states, and the h
 is written beside the old one and then renamed, so there is always a complete file. When to save depends on the number
 of new states, not on the clock.
 
-A checkpoint names its question, and serves no other. The question has nothing of the processor, of Python or of the
-libraries. How states are packed, renamed and hashed belongs to the version of the format. A new part of the question
-needs no new version: no reader continues from a question that has a part more or less than its own.
+A checkpoint names its cache key, and serves no other. The cache key has nothing of the processor, of Python or of the
+libraries. How states are packed, renamed and hashed belongs to the version of the format. A new part of the cache key
+needs no new version: no reader continues from a cache key that has a part more or less than its own.
 
-Version 1 does not name its question, so nothing in it can be taken on trust. Its states are validated by finding them
+Version 1 does not name its cache key, so nothing in it can be taken on trust. Its states are validated by finding them
 again, which takes as long as it took the first time. Until then, the file stays as it is. If the state of a built-in
 spec has other fields by now, the search just begins again.
 """
@@ -26,7 +26,7 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.compiler.specs.cache_key import INITIAL, LIVENESS, question_of
+from logproof.checkers.compiler.specs.cache_key import INITIAL, LIVENESS, cache_key_of
 from logproof.checkers.compiler.specs.successors import FLAGS
 from logproof.checkers.compiler.specs.wide_states import CHAINED_WORDS_MAX
 from logproof.checkers.explore.options import SearchOptions
@@ -51,7 +51,7 @@ CHECKED_FUNCTIONS = "functions whose symmetry is checked"
 OPTIONS = ("variant", "ablations", "properties", "deadlock", "hash_bits")
 """What the header of version 1 says about its search."""
 READABLE_PARTS = {"spec", "bounds", "ablations", "variant", "checked properties", SYMMETRY, "--deadlock", "--compact"}
-"""The parts of a question that are no digests."""
+"""The parts of a cache key that are no digests."""
 ARGUMENT_PARTS = {"spec", "ablations", "variant", "--deadlock", "--compact"}
 """The parts that don't change with the code of a spec."""
 READ_ERRORS = (
@@ -108,9 +108,9 @@ class Checkpoint:
             self.save()
 
     @cached_property
-    def question(self) -> CacheKey:
+    def cache_key(self) -> CacheKey:
         """What a search must have in common with a checkpoint to continue from it."""
-        return question_of_search(self.search)
+        return cache_key_of_search(self.search)
 
     def refusal(self, why: str) -> UserError:
         """The error for a sound checkpoint that can't be used."""
@@ -124,7 +124,7 @@ class Checkpoint:
         header = {
             "format": FORMAT,
             "version": VERSION,
-            "question": dict(self.question.parts),
+            "question": dict(self.cache_key.parts),
             "depth": counters.depth,
             "last_level": counters.last_level,
             "met": sorted(counters.met.items()),
@@ -182,7 +182,7 @@ class Checkpoint:
 
     def outdated_part(self, saved: CacheKey) -> str | None:
         """What keeps a saved search from being continued, if a new release may have changed it."""
-        differences = set(self.question.differences(saved))
+        differences = set(self.cache_key.differences(saved))
         if self.search.options.symmetric is None and differences and differences <= {SYMMETRY, CHECKED_FUNCTIONS}:
             return "symmetry"
         return "spec" if self.is_of_an_earlier_spec(saved) else None
@@ -190,17 +190,17 @@ class Checkpoint:
     def is_of_an_earlier_spec(self, saved: CacheKey) -> bool:
         """Whether an included spec has changed, and the arguments have not. A user can't undo such a change."""
         spec = self.search.instance.spec
-        differences = set(self.question.differences(saved))
+        differences = set(self.cache_key.differences(saved))
         if spec.name not in NAMES or spec is not find_spec(spec.name) or differences & ARGUMENT_PARTS:
             return False
-        has_its_bounds = set(saved.parts["bounds"].split()) <= set(self.question.parts["bounds"].split())
+        has_its_bounds = set(saved.parts["bounds"].split()) <= set(self.cache_key.parts["bounds"].split())
         return has_its_bounds and bool(differences - READABLE_PARTS)
 
     def compare(self, saved: CacheKey) -> None:
         """Raise UserError if the checkpoint belongs to another search."""
-        if differences := self.question.differences(saved):
+        if differences := self.cache_key.differences(saved):
             shown = [
-                f"{name} ({saved.parts.get(name) or 'none'} there, {self.question.parts[name] or 'none'} here)"
+                f"{name} ({saved.parts.get(name) or 'none'} there, {self.cache_key.parts[name] or 'none'} here)"
                 if name in READABLE_PARTS
                 else name
                 for name in differences
@@ -268,19 +268,19 @@ class Checkpoint:
         self.unvalidated_depth = None
 
 
-def question_of_search(search: Search) -> CacheKey:
+def cache_key_of_search(search: Search) -> CacheKey:
     """What a search asks. It does not depend on limits, on the number of workers, or on where the states are."""
     form = search.compiled.generator.options
     parts = {SYMMETRY: ", ".join(kind for kind, _ in form.symmetry.kinds)}
     if form.doubted:
         parts[CHECKED_FUNCTIONS] = ", ".join(form.doubted)
-    return question_without_symmetry(search.properties, search.options) | parts
+    return cache_key_without_symmetry(search.properties, search.options) | parts
 
 
-def question_without_symmetry(properties: Properties, options: SearchOptions) -> CacheKey:
-    """The parts of a question that are known before the symmetry is chosen."""
+def cache_key_without_symmetry(properties: Properties, options: SearchOptions) -> CacheKey:
+    """The parts of a cache key that are known before the symmetry is chosen."""
     instance = properties.instance
-    return question_of(instance).without(INITIAL, LIVENESS) | {
+    return cache_key_of(instance).without(INITIAL, LIVENESS) | {
         "variant": instance.variant.name,
         "checked properties": ", ".join(properties.names),
         "--deadlock": "on" if options.deadlock else "",
@@ -289,8 +289,8 @@ def question_without_symmetry(properties: Properties, options: SearchOptions) ->
     }
 
 
-def question_in(path: Path) -> CacheKey | None:
-    """The question that a checkpoint names, if any. `Checkpoint` says what is wrong with a file."""
+def cache_key_in(path: Path) -> CacheKey | None:
+    """The cache key that a checkpoint names, if any. `Checkpoint` says what is wrong with a file."""
     with suppress(*READ_ERRORS):
         if path.is_file():
             with path.open("rb") as opened, np.load(opened, allow_pickle=False) as file:

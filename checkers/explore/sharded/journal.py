@@ -40,19 +40,19 @@ class Manifest(msgspec.Struct):
 
     format: str
     version: int
-    question: CacheKey
+    cache_key: CacheKey = msgspec.field(name="question")
     files: dict[str, tuple[int, int]]
     """The length and the CRC-32 of each file."""
     counters: dict[str, Any]
 
 
 class Journal:
-    """The files of one question, in a folder of their own. One process at a time uses them."""
+    """The files of one cache key, in a folder of their own. One process at a time uses them."""
 
-    def __init__(self, parent: Path, question: CacheKey, words: int) -> None:
+    def __init__(self, parent: Path, cache_key: CacheKey, words: int) -> None:
         """Raises OSError if the folder can't be made, and UserError if another search uses it."""
-        self.folder = parent / f"logproof-{question.digest}"
-        self.question = question
+        self.folder = parent / f"logproof-{cache_key.digest}"
+        self.cache_key = cache_key
         self.words = words
         self.files: dict[str, tuple[int, int]] = {}
         self.folder.mkdir(parents=True, exist_ok=True)
@@ -128,7 +128,7 @@ class Journal:
 
     def commit(self, counters: dict[str, Any]) -> None:
         """Make the present length of all files that from which a search continues. Raises UserError."""
-        manifest = Manifest(FORMAT, VERSION, self.question, dict(sorted(self.files.items())), counters)
+        manifest = Manifest(FORMAT, VERSION, self.cache_key, dict(sorted(self.files.items())), counters)
         write_atomically(self.manifest, msgspec.json.encode(manifest))
 
     def return_to_commit(self, *, verify: bool) -> dict[str, Any] | None:
@@ -155,7 +155,7 @@ class Journal:
             manifest = msgspec.json.decode(self.manifest.read_bytes(), type=Manifest)
         except msgspec.MsgspecError as error:
             raise self.damage(f"{self.manifest.name}: {error}") from error
-        if (manifest.format, manifest.version, manifest.question) != (FORMAT, VERSION, self.question):
+        if (manifest.format, manifest.version, manifest.cache_key) != (FORMAT, VERSION, self.cache_key):
             raise self.damage(f"it has {manifest.format} version {manifest.version}, or is of another search")
         return manifest
 
@@ -164,13 +164,13 @@ class Journal:
         return UserError(f"{self.folder}: the search can't continue from here ({why}); delete it to start again")
 
 
-def questions_in(parent: Path) -> list[CacheKey]:
-    """The questions of the journals in a directory, without those whose manifest is damaged."""
-    questions = []
+def cache_keys_in(parent: Path) -> list[CacheKey]:
+    """The cache keys of the journals in a directory, without those whose manifest is damaged."""
+    cache_keys = []
     for path in sorted(parent.glob("logproof-*/manifest.json")):
         with suppress(OSError, msgspec.MsgspecError):
-            questions.append(msgspec.json.decode(path.read_bytes(), type=Manifest).question)
-    return questions
+            cache_keys.append(msgspec.json.decode(path.read_bytes(), type=Manifest).cache_key)
+    return cache_keys
 
 
 def shard_file(shard: int) -> str:

@@ -86,9 +86,9 @@ class OnWorkers:
         self.attempts += 1
         ends = [span[1:] for span in self.journal.spans(self.journal.levels - 1)]
         attempt = Attempt(self.attempts, tuple(self.owners), ends, control, self.is_thorough)
-        self.cluster.results(self.ask_all(Holder.begin_level, attempt), self.holders)
+        self.cluster.results(self.call_all(Holder.begin_level, attempt), self.holders)
         while True:
-            expanded = self.ask_all(Holder.expand, attempt.number)
+            expanded = self.call_all(Holder.expand, attempt.number)
             inserted = [self.deliver(expanded, address, attempt.number) for address in self.holders]
             reports: list[Report] = self.cluster.results(inserted, self.holders)
             for report in reports:
@@ -101,7 +101,7 @@ class OnWorkers:
             reports[0].findings.add(report.findings)
         return reports[0].findings
 
-    def ask_all(self, method: Callable[..., object], *arguments: object) -> list[Any]:
+    def call_all(self, method: Callable[..., object], *arguments: object) -> list[Any]:
         """The futures of the same call of all holders."""
         return [self.cluster.submit_to(address, method, one, *arguments) for address, one in self.holders.items()]
 

@@ -16,7 +16,7 @@ import numpy as np
 from logproof.checkers.compiler.specs.successors import PARTITIONS, WANTED
 from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.breadth_first import Search, ViolatingState
-from logproof.checkers.explore.search.checkpoint import question_of_search
+from logproof.checkers.explore.search.checkpoint import cache_key_of_search
 from logproof.checkers.explore.search.properties import Properties
 from logproof.checkers.explore.search.state_store import NO_PARENT, Array, OutOfMemory, state_id
 from logproof.checkers.explore.search.trace import EnginesDisagree
@@ -61,7 +61,7 @@ class ShardedSearch:
         with ExitStack() as stack:
             parent = self.options.spill or Path(stack.enter_context(TemporaryDirectory(prefix="logproof-")))
             try:
-                self.journal = Journal(parent, question_of_search(self.search), self.search.store.words)
+                self.journal = Journal(parent, cache_key_of_search(self.search), self.search.store.words)
                 stack.callback(lambda: self.journal.close(keep=isinstance(result, Unknown)))
                 result = self.search_on(stack)
             except OSError as error:

@@ -9,11 +9,11 @@ from functools import lru_cache
 from itertools import islice
 from pathlib import Path
 
-from logproof.checkers.compiler.specs.cache_key import ABLATIONS, local_question_of
+from logproof.checkers.compiler.specs.cache_key import ABLATIONS, local_cache_key_of
 from logproof.checkers.compiler.specs.compile import Form, generate_module, translator_version
 from logproof.checkers.compiler.specs.renaming import INITIAL_MAX, NO_SYMMETRY, Symmetry, symmetry_of
 from logproof.checkers.compiler.specs.successors import Options
-from logproof.checkers.host.cache_folder import cached_answer
+from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import digest_of, digest_of_modules
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance
@@ -64,32 +64,32 @@ def choose_symmetry(
 def require_valid_code(instance: Instance) -> None:
     """Raise SpecError with all errors in the code of a spec, unless the cache says that it has none."""
 
-    def answer() -> bytes:
+    def compute() -> bytes:
         from logproof.checkers.explore.symmetry.scalarsets import check_code  # noqa: PLC0415 - for a quick start
 
         check_code(instance)
         return b"no errors"
 
     try:
-        question = local_question_of(instance).without(ABLATIONS) | {"examiner": examiner_version()}
+        cache_key = local_cache_key_of(instance).without(ABLATIONS) | {"examiner": examiner_version()}
     except SpecError:
-        answer()  # which adds the other errors
+        compute()  # which adds the other errors
         raise
-    cached_answer("specs/checked", question, answer)
+    cached_result("specs/checked", cache_key, compute)
 
 
 def cached_choice(instance: Instance, kinds: Sequence[str] | None, *, allows_doubts: bool) -> Choice:
     """The result of `examine_code`, from the cache if it has been asked before."""
-    question = local_question_of(instance).without(ABLATIONS)
-    question |= {"examiner": examiner_version(), "asked": f"{kinds} {allows_doubts}"}
+    cache_key = local_cache_key_of(instance).without(ABLATIONS)
+    cache_key |= {"examiner": examiner_version(), "asked": f"{kinds} {allows_doubts}"}
     if kinds != () and symmetry_of(instance.struct).kinds:
         first = islice(instance.initial_states(), INITIAL_MAX + 1)
-        question |= {"initial states": digest_of(str(instance.encode(state)) for state in first)}
+        cache_key |= {"initial states": digest_of(str(instance.encode(state)) for state in first)}
 
-    def answer() -> bytes:
+    def compute() -> bytes:
         return json.dumps(astuple(examine_code(instance, kinds, allows_doubts=allows_doubts))).encode()
 
-    (sizes,), doubted, notes = json.loads(cached_answer("symmetry/examined", question, answer))
+    (sizes,), doubted, notes = json.loads(cached_result("symmetry/examined", cache_key, compute))
     return Choice(Symmetry(tuple((kind, size) for kind, size in sizes)), tuple(doubted), tuple(notes))
 
 

@@ -80,8 +80,8 @@ def follow_from_search(
     if isinstance(result, Place):
         text = f"it returns {describe(result)}; an action or a predicate returns True, False or a condition"
         walk.remarks.add(remark_at(source.function, text))
-    for question in walk.deferred:
-        question()
+    for deferred_check in walk.deferred:
+        deferred_check()
 
 
 def value_call(walk: Walk, node: ast.Call) -> Value:

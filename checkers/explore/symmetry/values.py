@@ -74,13 +74,13 @@ def any_of(walk: Walk, name: str, scalar: Scalar, action: FunctionType) -> Numbe
     is_range = scalar.kind == "int" and not scalar.is_id and not scalar.is_enum
     role = Role() if is_range else role_of(scalar, walk.kinds)
 
-    def ask() -> None:
+    def deferred_check() -> None:
         kinds = kinds_in(role.meaning)
         if kinds and not is_closed(role.meaning, scalar.low, scalar.high):
             text = f"{name} takes only some values, but is {role.meaning}"
             walk.remarks.add(remark_at(action, text, tuple(sorted(kinds)), obstacle=Obstacle.SOME_VALUES))
 
-    walk.deferred.append(ask)
+    walk.deferred.append(deferred_check)
     return Number(role, scalar.low, scalar.high, Variable(name, role, 0))
 
 

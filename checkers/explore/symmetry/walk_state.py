@@ -131,27 +131,27 @@ class Walk:
         """Check at the end whether the meaning of a value allows this use, if it has ids."""
         source = self.frame.source
 
-        def ask() -> None:
+        def deferred_check() -> None:
             meaning = role.meaning
             if isinstance(meaning, Member | Subset) and kinds_in(meaning) and not fits(meaning):
                 kinds = tuple(sorted(kinds_in(meaning)))
                 cause = Obstacle.BAG_ORDER if is_message(meaning) else obstacle
                 self.remarks.add(remark_at(source.function, f"{text} {meaning}", kinds, node, cause))
 
-        self.deferred.append(ask)
+        self.deferred.append(deferred_check)
 
     def defer_order_check(self, loop: Loop, node: ast.AST) -> None:
         """Check at the end whether the order of a loop over ids matters."""
         source = self.frame.source
 
-        def ask() -> None:
+        def deferred_check() -> None:
             kinds = kinds_in(loop.variable.role.meaning)
             reason = order_matters(loop) if kinds else None
             if reason is not None:
                 text = f"the loop over {loop.variable.name} depends on the order of ids: {reason}"
                 self.remarks.add(remark_at(source.function, text, tuple(sorted(kinds)), node, Obstacle.ORDER))
 
-        self.deferred.append(ask)
+        self.deferred.append(deferred_check)
 
     def note(self, node: ast.AST, what: str, path: tuple[Hashable, ...] = (), how: Hashable = None) -> None:
         """Record an effect."""

@@ -39,7 +39,7 @@ from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.scheduler import NETWORK
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.model.client.events import GiveUp, TakeAnswer
+from logproof.model.client.events import GiveUp, ReceiveResponse
 from logproof.model.cluster import events
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT, CONTROLLER, NEVER, Event
@@ -274,7 +274,7 @@ class FaultInjector:
         if not self.change_leaders(event):
             self.deliver(arrival)
             return False
-        timeouts = {GiveUp(event.client, event.correlation_id)} if isinstance(event, TakeAnswer) else set()
+        timeouts = {GiveUp(event.client, event.correlation_id)} if isinstance(event, ReceiveResponse) else set()
         self.held |= timeouts
         self.doomed.add(MessageKind(arrival.kind.api))
 
@@ -289,7 +289,7 @@ class FaultInjector:
 
     def change_leaders(self, event: Event) -> bool:
         """Give each partition another leader, or the quorum. In every second case, the former ones come back."""
-        if isinstance(event, QuorumEvent | events.AnswerForwarded):
+        if isinstance(event, QuorumEvent | events.RelayResponse):
             return Resign(Role.CONTROLLERS).apply(self.run)
         back_ms = self.choices.one_of(None, range(1, 20))
         states = list(self.run.cluster.metadata.partitions.values())

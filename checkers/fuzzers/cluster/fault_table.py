@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.simulator.requests import NAMES
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
-from logproof.model.client.events import HandleRequest, TakeAnswer
+from logproof.model.client.events import HandleRequest, ReceiveResponse
 from logproof.model.cluster import events
 from logproof.model.events import CLIENT, Event
 from logproof.model.quorum import events as quorum_events
@@ -40,13 +40,13 @@ class MessageKind(NamedTuple):
 
 
 BETWEEN_NODES: Final[Mapping[type[Event], MessageKind]] = {
-    events.AnswerFetch: MessageKind("Fetch of a follower"),
+    events.ServeFetch: MessageKind("Fetch of a follower"),
     events.TakeResponse: MessageKind("Fetch of a follower", is_response=True),
     events.AlterPartition: MessageKind("AlterPartition"),
     events.Heartbeat: MessageKind("BrokerHeartbeat"),
     events.ReadMetadata: MessageKind("Fetch of metadata", is_response=True),
     events.Forward: MessageKind("Envelope"),
-    events.AnswerForwarded: MessageKind("Envelope", is_response=True),
+    events.RelayResponse: MessageKind("Envelope", is_response=True),
     quorum_events.HandleVote: MessageKind("Vote"),
     quorum_events.TakeVote: MessageKind("Vote", is_response=True),
     quorum_events.HandleFetch: MessageKind("Fetch of a controller"),
@@ -113,10 +113,10 @@ GOALS: Final = tuple(goal_of(*pair) for pair in PAIRS)
 
 def kind_of(run: Run, event: Event) -> MessageKind | None:
     """What an event is about to deliver. None if that is no message of the table, or nobody waits for it any more."""
-    if not isinstance(event, HandleRequest | TakeAnswer):
+    if not isinstance(event, HandleRequest | ReceiveResponse):
         return BETWEEN_NODES.get(type(event))
     exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
-    is_response = isinstance(event, TakeAnswer)
+    is_response = isinstance(event, ReceiveResponse)
     if exchange is None or exchange.done is None or exchange.has_arrived != is_response:
         return None
     if event.client < CLIENT and isinstance(exchange.request, protocol.AddPartitionsToTxnRequest):

@@ -64,8 +64,8 @@ class OddRequests:
         rack = one_of(None, None, *replica.state.replicas)
         yield protocol.FetchRequest((part,), one_of(0, 0, 30), rack, self.choices.flag("read_committed"))
         yield protocol.ListOffsetsRequest((protocol.OffsetQuery(replica.partition, timestamp, epoch),))
-        asked_epoch = self.choices.choose(known_epoch + 2, "leader epoch")
-        yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, asked_epoch, epoch),))
+        requested_epoch = self.choices.choose(known_epoch + 2, "leader epoch")
+        yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, requested_epoch, epoch),))
 
     def wrong_write(self, partition: int) -> tuple[Request, Error]:
         """A Produce request that is wrong, and its error."""

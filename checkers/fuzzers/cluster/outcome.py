@@ -20,7 +20,7 @@ from logproof.checkers.simulator.requests import NAMES
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.checkers.simulator.story import tell_story
+from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.story.last_events import repeat
 from logproof.model import protocol
 from logproof.model.protocol import Error, Request, RequestId, Response
@@ -31,7 +31,7 @@ STALLED: Final = NotExamined("the end of the run, in part", "it has stalled", "t
 DELETED: Final = NotExamined(
     "whether readers got the last records", "a partition was deleted", "its replicas were checked at the deletion"
 )
-EVENTS_TOLD: Final = 30
+EVENTS_SHOWN: Final = 30
 NOT_FOR_CLIENTS: Final[Mapping[Error, str]] = {
     Error.NETWORK_EXCEPTION: "a client makes it up for a broken connection",
     Error.DUPLICATE_SEQUENCE_NUMBER: "a retry gets the offset of its batch, unless a bug is injected",
@@ -102,17 +102,17 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
     reached.update(form_of(*form) for form in traffic.forms)
     reached.update(map(response_with, traffic.errors))
     goals = set(GOALS if simulation.state.has_cluster else ())
-    for oracle in simulation.judges:
+    for oracle in simulation.spec_checkers:
         oracle.count_steps()
         if oracle.system == ("cluster" if simulation.state.has_cluster else "quorum"):
-            steps = oracle.judgement.steps_by_action()
+            steps = oracle.trace_check.steps_by_action()
             goals.update(f"the step {action} of the {oracle.system}" for action in steps)
             reached.update(f"the step {action} of the {oracle.system}" for action in +steps)
     if violation is None:
         return Outcome(None, examined, frozenset(reached), goals=frozenset(goals))
     plan = Plan.of(simulation.scenario.system, simulation.events[: violation.event or None])
     failure = Failure(plan, violation, Stage.AT_AN_EVENT, simulation)
-    story = partial(tell_last_events, failure)
+    story = partial(describe_last_events, failure)
     return Outcome(violation, examined, size=len(plan), story=story, failure=failure, repeat=partial(repeat, failure))
 
 
@@ -127,9 +127,9 @@ def list_omissions(simulation: Simulation, result: Result) -> Iterator[NotExamin
         yield DELETED
 
 
-def tell_last_events(failure: Failure) -> list[str]:
+def describe_last_events(failure: Failure) -> list[str]:
     """The story of a run whose events alone don't show its violation, so that none of them can be left out."""
-    story = tell_story(failure)
+    story = build_story(failure)
     lines = [f"the last of {story.steps:,} events of {story.system}:"]
-    lines += (f"{line.at:>6} ms  {story.headline_of(line)}" for line in story.lines[-EVENTS_TOLD:])
+    lines += (f"{line.at:>6} ms  {story.headline_of(line)}" for line in story.lines[-EVENTS_SHOWN:])
     return [*lines, *story.calls]

@@ -65,7 +65,7 @@ class OutsideClient:
     def __init__(self, simulation: Simulation) -> None:
         self.simulation = simulation
         self.cluster = simulation.cluster
-        self.responses = simulation.deployment.answers
+        self.responses = simulation.deployment.responses
         self.sent: list[SentRequest] = []
 
     def send(self, number: int, request: Request, error: Error | None = None) -> None:

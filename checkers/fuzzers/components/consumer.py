@@ -10,7 +10,7 @@ from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.refinement.clients.consumer_states import ConsumerStates
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
@@ -54,7 +54,7 @@ class ConsumerDriver:
         self.steps: Sequence[Callable[[], None]] = (*(self.respond,) * 5, self.take, self.take, self.elect, self.assign)
 
     def run(self) -> None:
-        spec = SpecJudge("consumer", self.journal)
+        spec = SpecChecker("consumer", self.journal)
         for _ in range(STEPS):
             self.choices.pick(self.steps, "step")()
             follow_spec(spec)

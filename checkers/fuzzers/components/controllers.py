@@ -103,7 +103,7 @@ class ControllersDriver:
             self.controllers.append(node.number, records_of(cause), cause)
         request = WaitingRequest(node, node.epoch, node.log.end_offset)
         self.waiting.append(request)
-        self.controllers.answer(node.number, partial(self.responded.append, request))
+        self.controllers.respond(node.number, partial(self.responded.append, request))
 
     def causes_in(self, node: Node, start: int, end: int) -> Iterator[Event | None]:
         for entry in node.log.read(start, end - start):

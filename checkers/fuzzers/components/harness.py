@@ -10,7 +10,7 @@ from typing import Final, Protocol
 
 from logproof.checkers.environment.choices import Choices, Record, choices_from_record
 from logproof.checkers.fuzzers.fuzzer import Outcome
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import PropertyViolated, count_examined
 from logproof.checkers.simulator.story.model_calls import ModelCalls
@@ -43,7 +43,7 @@ def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str |
             create(Harness(choices, bug, steps.append)).run()
         except PropertyViolated as error:
             failed = FailedDriver(create, choices.record, bug, steps)
-            return Outcome(error.violation, examined, size=len(steps), story=failed.tell_story, repeat=failed.repeat)
+            return Outcome(error.violation, examined, size=len(steps), story=failed.build_story, repeat=failed.repeat)
     return Outcome(None, examined)
 
 
@@ -67,7 +67,7 @@ class FailedDriver:
         with suppress(PropertyViolated):
             self.create(Harness(choices_from_record(self.record), self.bug, announce)).run()
 
-    def tell_story(self) -> list[str]:
+    def build_story(self) -> list[str]:
         """All steps, and the functions that handle the last ones."""
         traces: list[ModelCalls] = []
 
@@ -87,7 +87,7 @@ class FailedDriver:
         return lines
 
 
-def follow_spec(spec: SpecJudge, *, is_last: bool = False) -> None:
+def follow_spec(spec: SpecChecker, *, is_last: bool = False) -> None:
     """Let a spec check the new steps in its journal. Raises PropertyViolated."""
     if (wrong := spec.find_wrong_step(is_last=is_last)) is not None:
         raise PropertyViolated(spec.describe(wrong))

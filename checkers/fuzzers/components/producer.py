@@ -11,7 +11,7 @@ from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.refinement.clients.producer_states import ProducerStates
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.client.producer import Producer, Sending
@@ -72,7 +72,7 @@ class ProducerDriver:
             self.elect(partition)
 
     def run(self) -> None:
-        spec = SpecJudge("producer", self.journal)
+        spec = SpecChecker("producer", self.journal)
         for _ in range(STEPS):
             self.choices.pick(self.steps, "step")()
             follow_spec(spec)

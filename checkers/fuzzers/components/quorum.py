@@ -36,7 +36,7 @@ STATES = Property("QUO-5", "states_stand_for_their_entries", "equal states come 
 
 STEPS: Final = 400
 STARTS: Final = events.Restart, events.LoseDisk
-OF_NOTICES: Final = events.LearnEpoch, events.LearnLeader, events.AskLeader, events.HearResignation, events.RefuseFetch
+OF_NOTICES: Final = events.LearnEpoch, events.LearnLeader, events.FindLeader, events.HearResignation, events.RefuseFetch
 OF_FETCHES: Final = events.SendFetch, events.HandleFetch, events.RefuseFetch, events.TakeResponse
 
 
@@ -272,7 +272,7 @@ class QuorumDriver:
         silent_since_ms = step.now - self.settings.fetch_timeout_ms // 2
         for voter in sorted(step.node.log.voters - {number}):
             if not step.old.leads:
-                yield events.AskLeader(voter, number)
+                yield events.FindLeader(voter, number)
             elif self.terms[number].fetched_ms.get(voter, -NEVER) <= silent_since_ms:
                 yield events.LearnLeader(voter, step.old.epoch)
 
@@ -294,7 +294,7 @@ class QuorumDriver:
         event = step.event
         node = step.node
         fetch = step.fetches.get(event.node)
-        if isinstance(event, events.AskLeader):
+        if isinstance(event, events.FindLeader):
             yield news_of(node, event.asker)
         elif isinstance(event, events.HandleFetch) and fetch and fetch.response is None and not step.has_happened:
             yield news_of(node, event.node)
@@ -314,7 +314,7 @@ class QuorumDriver:
         hears_a_leader = node.leads or (node.role is Role.FOLLOWER and node.number in self.hearing_leaders)
         is_due = not hears_a_leader if request.pre_vote else is_free or request.epoch > old.epoch
         if request.epoch == node.epoch and is_complete and is_due and not node.is_impostor:
-            VOTES.require(ballot.answers[node.number], f"{node.number} refuses {candidate}: {request}")
+            VOTES.require(ballot.votes[node.number], f"{node.number} refuses {candidate}: {request}")
 
     def note_contacts(self, step: Step) -> None:
         number = step.node.number
@@ -338,7 +338,7 @@ class QuorumDriver:
             right = node.leader, node.epoch, node.log.end_offset
             UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", found, right)
             leader = fetch.receiver
-            is_parked = events.AnswerParked(leader, number) in pending and number in self.quorum.parked[leader]
+            is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
             is_sent = any(kind(number) in pending for kind in OF_FETCHES)
             UNDER_WAY.require(is_parked or is_sent or number in self.refused_followers, f"{number} does not fetch")
         elif node.role in NOMINEES:

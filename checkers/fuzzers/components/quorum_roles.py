@@ -25,7 +25,7 @@ def new_vote(quorum: Quorum, node: Node, event: events.TakeVote) -> bool | None:
     """Whether a vote in a nominee's present round is granted. None if the event brings no new one."""
     if node.role not in NOMINEES or event.voter in node.granted | node.refused:
         return None
-    return quorum.ballots[event.node].answers.get(event.voter)
+    return quorum.ballots[event.node].votes.get(event.voter)
 
 
 def is_defeated(quorum: Quorum, node: Node, event: QuorumEvent) -> bool:

@@ -216,7 +216,7 @@ class ReplicasDriver:
         number = follower.number
         log = follower.log
         self.announce(f"broker {number} fetches at offset {log.end_offset}")
-        self.perform(events.Fetch(0, number), events.AnswerFetch(0, number))
+        self.perform(events.Fetch(0, number), events.ServeFetch(0, number))
         response = self.partition.fetches[number]
         old_end = log.end_offset
         old_high_watermark = follower.high_watermark

@@ -63,18 +63,18 @@ class ShortCalls:
         self.synced_inodes: list[int] = []
 
     def pread(self, descriptor: int, length: int, position: int, /) -> bytes:
-        self.fail_if_asked()
+        self.fail_if_due()
         return os.pread(descriptor, min(length, 3), position)
 
     def pwrite(self, descriptor: int, data: memoryview, position: int, /) -> int:
-        self.fail_if_asked()
+        self.fail_if_due()
         return os.pwrite(descriptor, data[:3], position)
 
     def fsync(self, descriptor: int, /) -> None:
-        self.fail_if_asked()
+        self.fail_if_due()
         self.synced_inodes.append(os.fstat(descriptor).st_ino)
 
-    def fail_if_asked(self) -> None:
+    def fail_if_due(self) -> None:
         if self.error:
             raise OSError(self.error, "an injected error")
 

@@ -103,10 +103,12 @@ class Account:
         return sentences
 
     @cached_property
-    def excused(self) -> tuple[NotExamined, ...]:
+    def not_examined(self) -> tuple[NotExamined, ...]:
         """What the options allow the files to leave open."""
         return tuple(
-            each for n, fates in enumerate(self.parts) for each in limits.excused(fates, 0 if n else len(self.jumps))
+            each
+            for n, fates in enumerate(self.parts)
+            for each in limits.not_examined(fates, 0 if n else len(self.jumps))
         )
 
     def _of_all(self, find: Callable[[Fates], Sequence[Evidence]]) -> Sequence[Evidence]:
@@ -218,8 +220,8 @@ def offset_jump(fates: Fates) -> Findings:
     low = runs.high[rows - 1]
     high = runs.low[rows]
     group = fates.group_of[runs.client[rows]]
-    is_told = messages.is_void | (fates.is_passed & messages.is_acknowledged) if len(rows) else messages.is_void
-    kept = count_in(is_told & ~messages.is_rival, low, high) <= last - first
+    is_reported = messages.is_void | (fates.is_passed & messages.is_acknowledged) if len(rows) else messages.is_void
+    kept = count_in(is_reported & ~messages.is_rival, low, high) <= last - first
     summarises = np.array([client.summarises for client in ledger.clients], bool)[runs.client[rows]]
     kept &= ~summarises | (runs.end[rows - 1] != runs.begin[rows])
     shares = runs.shares[rows] | ~runs.keeps_assignment[rows]

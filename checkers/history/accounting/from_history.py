@@ -146,7 +146,7 @@ class _Clients:
         said = None if settings.subscribed == subscribes(history) else settings.subscribed
         for process, number in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True):
             self.of_process.setdefault(process, []).append(len(self.clients))
-            shown = {"has_start": process in started, "has_end": process in ended, "tells_order": True}
+            shown = {"has_start": process in started, "has_end": process in ended, "shows_order": True}
             self.clients.append(Client(history.processes.names[process], 0, number, is_subscribed=said, **shown))
 
     def _inherit(self, label: Ints) -> Ints:
@@ -160,11 +160,11 @@ class _Clients:
         is_poll = events_of(history, "poll")
         is_open = label == NONE
         is_open &= ~(is_poll & np.isin(process, process[is_poll & ~is_open]))
-        for told in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
-            events = np.flatnonzero(is_open & np.isin(process, process[told[label[told] != NONE]]))
-            found = last_before(process[events], events, process[told], told)
-            first = first_in_groups(process[told], count, told, NONE)[process[events]]
-            group[events] = label[np.where(found == NONE, first, np.append(told, NONE)[found])]
+        for reported in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
+            events = np.flatnonzero(is_open & np.isin(process, process[reported[label[reported] != NONE]]))
+            found = last_before(process[events], events, process[reported], reported)
+            first = first_in_groups(process[reported], count, reported, NONE)[process[events]]
+            group[events] = label[np.where(found == NONE, first, np.append(reported, NONE)[found])]
             is_open[events] = False
         return group
 

@@ -113,7 +113,7 @@ class Client:
     name: Json
     file: int
     group: int
-    tells_order: bool = False
+    shows_order: bool = False
     """Whether its file shows in which order it sent, or each assignment that may have moved its position."""
     has_start: bool = False
     has_end: bool = False

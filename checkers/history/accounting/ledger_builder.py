@@ -248,7 +248,7 @@ class LedgerBuilder:
 
     def _contents(self, file: int, sends: Records, deliveries: Records) -> str:
         is_own = np.array([client.file == file for client in self.clients], bool)
-        told = []
+        reported = []
         for rows, statuses, verb in (
             (sends, (Status.CERTAIN,), "acknowledged"),
             (deliveries, (Status.CERTAIN, Status.UNCERTAIN), "read"),
@@ -262,10 +262,10 @@ class LedgerBuilder:
                 where = quantity(len(logs), "partition") if len(logs) > 1 else str(self.logs[logs[0]].name)
                 offsets = f", offsets {low} to {offset.max()}" if offset.max() > low else f", offset {low}"
                 offsets = offsets if len(logs) == 1 and low != NIL else ""
-                told.append(f"{quantity(len(log), 'message')} {verb} in {where}{offsets}")
+                reported.append(f"{quantity(len(log), 'message')} {verb} in {where}{offsets}")
         if self.sources[file].contents:
-            told.append(self.sources[file].contents)
-        return " and ".join(told) or "no messages"
+            reported.append(self.sources[file].contents)
+        return " and ".join(reported) or "no messages"
 
     def _with_summaries(self, sends: Records, deliveries: Records, removable: Callable[[Log], bool]) -> Records:
         """The deliveries, and for each summary all messages that are known between its first and its last."""

@@ -72,11 +72,11 @@ def duplicate(fates: Fates) -> Sequence[Evidence]:
 
     def show(payload: int) -> Evidence:
         own = copies[number == payload][:VALUES_MAX]
-        told = describe(fates, int(own[0]))
+        reported = describe(fates, int(own[0]))
         counts: Evidence = {"count": int(there[payload])}
         if settings.partial or not ledger.is_one_history:
             counts["sent"] = int(sent[payload])
-        return {"key": told["key"], "value": told["value"], **counts, "offsets": messages.offset[own].tolist()}
+        return {"key": reported["key"], "value": reported["value"], **counts, "offsets": messages.offset[own].tolist()}
 
     writer = first_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)[found]
     return Findings(found[np.lexsort((first, writer, messages.log[first], -there[found]))], show)
@@ -139,8 +139,10 @@ def aborted_read(fates: Fates) -> Sequence[Evidence]:
 
 def _of_delivery(fates: Fates, row: int, **more: int | str) -> Evidence:
     ledger = fates.ledger
-    told = describe(fates, int(fates.messages.of_delivery[row]))
-    first = {name: told[name] for name in ("key", "value", "offset", *(() if ledger.is_one_history else ["writer"]))}
+    reported = describe(fates, int(fates.messages.of_delivery[row]))
+    first = {
+        name: reported[name] for name in ("key", "value", "offset", *(() if ledger.is_one_history else ["writer"]))
+    }
     return first | more | {"reader": ledger.locate(ledger.deliveries.place[row])}
 
 
@@ -150,24 +152,24 @@ def lost_write(fates: Fates) -> Sequence[Evidence]:
     messages = fates.messages
 
     def show(message: int) -> Evidence:
-        told = describe(fates, message)
+        reported = describe(fates, message)
         proof = fates.last_read[messages.log[message]]
         reader = None if proof == NONE else ledger.locate(ledger.deliveries.place[fates.reader[proof]])
         if ledger.is_one_history:
             first = fates.first_copy[message]
             return {
-                "key": told["key"],
-                "value": told["value"],
+                "key": reported["key"],
+                "value": reported["value"],
                 "offset": int(messages.offset[first]),
                 "index": int(fates.index[first]),
                 "max_read_index": None if proof == NONE else int(fates.index[proof]),
-                "writer": told["writer"],
+                "writer": reported["writer"],
                 "reader": first_move(fates, message) if reader is None else reader,
             }
         other = int(fates.first_at_offset[message])
         if other != message and messages.is_seen[other]:
-            return told | {"replaced_by": value_of(fates, other), "reader": seen_at(fates, other)}
-        return told | {"reader": first_move(fates, message) or reader}
+            return reported | {"replaced_by": value_of(fates, other), "reader": seen_at(fates, other)}
+        return reported | {"reader": first_move(fates, message) or reader}
 
     return Findings(np.flatnonzero(fates.is_lost), show)
 

@@ -67,7 +67,7 @@ class Order:
         clients = fates.ledger.clients
         first = dict[object, int]()
         self._in_history = np.array([fates.ledger.sources[each.file].index is not None for each in clients], bool)
-        self._tells_order = np.array([each.tells_order and not each.is_share_consumer for each in clients], bool)
+        self._shows_order = np.array([each.shows_order and not each.is_share_consumer for each in clients], bool)
         self._process = np.arange(len(clients))
         for number in np.flatnonzero(self._in_history).tolist():  # a process has a client for each of its groups
             self._process[number] = first.setdefault((clients[number].file, clients[number].name), number)
@@ -135,7 +135,7 @@ class Order:
 
     def _steps(self, rows: Records, message: Ints, is_failed: Bools | None) -> Steps:
         """The steps in some rows. The first row of a transaction follows the last one of a transaction that held."""
-        is_chosen = self._tells_order[rows.client] & (rows.status != Status.POSITION)
+        is_chosen = self._shows_order[rows.client] & (rows.status != Status.POSITION)
         order = np.flatnonzero(is_chosen & ~self._ledger.logs_with(Offsets.RESTARTED)[rows.log])
         track = (self._process[rows.client] * len(self._ledger.logs) + rows.log)[order]
         if (by_track := sort_order(track)) is not None:

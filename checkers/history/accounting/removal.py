@@ -60,7 +60,7 @@ def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Remo
     is_exact = ledger.logs_with(Offsets.EXACT)[marks.log] & (marks.offset != EVERYTHING)
     start = np.where(is_exact, messages.find(marks.log, marks.offset), messages.end_of(marks.log))
     first = messages.begin[marks.log]
-    is_told = is_exact | (marks.place != NONE)
+    is_reported = is_exact | (marks.place != NONE)
     compacted = np.array([any(map(log.is_named, ledger.compacted)) for log in ledger.logs], bool)
     for topic in settings.compacted:
         compacted |= ledger.logs_named(topic, f"--compacted {topic}")
@@ -69,7 +69,7 @@ def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Remo
         is_compacted &= ~_is_newest(ledger, messages)
     if len(marks) == 0:
         return Removal(marks, start, compacted, is_compacted, np.zeros(len(messages), bool), is_compacted)
-    is_deleted = union(first[is_told], start[is_told]).fold(len(messages))
+    is_deleted = union(first[is_reported], start[is_reported]).fold(len(messages))
     is_removable = is_compacted | union(first, start).fold(len(messages))
     logs = compacted | (np.bincount(marks.log[marks.offset > 0], minlength=len(compacted)) > 0)
     return Removal(marks, start, logs, is_compacted, is_deleted, is_removable)

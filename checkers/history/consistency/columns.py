@@ -59,8 +59,8 @@ class EarliestTable:
         found = np.full(len(low), NONE, np.int64)
         level = np.frexp(np.maximum(end - first, 1))[1] - 1
         for number, table in enumerate(self.levels):
-            asked = np.flatnonzero((level == number) & (end > first))
-            left = table[first[asked]]
-            right = table[end[asked] - (1 << number)]
-            found[asked] = np.where(self.time[left] <= self.time[right], left, right)
+            requested = np.flatnonzero((level == number) & (end > first))
+            left = table[first[requested]]
+            right = table[end[requested] - (1 << number)]
+            found[requested] = np.where(self.time[left] <= self.time[right], left, right)
         return found

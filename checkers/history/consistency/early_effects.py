@@ -1,8 +1,8 @@
 """Finds messages that a client read before their causes, across the partitions of a recorded history.
 
 A cause of a message is any message that its sender had read or sent before, directly or through others. Within a
-partition, causes come first, as offsets are in order. Across partitions, Kafka promises nothing: a consumer can read an
-answer before the question. Vector clocks tell which messages are causes of which.
+partition, causes come first, as offsets are in order. Across partitions, Kafka promises nothing: a consumer can read a
+response before the request. Vector clocks tell which messages are causes of which.
 
 Source: Lamport (1978); Birman, Schiper and Stephenson, Lightweight Causal and Atomic Group Multicast (1991), for causal
 delivery, which Kafka does not promise.

@@ -53,7 +53,7 @@ def _rows(history: History, kind: Kind) -> Ints:
 
 
 def _sends(history: History) -> Sends:
-    """Each send once: with its answer if it has one, and otherwise as it was invoked."""
+    """Each send once: with its response if it has one, and otherwise as it was invoked."""
     rows = np.flatnonzero(history.kind == Kind.SEND)
     event = history.event[rows]
     partner = history.partner[event]

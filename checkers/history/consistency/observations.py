@@ -1,12 +1,12 @@
 """What a history reveals about its logs: the known entries, who wrote them, and what each read saw and missed.
 
 The logs of all keys form one sequence of entries, ordered by key and offset. So an entry is a number, and the version
-order of a key is the order of these numbers. An entry is a record, known from the answer to its send or from a poll, or
-the last offset before a reported end, of which nothing else may be known (for example a transaction marker). Offsets
+order of a key is the order of these numbers. An entry is a record, known from the response to its send or from a poll,
+or the last offset before a reported end, of which nothing else may be known (for example a transaction marker). Offsets
 that no operation mentions are ignored, because markers and retention leave holes.
 
 There are two kinds of reads:
-- An end is the answer to "where does the log end?" (an END row with the offset e). It saw all entries below e and
+- An end is the response to "where does the log end?" (an END row with the offset e). It saw all entries below e and
   missed all others.
 - A batch is what a poll returned of one key. It saw the records that it returned. It reveals nothing about later
   records, because a poll may return fewer than there are. It missed the records that it skipped (`Gaps`): those between
@@ -17,7 +17,7 @@ There are two kinds of reads:
 A batch says nothing about the end of the log, because otherwise `send x 1 -> @0`, `send x 2 -> @1`, `poll x @0`, all by
 one process, would violate read your writes. With max.poll.records=1, a correct log gives exactly this history.
 
-Sends that may have taken effect are placed where a poll returned their value. Those that neither an answer nor a poll
+Sends that may have taken effect are placed where a poll returned their value. Those that neither a response nor a poll
 places are left out of the order. Also left out are reads by operations that are not ok, records without an offset, and
 retention that overtakes a consumer (which looks as if the consumer had skipped records).
 """
@@ -38,7 +38,7 @@ class Sends:
     row: Ints
     key: Ints
     value: Ints
-    offset: Ints  # NIL if no answer has it
+    offset: Ints  # NIL if no response has it
     state: Ints  # OK, FAIL, or INFO if its outcome is unknown
     entry: Ints  # NONE if it is unknown
 

@@ -10,7 +10,7 @@ Since offsets give the order of the versions of each key, all constraints on a l
   order into edges of the log.
 - real time: what had completed before another operation was invoked comes before it.
 
-An operation whose answer was lost comes after what its process did before, but need not come before anything.
+An operation whose response was lost comes after what its process did before, but need not come before anything.
 
 Source: Adya, Weak consistency (1999), which represents dependencies as a graph; here for append-only logs.
 """
@@ -56,14 +56,14 @@ class Order:
 def session_order(observed: ObservedLogs) -> Order:
     """The order without real time."""
     of = _operations(observed)
-    return _order(observed, of, [*_answer_edges(observed), *_session_edges(observed, of)])
+    return _order(observed, of, [*_response_edges(observed), *_session_edges(observed, of)])
 
 
 def real_time_order(observed: ObservedLogs) -> Order:
     """The order with real time."""
     of = _operations(observed)
     return _order(
-        observed, of, [*_answer_edges(observed), *_session_edges(observed, of), *_real_time_edges(observed, of)]
+        observed, of, [*_response_edges(observed), *_session_edges(observed, of), *_real_time_edges(observed, of)]
     )
 
 
@@ -95,7 +95,7 @@ def _order(observed: ObservedLogs, of: _Operations, edges: list[_Edges]) -> Orde
     return Order(observed, Graph(np.arange(count), source, target), first_read, first_event, first_completion)
 
 
-def _answer_edges(observed: ObservedLogs) -> Iterator[_Edges]:
+def _response_edges(observed: ObservedLogs) -> Iterator[_Edges]:
     """Yield the log, seen and missed edges."""
     entries = observed.entries
     reads = observed.reads

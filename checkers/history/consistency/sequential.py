@@ -1,4 +1,4 @@
-"""Sequential consistency and linearizability of logs: a total order of all operations explains every answer.
+"""Sequential consistency and linearizability of logs: a total order of all operations explains every response.
 
 Sequential consistency respects the order of each process; linearizability also respects real time. If batches are
 contiguous parts of the log (`consistency.prefix`), every order that respects the edges of `consistency.precedence` is a

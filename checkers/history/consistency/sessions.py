@@ -7,9 +7,9 @@ With `so` for the order of a session, `vis` for what a read saw, and `ar` for th
 - writes follow reads: a write comes after what its session has seen.   vis ; so | read -> write  within ar
 
 `consistency.observations` defines what a read saw and missed. Where that is unknown, the log gets the benefit of the
-doubt. A write whose answer was lost imposes no order. For example, `send x 1` that timed out, then `send x 2 -> @0` by
-the same process, then `poll x` with 2 and 1 does not violate monotonic writes, because the first write may have taken
-effect last. This history is even linearizable. The reads and writes of one event are not ordered either, since a
+doubt. A write whose response was lost imposes no order. For example, `send x 1` that timed out, then `send x 2 -> @0`
+by the same process, then `poll x` with 2 and 1 does not violate monotonic writes, because the first write may have
+taken effect last. This history is even linearizable. The reads and writes of one event are not ordered either, since a
 transaction doesn't see its own writes.
 
 Source: Terry et al., Session guarantees for weakly consistent replicated data (1994), in the formal notation of Viotti

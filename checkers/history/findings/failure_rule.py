@@ -88,7 +88,7 @@ def parse_failure_rule(text: str) -> FailureRule:
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
+class Assessment:
     """The verdict on a history under a rule, and all findings, the most severe ones first."""
 
     rule: FailureRule
@@ -105,7 +105,7 @@ class Judgement:
         return found.scope + Scope((), self.conclusion.scope.gaps)
 
 
-def judge(found: CheckResult, rule: FailureRule) -> Judgement:
+def apply_failure_rule(found: CheckResult, rule: FailureRule) -> Assessment:
     """The verdict under a rule. What the rule tolerates doesn't count, but a doubt still makes the verdict unknown."""
     findings = sorted(_findings(found, rule), key=lambda finding: RANKS.index(finding.severity))
     failures = tuple(finding for finding in findings if rule.applies_to(finding))
@@ -113,7 +113,7 @@ def judge(found: CheckResult, rule: FailureRule) -> Judgement:
     if WRONG_FINAL_READ in rule.names and found.final_reads is None:
         scope += Scope((), (NotExamined("the final reads of a counter", "the history has none"),))
     tolerated = tuple(finding for finding in findings if finding not in failures)
-    return Judgement(rule, Conclusion(scope, bool(failures)), failures, tolerated)
+    return Assessment(rule, Conclusion(scope, bool(failures)), failures, tolerated)
 
 
 def _findings(found: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:

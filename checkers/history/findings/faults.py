@@ -82,8 +82,8 @@ def _recorded_faults(history: History) -> list[Fault]:
 
 def _text(history: History, event: int) -> str:
     contents = [_content(history, row) for row in history.rows_of(event)]
-    told = next((content for content in contents if content is not None), None)
-    return told if isinstance(told, str) else "a fault" if told is None else format_value(told)
+    reported = next((content for content in contents if content is not None), None)
+    return reported if isinstance(reported, str) else "a fault" if reported is None else format_value(reported)
 
 
 def _nemesis_faults(history: History) -> list[Fault]:

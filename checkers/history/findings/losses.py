@@ -73,13 +73,13 @@ def losses_of(account: Account, history: History | None = None) -> Losses | None
     """
     if not account.acknowledged or not (history is None or account.fates.ledger.has_polls):
         return None
-    is_told = history is not None and account.gone > 0
+    is_reported = history is not None and account.gone > 0
     return Losses(
         acknowledged=account.acknowledged,
         gone=account.gone,
         never_polled=account.never_read - account.removable,
-        groups=_group_losses(account.fates, history) if history is not None and is_told else (),
-        example=_example(account.fates) if is_told else None,
+        groups=_group_losses(account.fates, history) if history is not None and is_reported else (),
+        example=_example(account.fates) if is_reported else None,
         removed=account.removable,
     )
 

@@ -210,16 +210,16 @@ class BulkOperations:
         polls = list(compress(operations, (~self._is_send).tolist()))
         require([operation[0] for operation in sends].count("send") == len(sends))
         require([operation[0] for operation in polls if operation].count("poll") == len(polls))
-        answered = lengths == OBJECT_OF_RECORDS
-        require(bool(np.all(answered | invoked | self._is_send)))  # a poll without a result gets a field
-        require(not np.any(answered & invoked) and bool(np.all(lengths <= SEND_LENGTH)))
-        found = [operation[1] for operation in compress(operations, answered.tolist())]
+        completed = lengths == OBJECT_OF_RECORDS
+        require(bool(np.all(completed | invoked | self._is_send)))  # a poll without a result gets a field
+        require(not np.any(completed & invoked) and bool(np.all(lengths <= SEND_LENGTH)))
+        found = [operation[1] for operation in compress(operations, completed.tolist())]
         require(value_types(found) <= {dict})
         self._read_sends(sends, invoked[self._is_send], fields.key_codes)
         self._read_polls(found, fields.member_codes)
         self.sizes = np.ones(len(operations), np.int64)
         """The number of rows of each micro-operation."""
-        self.sizes[answered] += int_column([sum(map(len, of_key.values())) for of_key in found])
+        self.sizes[completed] += int_column([sum(map(len, of_key.values())) for of_key in found])
 
     def _read_sends(
         self, sends: list[list[Any]], invoked: NDArray[np.bool_], key_codes: Mapping[int | str, int]

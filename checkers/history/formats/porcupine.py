@@ -93,8 +93,8 @@ class Operations:
         kind = _completion_type(
             function, {"ok": output} if isinstance(output, bool) and function not in READ_FUNCTIONS else output_fields
         )
-        answer = event | {"type": kind, "value": found if function in READ_FUNCTIONS and kind == "ok" else value}
-        self._events.append(((end, 1, number), line, answer))
+        completion = event | {"type": kind, "value": found if function in READ_FUNCTIONS and kind == "ok" else value}
+        self._events.append(((end, 1, number), line, completion))
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")
@@ -118,7 +118,7 @@ class Operations:
     def build(self) -> History:
         """The history of all operations.
 
-        If a client calls while it waits for an answer, it counts as several processes.
+        If a client calls while it waits for a response, it counts as several processes.
         """
         builder = HistoryBuilder(self._name, lambda: f"{self._name}, line {self._line}")
         events = Events(FieldEncoder(builder))

@@ -165,8 +165,8 @@ def _outcome_rows(
     operations = operations_of(history)
     event = operations.event
     complete = operations.complete
-    answer = np.where(complete == OPEN, event, complete)
-    event_with_rows = np.where(history.rows[answer + 1] > history.rows[answer], answer, event)
+    completion = np.where(complete == OPEN, event, complete)
+    event_with_rows = np.where(history.rows[completion + 1] > history.rows[completion], completion, event)
     begin = history.rows[event_with_rows]
     counts = history.rows[event_with_rows + 1] - begin
     operation = np.repeat(np.arange(len(event)), counts)

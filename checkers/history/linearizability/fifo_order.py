@@ -128,9 +128,9 @@ class _QueueChecker:
         """For each call, a moment before all moments of its object."""
         self.begin = self.base + 2 * calls.invoke
         self.end = self.base + 2 * calls.complete + 1
-        answered = (calls.kind == Kind.DEQUEUE) & (calls.complete != OPEN)
-        self.found_nothing = np.flatnonzero(answered & (calls.value == NIL))
-        self.found_value = np.flatnonzero(answered & (calls.value != NIL))
+        completed = (calls.kind == Kind.DEQUEUE) & (calls.complete != OPEN)
+        self.found_nothing = np.flatnonzero(completed & (calls.value == NIL))
+        self.found_value = np.flatnonzero(completed & (calls.value != NIL))
         still_open = (calls.kind == Kind.DEQUEUE) & (calls.complete == OPEN)
         self.open_takes = np.sort(self.begin[still_open & (calls.value == NIL)])
         self.open_with_value = np.flatnonzero(still_open & (calls.value != NIL))

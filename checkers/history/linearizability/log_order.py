@@ -85,13 +85,13 @@ def only_ends_are_stale(calls: Calls) -> bool:
 
 
 def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
-    """The positions of answers that put the end of a log below a known record, if no later answer corrects them.
+    """The positions of responds that put the end of a log below a known record, if no later response corrects them.
 
-    After such an answer, no client has seen a record at the old end or beyond it. So the answer may be out of date, but
-    it may as well be true, and the records are gone.
+    After such a response, no client has seen a record at the old end or beyond it. So the response may be out of date,
+    but it may as well be true, and the records are gone.
     """
-    told = (calls.complete != OPEN) & (calls.offset != NIL) & np.isin(calls.kind, KINDS)
-    position = np.flatnonzero(told)
+    reported = (calls.complete != OPEN) & (calls.offset != NIL) & np.isin(calls.kind, KINDS)
+    position = np.flatnonzero(reported)
     position = position[np.argsort(calls.complete[position], kind="stable")]
     key = calls.key[position]
     complete = calls.complete[position]
@@ -100,7 +100,7 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
     found: list[NDArray[np.intp]] = []
     for members in np.split(order := np.argsort(key, kind="stable"), np.flatnonzero(np.diff(key[order])) + 1):
         highest = np.concatenate([[0], np.maximum.accumulate(end[members])])
-        known = highest[np.searchsorted(complete[members], invoke[members])]  # when the question was asked
+        known = highest[np.searchsorted(complete[members], invoke[members])]  # when the request was sent
         later = np.concatenate([np.maximum.accumulate(end[members][::-1])[::-1][1:], [0]])
         is_end = calls.kind[position[members]] == Kind.END
         found.append(position[members[is_end & (end[members] < known) & (later < known)]])
@@ -276,8 +276,8 @@ class _LogChecker:
         slots = slots[empty]
         slot_group = slot_group[empty]
         several = np.bincount(group, minlength=1) > 1
-        answered = np.isin(group, slot_group) & several[group] & (self.calls.complete[sends] != OPEN)
-        self.ambiguous |= {int(key) for key in self.calls.key[sends[answered]]}
+        completed = np.isin(group, slot_group) & several[group] & (self.calls.complete[sends] != OPEN)
+        self.ambiguous |= {int(key) for key in self.calls.key[sends[completed]]}
         chosen = {(int(g), r): int(s) for g, r, s in zip(slot_group, rank_in_groups(slot_group), slots, strict=True)}
         for call, g, r in zip(sends, group, rank_in_groups(group), strict=True):
             slot = chosen.get((int(g), r))

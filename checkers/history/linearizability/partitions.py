@@ -113,11 +113,11 @@ class PartitionChecker:
         # A get at the version of an append does not return the value that was appended.
         some &= ~self._has_appends()
         fine &= some
-        asked = some if self.checks_conditions else fine
-        chosen = np.repeat(asked, np.diff(self.bounds))
+        requested = some if self.checks_conditions else fine
+        chosen = np.repeat(requested, np.diff(self.bounds))
         found = check_log_order(versions.as_log_calls(self.calls.select(chosen), reads[chosen]))
         keys = self.calls.key[self.bounds[:-1]]
-        wrong = asked & np.isin(keys, list(found.conflicts))
+        wrong = requested & np.isin(keys, list(found.conflicts))
         fine &= ~np.isin(keys, list(found.ambiguous)) | wrong
         self.breaks_condition |= wrong & ~fine
         self._set_verdicts(fine | wrong, wrong, VERSIONS)

@@ -60,7 +60,7 @@ OLD_RECORD = re.compile(
 )
 GAPS = re.compile(rb"Non-(?:con)?se[cq]\w+ offsets in |-?[0-9]+ is followed by [0-9]+\s*$")
 """The tool's own list of the gaps, which the reader finds too."""
-COMPLAINT = re.compile(rb"Mismatches in |Found |Out of order |The following indexed offsets |Exception ")
+WARNING = re.compile(rb"Mismatches in |Found |Out of order |The following indexed offsets |Exception ")
 POSITION = re.compile(rb" position: ([0-9]{1,18}) ")
 FIELD = re.compile(rb"(\w+): (-?[0-9]{1,18}\b|true|false)")
 
@@ -126,7 +126,7 @@ class DumpReader:
             self._begin_batch(line, found)
         elif found := SEGMENT.fullmatch(text):
             self._begin_segment(line, found)
-        elif GAPS.match(text) or (self._partition is None and not COMPLAINT.match(text)):
+        elif GAPS.match(text) or (self._partition is None and not WARNING.match(text)):
             return
         elif found := START.fullmatch(text):
             self._go_on(line, int(found[1]), int(found[1]), may_go_back=True)
@@ -136,7 +136,7 @@ class DumpReader:
         elif self._entries and self._entries[-1].text and _lacks_bytes(self._entries[-1]):
             self._entries[-1].text.append(whole.removeprefix(self._indent))
         elif text.strip():
-            self._file.skip(line, text, "unknown" if COMPLAINT.match(text) else None)
+            self._file.skip(line, text, "unknown" if WARNING.match(text) else None)
         if found and len(whole) != len(text):
             self._indent = whole[: len(whole) - len(text)]
 

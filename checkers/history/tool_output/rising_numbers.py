@@ -59,7 +59,7 @@ class RisingNumbers:
             builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", *why))
         else:
             for client in self._clients:
-                builder.clients[client] = replace(builder.clients[client], tells_order=True)
+                builder.clients[client] = replace(builder.clients[client], shows_order=True)
 
 
 def _numbers_of(values: Sequence[Any]) -> NDArray[np.int32] | None:

@@ -150,10 +150,10 @@ class ToolFile:
         group = self.builder.group(Group(self.options.group or SHARE_GROUP))
         self.builder.clients[client] = replace(self.builder.clients[client], group=group, is_share_consumer=True)
 
-    def client(self, group: Group | None = None, *, tells_order: bool = False) -> int:
+    def client(self, group: Group | None = None, *, shows_order: bool = False) -> int:
         """A new client. It is in the group that the user has named, or in this one, or on its own."""
         group = Group(self.options.group) if self.options.group else group or Group(self.name, is_group=False)
-        return self.builder.client(Client(self.name, self._number, self.builder.group(group), tells_order))
+        return self.builder.client(Client(self.name, self._number, self.builder.group(group), shows_order))
 
     def log(self, topic: str, partition: int, line: int) -> int:
         """The number of a partition. Raises UserError if the topic is not known and could be one of several."""

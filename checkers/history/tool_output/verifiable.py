@@ -99,7 +99,7 @@ class VerifiableReader:
     def __init__(self, file: ToolFile) -> None:
         self._file = file
         self._producer = file.client()
-        self._consumer = file.client(ASSUMED_GROUP, tells_order=True)
+        self._consumer = file.client(ASSUMED_GROUP, shows_order=True)
         self._first_name = self._last_name = ""
         self._has_only_texts = True
         self._owns_partitions = False

@@ -1,7 +1,7 @@
-"""The identity of the question that is asked. What is remembered, or computed elsewhere, counts only for the same one.
+"""Cache keys, which identify a computation. What is remembered, or computed elsewhere, counts only for the same one.
 
-Caches, checkpoints, cached results and workers all compare its `CacheKey`. `specs` gives the parts of a question
-about a spec, and `code` those of a question that logproof's own code asks.
+Caches, checkpoints, cached results and workers all compare its `CacheKey`. `specs` gives the parts of a cache key
+about a spec, and `code` those of a cache key that logproof's own code asks.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from pathlib import Path
 
 @dataclass(frozen=True, slots=True)
 class CacheKey:
-    """Everything on which an answer depends, in named parts, so that a message can say which part differs."""
+    """Everything on which a result depends, in named parts, so that a message can say which part differs."""
 
     parts: Mapping[str, str]
     """A part is a short text, or the digest of a long one."""
@@ -23,16 +23,16 @@ class CacheKey:
         return CacheKey({**self.parts, **more})
 
     def without(self, *names: str) -> CacheKey:
-        """The question for an answer that does not depend on some of the parts."""
+        """The cache key for a result that does not depend on some of the parts."""
         return CacheKey({name: part for name, part in self.parts.items() if name not in names})
 
     @property
     def digest(self) -> str:
-        """A name that no other question has."""
+        """A name that no other cache key has."""
         return digest_of(text for part in sorted(self.parts.items()) for text in part)
 
     def differences(self, other: CacheKey) -> list[str]:
-        """The names of the parts that differ, or that only one of the questions has."""
+        """The names of the parts that differ, or that only one of the cache keys has."""
         return [name for name in {**self.parts, **other.parts} if self.parts.get(name) != other.parts.get(name)]
 
 
@@ -47,5 +47,5 @@ def digest_of(pieces: Iterable[str | bytes]) -> str:
 
 
 def digest_of_modules(*folders: Path) -> str:
-    """A digest of the Python files in some folders: the version of the code that has computed an answer."""
+    """A digest of the Python files in some folders: the version of the code that has computed a result."""
     return digest_of(path.read_bytes() for folder in folders for path in sorted(folder.glob("*.py")))

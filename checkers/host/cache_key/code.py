@@ -1,4 +1,4 @@
-"""The parts of a question that logproof's own code asks: its modules, their data, Python and the libraries.
+"""The parts of a cache key that logproof's own code asks: its modules, their data, Python and the libraries.
 
 A process depends on the modules that it has imported. These are more than one task needs, but never fewer. A module
 that looks for its own folder also depends on the data files there.
@@ -36,7 +36,7 @@ class Code:
         self._changes = {path: changed_at(path) for folder in folders().values() for path in all_files(folder)}
         self._versions: dict[str, str] = {}
 
-    def question(self, names: Iterable[str]) -> CacheKey:
+    def cache_key(self, names: Iterable[str]) -> CacheKey:
         """The versions of modules, of libraries and of Python, by their names. One that is not known is empty."""
         for name in (wanted := tuple(names)):
             if name not in self._versions:

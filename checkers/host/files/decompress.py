@@ -34,7 +34,7 @@ UNPACKED_BYTES_MAX = 8 << 30
 GZIP_RATIO_MAX = 1032
 """How many bytes one byte of gzip can stand for."""
 SAMPLE_BYTES, RATIO_MAX = 1 << 27, 200
-"""gzip unpacks slowly. So a file whose start is packed more tightly than any history is judged by this ratio."""
+"""gzip unpacks slowly. So a file whose start is packed more tightly than any history is measured by this ratio."""
 ENCODINGS = (
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),

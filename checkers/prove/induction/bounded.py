@@ -35,7 +35,7 @@ from logproof.specs.language import Predicate, Record
 from logproof.specs.language.instance import FAULT_ERRORS, BoundAction, Instance
 
 RLIMIT = 100_000_000
-"""The cost at which Z3 gives up a question; the answer is then unknown."""
+"""The cost at which Z3 gives up a query; the result is then unknown."""
 RLIMIT_INDUCTION = 10_000_000
 """The same for a step of the induction, which often fails and is asked again with one state more."""
 CHANGE = "a step that changes the state"
@@ -96,12 +96,12 @@ def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]
             reached.add(unrolling.step(number - 1))
         parts = (unrolling.holds,) if number == steps_max else (unrolling.holds, unrolling.steps_are_good)
         for part in parts:
-            answer = reached.check(z3.Not(unrolling.at(number, part)))
-            if answer == z3.sat:
+            result = reached.check(z3.Not(unrolling.at(number, part)))
+            if result == z3.sat:
                 violated = unrolling.violation(unrolling.trace(reached.model(), number))
                 steps = violated.trace.depth if isinstance(violated, Violated) else number
                 return BoundedResult(violated, steps, None, unrolling.paths)
-            if answer == z3.unknown:
+            if result == z3.unknown:
                 reason = f"Z3 gives up after {number} steps: {reached.reason_unknown()}"
                 return BoundedResult(Unknown(reason), number - 1, None, unrolling.paths)
         progress(number)
@@ -117,12 +117,12 @@ def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]
 def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
     """Which actions never fire, and which predicates that must be reachable are not met, in so few steps."""
     missing = unrolling.possibilities()
-    asked = unrolling.solver(RLIMIT)
-    asked.add(*unrolling.initial())
+    query = unrolling.solver(RLIMIT)
+    query.add(*unrolling.initial())
     for number in range(steps_max + 1):
         if number > 0:
-            asked.add(unrolling.step(number - 1))
-        missing = {name: term for name, term in missing.items() if asked.check(unrolling.at(number, term)) != z3.sat}
+            query.add(unrolling.step(number - 1))
+        missing = {name: term for name, term in missing.items() if query.check(unrolling.at(number, term)) != z3.sat}
     names = [name for name in missing if name != CHANGE] or list(missing)
     return f"vacuous: no trace of up to {quantity(steps_max, 'step')} has {', '.join(names)}" if missing else None
 
@@ -164,12 +164,12 @@ class Unrolling:
     def initial_fault(self) -> str | None:
         """The fault that an initial state may meet, or None. A value out of range counts as a fault."""
         start = self.symbolic.initial(self.state)
-        asked = self.solver(RLIMIT)
-        asked.add(*start.in_range)
+        query = self.solver(RLIMIT)
+        query.add(*start.in_range)
         for fault in start.faults:
-            if asked.check(z3.Not(fault.denial)) != z3.unsat:
+            if query.check(z3.Not(fault.denial)) != z3.unsat:
                 return fault.message
-        inside = asked.check(start.accepted, z3.Not(self.symbolic.ranges(self.state, start.values)))
+        inside = query.check(start.accepted, z3.Not(self.symbolic.ranges(self.state, start.values)))
         return None if inside == z3.unsat else "a field is outside its range"
 
     def initial(self) -> list[z3.BoolRef]:

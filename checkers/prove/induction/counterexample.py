@@ -90,19 +90,19 @@ class CounterexampleToInduction:
 
 
 def find_counterexample(
-    symbolic: SymbolicInstance, state: SymbolicState, conjuncts: Mapping[Predicate, z3.BoolRef], question: Obligation
+    symbolic: SymbolicInstance, state: SymbolicState, conjuncts: Mapping[Predicate, z3.BoolRef], obligation: Obligation
 ) -> CounterexampleToInduction | None:
     """A counterexample with the smallest bounds that have one, or None. Raises Disagreement."""
     constants: list[z3.ArithRef] = []
-    goal = skolemize(question.goal, constants)
-    known = (*question.known, *conjuncts.values())
+    goal = skolemize(obligation.goal, constants)
+    known = (*obligation.known, *conjuncts.values())
     for size in SIZES if symbolic.opened else SIZES[:1]:
-        asked = solver(RLIMIT, symbolic.numbers)
+        query = solver(RLIMIT, symbolic.numbers)
         values = [*constants, *(z3.IntVal(value) for value in range(size + 2))]
-        asked.add(*ground(known), *instances(known, values), z3.Not(goal))
-        asked.add(*(bound.term <= size for bound in symbolic.opened))
-        if asked.check() == z3.sat:
-            return replay_model(asked.model(), symbolic, state, tuple(conjuncts), question)
+        query.add(*ground(known), *instances(known, values), z3.Not(goal))
+        query.add(*(bound.term <= size for bound in symbolic.opened))
+        if query.check() == z3.sat:
+            return replay_model(query.model(), symbolic, state, tuple(conjuncts), obligation)
     return None
 
 
@@ -111,7 +111,7 @@ def replay_model(
     symbolic: SymbolicInstance,
     state: SymbolicState,
     conjuncts: tuple[Predicate, ...],
-    question: Obligation,
+    obligation: Obligation,
 ) -> CounterexampleToInduction:
     """The counterexample of a model, after plain Python has confirmed it."""
     instance = plain_instance(model, symbolic)
@@ -119,21 +119,21 @@ def replay_model(
     instance.encode(before)
     for conjunct in conjuncts:
         if not is_met(instance, conjunct, before):
-            raise Disagreement(f"{question.section}: {conjunct.__name__} does not hold in plain Python: {before}")
-    if question.step is None:
-        if question.predicate is not None and is_met(instance, question.predicate, before):
-            raise Disagreement(f"{question.section}: {question.name} holds in plain Python: {before}")
-        return CounterexampleToInduction(instance, question.name, before)
-    action = next(a for a in instance.actions if a.name == question.step.action.name)
-    binding = tuple(plain_parameters(model, question.step.parameters).values())
+            raise Disagreement(f"{obligation.section}: {conjunct.__name__} does not hold in plain Python: {before}")
+    if obligation.step is None:
+        if obligation.predicate is not None and is_met(instance, obligation.predicate, before):
+            raise Disagreement(f"{obligation.section}: {obligation.name} holds in plain Python: {before}")
+        return CounterexampleToInduction(instance, obligation.name, before)
+    action = next(a for a in instance.actions if a.name == obligation.step.action.name)
+    binding = tuple(plain_parameters(model, obligation.step.parameters).values())
     step = instance.step(action, binding)
     try:
         after = instance.fire(before, action, binding)
     except FAULT_ERRORS as error:
-        return CounterexampleToInduction(instance, question.name, before, step, None, message_of(error))
-    if after is None or not is_broken(instance, question, before, after):
-        raise Disagreement(f"{step} does not break {question.name} in plain Python: {before}")
-    return CounterexampleToInduction(instance, question.name, before, step, after)
+        return CounterexampleToInduction(instance, obligation.name, before, step, None, message_of(error))
+    if after is None or not is_broken(instance, obligation, before, after):
+        raise Disagreement(f"{step} does not break {obligation.name} in plain Python: {before}")
+    return CounterexampleToInduction(instance, obligation.name, before, step, after)
 
 
 def is_met(instance: Instance, predicate: Callable[..., Any], *states: Record) -> bool:
@@ -144,23 +144,23 @@ def is_met(instance: Instance, predicate: Callable[..., Any], *states: Record) -
         return False
 
 
-def is_broken(instance: Instance, question: Obligation, before: Record, after: Record) -> bool:
+def is_broken(instance: Instance, obligation: Obligation, before: Record, after: Record) -> bool:
     """Whether the goal fails after a step. A fault or a value out of range would have ended the step before."""
-    if question.relation is not None:
-        return not is_met(instance, question.relation, before, after)
-    return question.predicate is not None and not is_met(instance, question.predicate, after)
+    if obligation.relation is not None:
+        return not is_met(instance, obligation.relation, before, after)
+    return obligation.predicate is not None and not is_met(instance, obligation.predicate, after)
 
 
-def initial_counterexample(symbolic: SymbolicInstance, question: Obligation) -> CounterexampleToInduction | None:
+def initial_counterexample(symbolic: SymbolicInstance, obligation: Obligation) -> CounterexampleToInduction | None:
     """An initial state that violates the goal, at the instance's bounds or at small ones, or None."""
-    for instance in (symbolic.instance, *instances_of(symbolic, question)):
-        found = first_broken_initial_state(instance, question)
+    for instance in (symbolic.instance, *instances_of(symbolic, obligation)):
+        found = first_broken_initial_state(instance, obligation)
         if found is not None:
             return found
     return None
 
 
-def first_broken_initial_state(instance: Instance, question: Obligation) -> CounterexampleToInduction | None:
+def first_broken_initial_state(instance: Instance, obligation: Obligation) -> CounterexampleToInduction | None:
     """The first initial state that violates the goal, computed in plain Python, among the first INITIAL_MAX.
 
     An initial state that meets a fault violates the goal only if the goal is not a conjunct, because the fault is an
@@ -173,22 +173,22 @@ def first_broken_initial_state(instance: Instance, question: Obligation) -> Coun
                 continue
             instance.encode(state)
         except FAULT_ERRORS as error:
-            if question.predicate is None:
+            if obligation.predicate is None:
                 step = instance.step(instance.initial, binding)
-                return CounterexampleToInduction(instance, question.name, state, step, None, message_of(error))
+                return CounterexampleToInduction(instance, obligation.name, state, step, None, message_of(error))
             continue
-        if question.predicate is not None and not is_met(instance, question.predicate, state):
-            return CounterexampleToInduction(instance, question.name, state)
+        if obligation.predicate is not None and not is_met(instance, obligation.predicate, state):
+            return CounterexampleToInduction(instance, obligation.name, state)
     return None
 
 
-def instances_of(symbolic: SymbolicInstance, question: Obligation) -> Iterator[Instance]:
+def instances_of(symbolic: SymbolicInstance, obligation: Obligation) -> Iterator[Instance]:
     """Instances with small values of the unbounded bounds for which Z3 finds that the goal does not hold."""
     if not symbolic.opened:
         return
     for size in SIZES:
-        asked = solver(RLIMIT)
-        asked.add(*ground(question.known), z3.Not(skolemize(question.goal, [])))
-        asked.add(*(bound.term <= size for bound in symbolic.opened))
-        if asked.check() == z3.sat:
-            yield plain_instance(asked.model(), symbolic)
+        query = solver(RLIMIT)
+        query.add(*ground(obligation.known), z3.Not(skolemize(obligation.goal, [])))
+        query.add(*(bound.term <= size for bound in symbolic.opened))
+        if query.check() == z3.sat:
+            yield plain_instance(query.model(), symbolic)

@@ -3,7 +3,7 @@
 An inductive invariant is a conjunction of predicates. The proof consists of separate obligations. Every conjunct holds
 in every initial state. Every action, from any state in which all conjuncts hold, preserves every conjunct and every
 declared range, meets no fault, and has the step properties. The safety properties follow from the conjuncts. If Z3
-answers an obligation with sat, there is a counterexample to induction: a state, which need not be reachable, and a step
+decides an obligation with sat, there is a counterexample to induction: a state, which need not be reachable, and a step
 after which the invariant does not hold. It is reported only if the plain Python functions of the spec confirm it.
 
 Source: Floyd (1967); Padon et al., Ivy: Safety Verification by Interactive Generalization (2016), for
@@ -38,7 +38,7 @@ from logproof.specs.language import Predicate, SpecError
 from logproof.specs.language.instance import Instance
 
 RLIMIT = 100_000_000
-"""The resource limit of Z3 for one obligation. Beyond it, the answer is unknown."""
+"""The resource limit of Z3 for one obligation. Beyond it, the result is unknown."""
 RLIMIT_FEW_HYPOTHESES = 3_000_000
 """The limit for the first attempt, which assumes only the conjunct itself and the short ones."""
 SHORT_SUBTERMS_MAX = 400
@@ -82,13 +82,13 @@ class Failure:
     section: str
     goal: str
     """A conjunct, a step property, the message of a fault, or "ranges"."""
-    answer: Literal["violated", "unknown"]
+    verdict: Literal["violated", "unknown"]
     counterexample: CounterexampleToInduction | None = None
     reason: str = ""
 
     def __str__(self) -> str:
         shown = f"\n{self.counterexample}" if self.counterexample is not None else ""
-        return f"{self.section}: {self.goal}: {self.answer}{f' ({self.reason})' if self.reason else ''}{shown}"
+        return f"{self.section}: {self.goal}: {self.verdict}{f' ({self.reason})' if self.reason else ''}{shown}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,11 +143,11 @@ class Induction:
         obligations = 0
         before = self.symbolic.paths_run
         try:
-            for question in self.obligations(name):
-                if goals and question.name not in goals:
+            for obligation in self.obligations(name):
+                if goals and obligation.name not in goals:
                     continue
                 obligations += 1
-                failure = self.discharge(question)
+                failure = self.discharge(obligation)
                 if failure is not None:
                     failures.append(failure)
                     if until_failure:
@@ -156,7 +156,7 @@ class Induction:
             failures.append(Failure(name, error.function, "unknown", reason=str(error)))
         return SectionResult(name, obligations, self.symbolic.paths_run - before, tuple(failures))
 
-    # ------------------------------------------------------------------------------------------------ questions
+    # ------------------------------------------------------------------------------------------------ queries
 
     def obligations(self, section: str) -> Iterator[Obligation]:
         """The obligations of a section. Raises TooManyPaths."""
@@ -202,49 +202,49 @@ class Induction:
         for relation, term in zip(self.invariant.step_properties, terms, strict=True):
             yield Obligation(name, relation.__name__, known, z3.substitute(term, *renamed), step, relation=relation)
 
-    # -------------------------------------------------------------------------------------------------- answers
+    # -------------------------------------------------------------------------------------------------- results
 
-    def discharge(self, question: Obligation) -> Failure | None:
+    def discharge(self, obligation: Obligation) -> Failure | None:
         """Check an obligation. Returns None if it is met.
 
         The first attempt assumes few conjuncts, the second one all of them.
         """
-        if question.section != INITIAL and question.predicate is not None:
-            assumed = self.conjuncts.get(question.predicate)
-            if assumed is not None and question.goal.eq(assumed):
+        if obligation.section != INITIAL and obligation.predicate is not None:
+            assumed = self.conjuncts.get(obligation.predicate)
+            if assumed is not None and obligation.goal.eq(assumed):
                 return None
-        answer, reason = self.ask_solver(question)
-        if answer == z3.unsat:
-            self.check_in_python(question)
+        result, reason = self.run_solver(obligation)
+        if result == z3.unsat:
+            self.check_in_python(obligation)
             return None
-        if question.section == INITIAL:
-            found = initial_counterexample(self.symbolic, question)
+        if obligation.section == INITIAL:
+            found = initial_counterexample(self.symbolic, obligation)
         else:
-            found = find_counterexample(self.symbolic, self.state, self.conjuncts, question)
+            found = find_counterexample(self.symbolic, self.state, self.conjuncts, obligation)
         if found is not None:
-            return Failure(question.section, question.name, "violated", found)
-        return Failure(question.section, question.name, "unknown", reason=reason or "found no small counterexample")
+            return Failure(obligation.section, obligation.name, "violated", found)
+        return Failure(obligation.section, obligation.name, "unknown", reason=reason or "found no small counterexample")
 
-    def check_in_python(self, question: Obligation) -> None:
+    def check_in_python(self, obligation: Obligation) -> None:
         """Evaluate a conjunct that is proved for the initial states in plain Python too. Raises Disagreement."""
-        if question.section == INITIAL and question.predicate is not None:
-            found = first_broken_initial_state(self.invariant.instance, question)
+        if obligation.section == INITIAL and obligation.predicate is not None:
+            found = first_broken_initial_state(self.invariant.instance, obligation)
             if found is not None:
-                raise Disagreement(f"{INITIAL}: {question.name} is proved, but false in plain Python: {found.before}")
+                raise Disagreement(f"{INITIAL}: {obligation.name} is proved, but false in plain Python: {found.before}")
 
-    def ask_solver(self, question: Obligation) -> tuple[z3.CheckSatResult, str]:
+    def run_solver(self, obligation: Obligation) -> tuple[z3.CheckSatResult, str]:
         """Ask Z3 whether the goal follows. The string says why if it has given up."""
         numbers = self.invariant.numbers
-        if question.section == INITIAL:
-            return check_entailment(question.known, question.goal, self.rlimit, numbers)
-        if self._shared is None or self._shared[0] is not question.known:
+        if obligation.section == INITIAL:
+            return check_entailment(obligation.known, obligation.goal, self.rlimit, numbers)
+        if self._shared is None or self._shared[0] is not obligation.known:
             short = (term for predicate, term in self.conjuncts.items() if predicate in self.short_conjuncts)
             rlimit = min(RLIMIT_FEW_HYPOTHESES, self.rlimit)
-            self._shared = question.known, Hypotheses((*question.known, *short), rlimit, numbers)
-        own = (c for p, c in self.conjuncts.items() if p is question.predicate and p not in self.short_conjuncts)
-        if self._shared[1].entail(question.goal, *own):
+            self._shared = obligation.known, Hypotheses((*obligation.known, *short), rlimit, numbers)
+        own = (c for p, c in self.conjuncts.items() if p is obligation.predicate and p not in self.short_conjuncts)
+        if self._shared[1].entail(obligation.goal, *own):
             return z3.unsat, ""
-        return check_entailment((*question.known, *self.conjuncts.values()), question.goal, self.rlimit, numbers)
+        return check_entailment((*obligation.known, *self.conjuncts.values()), obligation.goal, self.rlimit, numbers)
 
 
 def replacements(state: SymbolicState, values: Sequence[Any]) -> list[tuple[Any, Any]]:

@@ -1,7 +1,7 @@
 """Checks the sections of an inductive proof in several processes.
 
 A process gets a function that builds the invariant, since terms of Z3 can't leave the process that created them. For
-the same reason, it returns counterexamples as text. The answers of Z3 depend on the terms that it has seen before. So
+the same reason, it returns counterexamples as text. The results of Z3 depend on the terms that it has seen before. So
 the sections are dealt to a fixed number of fresh processes, however many of these run at a time.
 """
 
@@ -46,7 +46,7 @@ class SectionSummary:
 
     @property
     def verdict(self) -> VerdictName:
-        """Violated if there is a counterexample to induction, else unknown if an answer is missing, else holds."""
+        """Violated if there is a counterexample to induction, else unknown if a result is missing, else holds."""
         return worst(verdict for _, verdict, _ in self.failures)
 
 
@@ -64,7 +64,7 @@ def run_share(tasks: Sequence[Task]) -> list[SectionSummary]:
             section.name,
             section.obligations,
             section.paths,
-            tuple((f.goal, f.answer, str(f)) for f in section.failures),
+            tuple((f.goal, f.verdict, str(f)) for f in section.failures),
         )
         for section in sections
     ]
@@ -97,7 +97,7 @@ def verdict_of(summaries: Iterable[SectionSummary]) -> VerdictName:
 def control_of(broken: str, summary: SectionSummary) -> NegativeControl:
     """The result of a negative control.
 
-    Only a counterexample counts as a failure of the proof, not a missing answer.
+    Only a counterexample counts as a failure of the proof, not a missing result.
     """
     goals = [goal for goal, verdict, _ in summary.failures if verdict == "violated"]
     return NegativeControl(broken, bool(goals), f"{summary.section}: {goals[0]}" if goals else "")

@@ -31,7 +31,7 @@ from unittest.mock import patch
 from logproof.checkers.assignors.exhaustive import PROMISES
 from logproof.checkers.prove.claims import Claim, prove_claims
 from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.checkers.prove.proofs.assignor_mutants import MUTANTS, Mutant
+from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
 from logproof.checkers.prove.proofs.symbolic_groups import FormerOwners, UnknownGroup
 from logproof.model.group.assignors import catalogue
 from logproof.model.group.assignors.assignment import Assignment, Group
@@ -75,27 +75,30 @@ def keeps_promises(name: str, part: Part) -> bool:
     return not any(promise(assignor, group, assignment) for promise in kept)
 
 
-def broken_claim(mutant: Mutant) -> Claim:
-    """The claim, which must be false, that a mutant of the assignor keeps its promise."""
-    former = FormerOwners.ONE if catalogue.CATALOGUE[mutant.assignor].is_sticky else FormerOwners.NOTHING
-    part = Part(UnknownGroup(2, mutant.partitions, former), (mutant.breaks,))
+def broken_claim(bug: InjectedBug) -> Claim:
+    """The claim, which must be false, that a broken version of the assignor keeps its promise."""
+    former = FormerOwners.ONE if catalogue.CATALOGUE[bug.assignor].is_sticky else FormerOwners.NOTHING
+    part = Part(UnknownGroup(2, bug.partitions, former), (bug.breaks,))
 
     def says() -> bool:
-        with patch(mutant.place, mutant.instead):
-            return keeps_promises(mutant.assignor, part)
+        with patch(bug.place, bug.instead):
+            return keeps_promises(bug.assignor, part)
 
-    return Claim(f"{mutant.breaks}, {part.groups}", says, part.groups.assumptions())
+    return Claim(f"{bug.breaks}, {part.groups}", says, part.groups.assumptions())
 
 
-def mutants_of(name: str) -> list[Mutant]:
+def injected_bugs_of(name: str) -> list[InjectedBug]:
     """The negative controls of an assignor. Without any of its own, it is replaced by one that shares everything."""
-    replaced = Mutant(f"{__name__}.assign_by", everything_to_everyone, name, "ASSIGN-1")
-    return [mutant for mutant in MUTANTS if mutant.assignor == name] or [replaced]
+    replaced = InjectedBug(f"{__name__}.assign_by", everything_to_everyone, name, "ASSIGN-1")
+    return [bug for bug in INJECTED_BUGS if bug.assignor == name] or [replaced]
 
 
 def prove_assignor(name: str, parts: Sequence[Part], more: Sequence[Part], *, deep: bool) -> ProofResult:
-    """Prove all parts, in a deep run also those in `more`. The negative controls are all mutants of the assignor."""
-    broken = [(m.instead.__name__, broken_claim(m)) for m in mutants_of(name)]
+    """Prove all parts, in a deep run also those in `more`.
+
+    The negative controls are all injected bugs of the assignor.
+    """
+    broken = [(m.instead.__name__, broken_claim(m)) for m in injected_bugs_of(name)]
     return prove_claims([part.claim(name) for part in (*parts, *(more if deep else ()))], broken)
 
 

@@ -194,10 +194,10 @@ def prove(claim: str, given: Iterable[z3.BoolRef], wanted: z3.BoolRef) -> Obliga
     solver.set("random_seed", SEED)
     solver.set("rlimit", RLIMIT)
     solver.add(*given, z3.Not(wanted))
-    answer = solver.check()
-    if answer == z3.unknown:
+    result = solver.check()
+    if result == z3.unknown:
         raise Unproved(f"{claim}: {solver.reason_unknown()}")
-    if answer == z3.unsat:
+    if result == z3.unsat:
         return Obligation(claim, "")
     model = solver.model()
     values = sorted(f"{symbol} = {model[symbol]}" for symbol in model if symbol.arity() == 0)

@@ -24,7 +24,7 @@ STEPS_MAX = 12
 
 @action(record=RECORD)
 def commit_again(s: State, record: int) -> bool:
-    """Commits a record whether or not it was committed before: planted."""
+    """Commits a record whether or not it was committed before: injected."""
     if record >= s.produced or s.high_watermark >= LOG_SIZE:
         return False
     s.committed[s.high_watermark] = record
@@ -39,8 +39,8 @@ def prove_log_order(*, deep: bool) -> ProofResult:
     proof = prove_spec(SPEC, sizes)
     broken = prove_spec(replace(SPEC, actions=(produce, commit_again)), sizes)
     control = NegativeControl(commit_again.__name__, isinstance(broken.verdict, Violated), describe(broken))
-    questions = 2 * (proof.steps + 1) + 1
-    return ProofResult(proof.verdict.verdict, questions, proof.paths, now() - started, (control,), describe(proof))
+    queries = 2 * (proof.steps + 1) + 1
+    return ProofResult(proof.verdict.verdict, queries, proof.paths, now() - started, (control,), describe(proof))
 
 
 def prove_spec(spec: Spec, sizes: Mapping[str, int]) -> BoundedResult:

@@ -63,7 +63,7 @@ def is_counted(first: z3.ExprRef, second: z3.ExprRef, voters: z3.ArithRef) -> z3
     return z3.And(overlap, z3.Implies(both > 0, share_a_voter(first, second)))
 
 
-def counting_questions() -> list[tuple[str, z3.BoolRef]]:
+def counting_queries() -> list[tuple[str, z3.BoolRef]]:
     """The obligations that the facts hold for no voters, and are preserved by one more voter, for any two quorums."""
     none = z3.IntVal(0)
     more = SO_FAR + 1
@@ -221,10 +221,10 @@ class Election:
 # ----------------------------------------------------------------------------------------------------------- the proofs
 
 
-def ask_solver(questions: Iterable[tuple[str, z3.BoolRef]]) -> list[tuple[str, z3.CheckSatResult]]:
-    """The answer of Z3 for each formula, which must be unsatisfiable."""
+def run_solver(queries: Iterable[tuple[str, z3.BoolRef]]) -> list[tuple[str, z3.CheckSatResult]]:
+    """The result of Z3 for each formula, which must be unsatisfiable."""
     found = []
-    for name, formula in questions:
+    for name, formula in queries:
         solver = z3.Solver()
         solver.set("random_seed", SEED)
         solver.set("rlimit", RLIMIT)
@@ -233,31 +233,31 @@ def ask_solver(questions: Iterable[tuple[str, z3.BoolRef]]) -> list[tuple[str, z
     return found
 
 
-def intersection_questions(elects: Majority, added: int) -> list[tuple[str, z3.BoolRef]]:
+def intersection_queries(elects: Majority, added: int) -> list[tuple[str, z3.BoolRef]]:
     """The obligations that quorums share a voter."""
-    return [*counting_questions(), ("quorums share a voter", z3.Not(intersection(elects, added)))]
+    return [*counting_queries(), ("quorums share a voter", z3.Not(intersection(elects, added)))]
 
 
-def election_questions(elects: Majority, election: Election) -> list[tuple[str, z3.BoolRef]]:
+def election_queries(elects: Majority, election: Election) -> list[tuple[str, z3.BoolRef]]:
     """The obligations for the election, including that any two quorums of a cluster share a voter."""
     return [
-        *counting_questions(),
+        *counting_queries(),
         ("any two quorums share a voter", z3.Not(quorums_by_count(elects))),
         *election.obligations(),
     ]
 
 
-def prove_questions(
-    questions: list[tuple[str, z3.BoolRef]], controls: Sequence[tuple[str, list[tuple[str, z3.BoolRef]]]]
+def prove_queries(
+    queries: list[tuple[str, z3.BoolRef]], controls: Sequence[tuple[str, list[tuple[str, z3.BoolRef]]]]
 ) -> ProofResult:
     """The result of a proof. In each negative control, at least one formula must be satisfiable."""
     started = now()
-    found = ask_solver(questions)
-    failing = [f"{name}: {answer}" for name, answer in found if answer != z3.unsat]
-    verdict = worst("violated" if answer == z3.sat else "unknown" for _, answer in found if answer != z3.unsat)
+    found = run_solver(queries)
+    failing = [f"{name}: {result}" for name, result in found if result != z3.unsat]
+    verdict = worst("violated" if result == z3.sat else "unknown" for _, result in found if result != z3.unsat)
     checked = []
-    for broken, broken_questions in controls:
-        sat = [name for name, answer in ask_solver(broken_questions) if answer == z3.sat]
+    for broken, broken_queries in controls:
+        sat = [name for name, result in run_solver(broken_queries) if result == z3.sat]
         checked.append(NegativeControl(broken, bool(sat), ", ".join(sat)))
     return ProofResult(verdict, len(found), 0, now() - started, tuple(checked), "; ".join(failing))
 
@@ -265,30 +265,28 @@ def prove_questions(
 def prove_intersection(*, deep: bool) -> ProofResult:
     """Two majorities of the same cluster."""
     del deep
-    return prove_questions(
-        intersection_questions(is_majority, 0), [("half is enough", intersection_questions(is_half, 0))]
-    )
+    return prove_queries(intersection_queries(is_majority, 0), [("half is enough", intersection_queries(is_half, 0))])
 
 
 def prove_reconfiguration(*, deep: bool) -> ProofResult:
     """Majorities before and after one voter is added. Read backwards, this also covers removal."""
     del deep
     controls = [
-        ("two voters at a time", intersection_questions(is_majority, 2)),
-        ("half is enough", intersection_questions(is_half, 1)),
+        ("two voters at a time", intersection_queries(is_majority, 2)),
+        ("half is enough", intersection_queries(is_half, 1)),
     ]
-    return prove_questions(intersection_questions(is_majority, 1), controls)
+    return prove_queries(intersection_queries(is_majority, 1), controls)
 
 
 def prove_election(*, deep: bool) -> ProofResult:
     """One leader per epoch, if voters vote once and quorums are majorities."""
     del deep
     controls = [
-        ("a voter may vote again", election_questions(is_majority, Election(votes_once=False))),
-        ("quorums need not meet", election_questions(is_majority, Election(quorums_meet=False))),
-        ("half is enough", election_questions(is_half, Election())),
+        ("a voter may vote again", election_queries(is_majority, Election(votes_once=False))),
+        ("quorums need not meet", election_queries(is_majority, Election(quorums_meet=False))),
+        ("half is enough", election_queries(is_half, Election())),
     ]
-    return prove_questions(election_questions(is_majority, Election()), controls)
+    return prove_queries(election_queries(is_majority, Election()), controls)
 
 
 PROOFS = (

@@ -1,7 +1,7 @@
 """Groups with unknown subscriptions, former owners, generations and racks.
 
 The code of the assignors runs on such a group. When it asks for something unknown, there is a path for each possible
-answer. What it does not ask remains unknown. Generations are unbounded integers.
+decision. What it does not ask remains unknown. Generations are unbounded integers.
 
 Left out: unknown numbers of members, topics and partitions; unknown names: only their order matters, and it is that of
 the letters, whatever the order of the members.

@@ -1,6 +1,6 @@
 """Lets symbolic values ask for a decision.
 
-Python needs a definite answer for an `if`, an index or the end of a range. The current run of all paths gives it.
+Python needs a definite decision for an `if`, an index or the end of a range. The current run of all paths gives it.
 """
 
 from __future__ import annotations

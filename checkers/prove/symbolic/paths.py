@@ -1,9 +1,9 @@
 """Runs a function on symbolic values on all its paths, and merges them into one returned value and one state.
 
-A function is run once for each path. When Python needs the outcome of a symbolic condition, a script answers. After the
-end of the script, the solver tells which answers are possible, and the path with the other answer is queued. The values
-that the paths return and write become if-then-else terms. So a caller does not multiply its own paths by those of the
-functions that it calls.
+A function is run once for each path. When Python needs the outcome of a symbolic condition, a script decides. After the
+end of the script, the solver tells which decisions are possible, and the path with the other decision is queued. The
+values that the paths return and write become if-then-else terms. So a caller does not multiply its own paths by those
+of the functions that it calls.
 
 Source: King, Symbolic Execution and Program Testing (1976); Kuznetsov et al., Efficient State Merging in Symbolic
 Execution (2012).
@@ -79,11 +79,11 @@ class Fault:
 class Fork:
     """A condition that Python asks for: its simplified form, the negation of that, and its value if it has only one."""
 
-    __slots__ = ("asked", "known", "no", "yes")
+    __slots__ = ("condition", "known", "no", "yes")
 
-    def __init__(self, asked: z3.BoolRef) -> None:
-        self.asked = asked
-        self.yes = simplify(asked)
+    def __init__(self, condition: z3.BoolRef) -> None:
+        self.condition = condition
+        self.yes = simplify(condition)
         self.no = not_(self.yes)
         self.known = known_truth(self.yes)
 
@@ -124,14 +124,14 @@ class Paths:
         add(self._solver, self.assumptions)
         self._condition: list[z3.BoolRef] = []
         self._known: dict[int, bool] = {}
-        self._asked: dict[tuple[int, ...], tuple[bool, object]] = {}
+        self._decisions: dict[tuple[int, ...], tuple[bool, object]] = {}
         """Whether conditions are possible together. The terms are kept, so that no others get their ids."""
         self._has_given_up = False
         """Whether Z3 has left a path undecided. Such a path may prove impossible later, and a loop on it never end."""
         self._forks: dict[int, Fork] = {}
         """The conditions that were decided, by their identity."""
         self._script: list[Any] = []
-        """What this path has met so far: answers, new unknown numbers, and what `once` has computed."""
+        """What this path has met so far: decisions, new unknown numbers, and what `once` has computed."""
         self._position = 0
         self._pending: list[list[Any]] = []
         self._path_count = 0
@@ -144,18 +144,18 @@ class Paths:
     def decide(self, condition: z3.BoolRef) -> bool:
         """The outcome of a condition on this path. If both outcomes are possible, the other path is queued.
 
-        Every question uses one position of the script, so that a later run gives the same answers to the same
-        questions.
+        Every condition uses one position of the script, so that a later run gives the same decisions to the same
+        conditions.
         """
         fork = self._forks.get(identity(condition)) or self._forks.setdefault(identity(condition), Fork(condition))
         known = self._known.get(identity(fork.yes), fork.known)
         if self._position == len(self._script):
-            self._script.append(self._choose_answer(fork) if known is None else known)
-        answer = bool(self._next_entry())
+            self._script.append(self._choose_branch(fork) if known is None else known)
+        decision = bool(self._next_entry())
         if known is None:
-            self._condition.append(fork.yes if answer else fork.no)
-            self._known[identity(fork.yes)] = answer
-        return answer
+            self._condition.append(fork.yes if decision else fork.no)
+            self._known[identity(fork.yes)] = decision
+        return decision
 
     def choose(self, count: int) -> int:
         """One of `count` alternatives. There is a path for each, in order."""
@@ -212,7 +212,7 @@ class Paths:
             self._script.append(z3.Int(f"any!{self._fresh}"))
         return self._next_entry()
 
-    def _choose_answer(self, fork: Fork) -> bool:
+    def _choose_branch(self, fork: Fork) -> bool:
         if len(self._condition) >= CONDITIONS_MAX:
             raise TooManyPaths(self._function_name)
         if not self._possible(fork.yes):
@@ -233,11 +233,11 @@ class Paths:
 
     def _possible(self, condition: z3.BoolRef) -> bool:
         terms = *self._condition, condition
-        if (ids := tuple(map(identity, terms))) not in self._asked:
+        if (ids := tuple(map(identity, terms))) not in self._decisions:
             said = check(self._solver, terms)
             self._has_given_up |= said is None
-            self._asked[ids] = said is not False, terms
-        return self._asked[ids][0]
+            self._decisions[ids] = said is not False, terms
+        return self._decisions[ids][0]
 
     def _assume(self, condition: z3.BoolRef) -> None:
         self._condition.append(condition)

@@ -1,4 +1,4 @@
-"""Questions to Z3: goals without quantifiers, instantiated hypotheses, and a solver that always gives the same answer.
+"""Queries to Z3: goals without quantifiers, instantiated hypotheses, and a solver that always gives the same result.
 
 Left out: quantifiers inside other formulas, which are left to Z3.
 """
@@ -55,7 +55,7 @@ def ground(formulas: Iterable[z3.BoolRef]) -> Iterator[z3.BoolRef]:
 
 
 def solver(rlimit: int, numbers: Numbers = "integers") -> z3.Solver:
-    """A solver whose answers depend only on the question. It answers "unknown" if it exceeds the resource limit.
+    """A solver whose results depend only on the query. It returns "unknown" if it exceeds the resource limit.
 
     With bit-vectors, it supports only formulas without quantifiers.
     """
@@ -76,15 +76,15 @@ def check_entailment(
 ) -> tuple[z3.CheckSatResult, str]:
     """Whether the goal follows: "unsat" if it does.
 
-    Otherwise Z3's answer for its negation, and the reason for "unknown".
+    Otherwise Z3's result for its negation, and the reason for "unknown".
     """
     known = list(hypotheses)
     constants = list[z3.ArithRef]()
     plain = skolemize(goal, constants)
-    asked = solver(rlimit, numbers)
-    asked.add(*known, *instances(known, constants), z3.Not(plain))
-    answer = asked.check()
-    return answer, asked.reason_unknown() if answer == z3.unknown else ""
+    query = solver(rlimit, numbers)
+    query.add(*known, *instances(known, constants), z3.Not(plain))
+    result = query.check()
+    return result, query.reason_unknown() if result == z3.unknown else ""
 
 
 class Hypotheses:

@@ -1,1 +1,1 @@
-"""Producers and consumers in the states of their specs, which judge every step."""
+"""Producers and consumers in the states of their specs, which check every step."""

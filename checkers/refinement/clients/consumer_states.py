@@ -10,7 +10,7 @@ from functools import cache, lru_cache
 from typing import Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.spec_checker import Journal
 from logproof.model.client.fetcher import ConsumedRecord, FetchState, Position, PositionObserver, Query
 from logproof.model.log.records.batch import ITEMS_MAX, BatchHeader, checked_records
 from logproof.model.log.validation import split_batches
@@ -119,23 +119,23 @@ class ConsumerStates(PositionObserver, Journal):
         """The news may be old."""
         self.write("hear_of_leader", position, leader.epoch)
 
-    def ask(self, position: Position, broker: int, query: Query) -> None:
+    def send_request(self, position: Position, broker: int, query: Query) -> None:
         """Only a fetch may go to another broker than the leader."""
         partition = position.partition
         is_right_broker = self.is_at_leader[partition] = broker == position.leader.broker
         if isinstance(query, FetchPartition):
             stage = spec.FETCHING
-            asked = query.fetch_offset
+            requested = query.fetch_offset
             self.offsets[partition] = query.fetch_offset
             is_right_broker |= broker == self.read_replicas.get(partition)
         elif isinstance(query, EpochQuery):
             stage = spec.AWAIT_VALIDATION
-            asked = query.leader_epoch
+            requested = query.leader_epoch
         else:
             wanted = LATEST if position.settings.auto_offset_reset == "latest" else EARLIEST
             stage = spec.AWAIT_RESET if query.timestamp == wanted else spec.STOPPED
-            asked = NONE
-        self.write("ask", position, stage, asked, query.current_leader_epoch, is_right_broker)
+            requested = NONE
+        self.write("ask", position, stage, requested, query.current_leader_epoch, is_right_broker)
 
     def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
         """Other errors change no position, and neither does a fetch without batches."""
@@ -166,5 +166,5 @@ class ConsumerStates(PositionObserver, Journal):
         end, epoch = (right[-1].offset + 1, right[-1].leader_epoch) if right else (0, NONE)
         self.write("hand_over", position, len(right) if list(taken) == right else len(due) + 1, end, epoch)
 
-    def full_row(self, _told: Array) -> None:
+    def full_row(self, _reported: Array) -> None:
         """Each step writes the whole position."""

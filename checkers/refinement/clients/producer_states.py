@@ -8,7 +8,7 @@ from functools import cache
 from typing import Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.spec_checker import Journal
 from logproof.model.client.producer import Producer, ProducerObserver
 from logproof.model.client.producer_batch import ProducerBatch, SendOutcome
 from logproof.model.protocol import Error
@@ -128,9 +128,9 @@ class ProducerStates(ProducerObserver, Journal):
         """The producer has dealt with its gaps."""
         self.write("resolve", (), self.numbers)
 
-    def full_row(self, told: Array) -> Array:
+    def full_row(self, reported: Array) -> Array:
         """The state, read anew."""
-        row = told.copy()
+        row = reported.copy()
         for column, count, *values in map(self.part, self.numbers):
             row[column : column + count] = values
         return row

@@ -1,1 +1,1 @@
-"""Consumer groups in the states of their specs, which judge every step."""
+"""Consumer groups in the states of their specs, which check every step."""

@@ -1,4 +1,4 @@
-"""The spec `classic_group` as the judge of groups of the classic protocol, at bounds that no run reaches."""
+"""The spec `classic_group` as the checker of groups of the classic protocol, at bounds that no run reaches."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def oracle_of_both(partitions: int) -> Oracle:
 
 @cache
 def classic_oracle(partitions: int = PARTITIONS, *, is_cooperative: bool) -> Oracle:
-    """The spec that judges eager or cooperative groups. Only the initial state differs."""
+    """The spec that checks eager or cooperative groups. Only the initial state differs."""
     oracle = copy(oracle_of_both(partitions))
     oracle.initial = oracle.initial.copy()
     oracle.initial[oracle.places["is_cooperative",]] = is_cooperative

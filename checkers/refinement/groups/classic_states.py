@@ -1,7 +1,7 @@
 """What a group of the classic protocol does, as a journal of steps and writes in the state of `specs.groups.classic`.
 
 The spec takes the leader's assignments as soon as they are on their way to the log, and the group waits until they are
-committed. Nobody can tell the difference: until then, the group answers nobody.
+committed. Nobody can tell the difference: until then, the group responds to nobody.
 
 This holds names and slices, no decisions: whatever would need one belongs into the spec.
 """
@@ -17,7 +17,7 @@ from logproof.checkers.refinement.groups.group_states import GroupStates, Part
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.model.client.classic_member import ClassicMember, Stage
 from logproof.model.client.group_member import GroupMember
-from logproof.model.group.coordinator.generations import Asked, Generations, Member, State
+from logproof.model.group.coordinator.generations import Generations, Member, MemberRequests, State
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import NO_MEMBER, RequestId
 from logproof.specs.groups.classic import state
@@ -94,13 +94,13 @@ class ClassicGroupStates(GroupStates):
         """What goes to the log."""
         return self.log, *self.metadata(group)
 
-    def response_parts(self, asked: Asked, kind: int, group: Generations) -> list[Part]:
-        """The answers to members whose consumers wait for them."""
+    def response_parts(self, requested: MemberRequests, kind: int, group: Generations) -> list[Part]:
+        """The responses to members whose consumers wait for them."""
         stage = Stage.JOINING if kind == state.JOINED else Stage.SYNCING
         waiting = {id_of(c) for c in self.consumers_now() if isinstance(c, ClassicMember) and c.stage is stage}
         return [
             (self.responses[m], 3, kind, group.generation, group.members[m].assignment if kind == state.ASSIGNED else 0)
-            for m, request_id in asked
+            for m, request_id in requested
             if request_id is not None and m in waiting
         ]
 
@@ -109,23 +109,23 @@ class ClassicGroupStates(GroupStates):
         parts = *self.group_parts(group), (self.responses[member], -3)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
-    def answer_join(self, group: Generations, member: int, asked: RequestId) -> None:
+    def respond_to_join(self, group: Generations, member: int, requested: RequestId) -> None:
         """A member was told the present generation again."""
-        parts = self.response_parts([(member, asked)], state.JOINED, group)
+        parts = self.response_parts([(member, requested)], state.JOINED, group)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
-    def replace_member(self, group: Generations, old: int, new: int, asked: RequestId | None) -> None:
+    def replace_member(self, group: Generations, old: int, new: int, requested: RequestId | None) -> None:
         """A static member has another member id."""
-        answers = self.response_parts([(new, asked)], state.JOINED, group)
-        logged = [self.log_part(group)] if asked is not None else []
-        self.coordinate("coordinator_replace_member", (new, old), *self.group_parts(group), *logged, *answers)
+        responses = self.response_parts([(new, requested)], state.JOINED, group)
+        logged = [self.log_part(group)] if requested is not None else []
+        self.coordinate("coordinator_replace_member", (new, old), *self.group_parts(group), *logged, *responses)
 
-    def complete_join(self, group: Generations, asked: Asked) -> None:
+    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
         """The next generation has begun."""
-        answers = self.response_parts(asked, state.JOINED, group)
+        responses = self.response_parts(requested, state.JOINED, group)
         logged = [self.log_part(group)] if group.is_empty else []
         leader = NONE if group.leader is None else group.leader
-        self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *answers)
+        self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *responses)
 
     def assign_partitions(self, group: Generations) -> None:
         """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
@@ -146,11 +146,11 @@ class ClassicGroupStates(GroupStates):
                 parts.append((self.assignments + owner, 1, assigned[owner]))
             self.coordinate("leader_assign", (partition, owner), *parts)
 
-    def handle_sync(self, group: Generations, member: int, asked: Asked) -> None:
+    def handle_sync(self, group: Generations, member: int, requested: MemberRequests) -> None:
         """A member has asked for its assignment."""
-        answers = self.response_parts(asked, state.ASSIGNED, group)
+        responses = self.response_parts(requested, state.ASSIGNED, group)
         logged = [self.log_part(group)] if member == group.leader and group.is_written else []
-        self.coordinate("coordinator_handle_sync", (member,), self.head_part(group), *logged, *answers)
+        self.coordinate("coordinator_handle_sync", (member,), self.head_part(group), *logged, *responses)
 
     def expel(self, group: Generations, member: int) -> None:
         """A member is gone."""
@@ -160,7 +160,7 @@ class ClassicGroupStates(GroupStates):
         """A new coordinator has read the log."""
         self.coordinate("coordinator_fail_over", (), *self.group_parts(group))
 
-    def full_row(self, _told: Array) -> Array | None:
+    def full_row(self, _reported: Array) -> Array | None:
         """What the coordinator knows, read anew. It differs from the journal if a write was forgotten."""
         row = self.oracle.initial.copy()
         group = self.group_now()

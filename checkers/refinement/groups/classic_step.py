@@ -1,4 +1,4 @@
-"""Lets `specs.groups.classic` judge a step of a coordinator whose consumers are not known.
+"""Lets `specs.groups.classic` check a step of a coordinator whose consumers are not known.
 
 The spec gets consumers that have sent just the request. What members claim and are assigned is opaque: each value gets
 a number, which the spec takes for a set of partitions.
@@ -50,11 +50,11 @@ class Snapshot(NamedTuple):
 
 
 class Step(NamedTuple):
-    """An action with the members that are its arguments, what the request says, and whom the coordinator answers."""
+    """An action with the members that are its arguments, what the request says, and who gets a response."""
 
     action: str
     arguments: tuple[int | None, ...]
-    answered: tuple[int, ...] = ()
+    responded_to: tuple[int, ...] = ()
     instance: int | None = None
     generation: int = 0
     claims: Claims = (0, 0)
@@ -93,7 +93,7 @@ class Translation:
         self.instance = SPEC.at(max(self.ids.bound, self.instances.bound), OPAQUE_BITS)
 
     def state_of(self, group: Snapshot) -> Any:
-        """A group, with the consumers that wait for an answer."""
+        """A group, with the consumers that wait for a response."""
         s: Any = self.instance.struct.default()
         s.is_cooperative = True
         s.state = group.state
@@ -131,14 +131,14 @@ class Translation:
             is_known = s.group.members >> m & 1
             consumer.instance_id = s.group.instance_ids[m] if is_known else self.instances.or_zero(step.instance)
 
-    def answer(self, s: Any, kind: int, members: Iterable[int]) -> None:
+    def response(self, s: Any, kind: int, members: Iterable[int]) -> None:
         """Write down what the coordinator has told members."""
         for m in map(self.ids.__getitem__, members):
             s.responses[m].kind, s.responses[m].generation = kind, s.group.generation
             s.responses[m].assignment = s.group.assignment[m] if kind == state.ASSIGNED else 0
 
 
-def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     """Raises Refused or TooLarge."""
     states = Translation(before, step, after)
     right = states.state_of(before)
@@ -148,17 +148,17 @@ def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
         states.instance.rebind(coordinator.prepare_rebalance)(right)
     SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
     if step.action != "coordinator_handle_sync":
-        states.answer(reached, state.JOINED, step.answered)
-    else:  # while the assignments are on their way to the log, the others count as answered already
+        states.response(reached, state.JOINED, step.responded_to)
+    else:  # while the assignments are on their way to the log, the others count as served already
         is_first = before.state != state.STABLE
-        states.answer(reached, state.ASSIGNED, (m for m in step.answered if is_first or m in step.arguments))
+        states.response(reached, state.ASSIGNED, (m for m in step.responded_to if is_first or m in step.arguments))
     if step.action == "coordinator_replace_member":  # the observer is not told that the old member is fenced
         states.instance.rebind(state.drop_response)(right, states.ids[step.arguments[1]])
     SPEC.compare(states.instance, reached, right)
 
 
-def judge_commit(group: Snapshot, member: int, generation: int) -> None:
-    """Judge that a commit was accepted. Raises Refused or TooLarge."""
+def check_commit(group: Snapshot, member: int, generation: int) -> None:
+    """Check that a commit was accepted. Raises Refused or TooLarge."""
     states = Translation(group, Step("", (member,)), group)
     s = states.state_of(group)
     s.consumers[states.ids[member]].generation = max(generation, 0)

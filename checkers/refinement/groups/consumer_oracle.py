@@ -1,4 +1,4 @@
-"""The spec `consumer_group` as the judge of groups of KIP-848, at bounds that no run reaches."""
+"""The spec `consumer_group` as the checker of groups of KIP-848, at bounds that no run reaches."""
 
 from __future__ import annotations
 

@@ -31,12 +31,12 @@ from logproof.specs.groups.consumer import state
 from logproof.specs.language import NONE
 
 NOBODY: Final = Member(None)
-ANSWERS: Final = {
+RESPONSES: Final = {
     Error.NONE: state.ASSIGNED,
     Error.UNRELEASED_INSTANCE_ID: state.REFUSED,
     Error.GROUP_MAX_SIZE_REACHED: state.REFUSED,
 }
-"""What the spec calls the answers to heartbeats. All others are `FENCED`."""
+"""What the spec calls the responses to heartbeats. All others are `FENCED`."""
 
 
 def instance_id_of(instance: int | None) -> int:
@@ -135,10 +135,10 @@ class ConsumerGroupStates(GroupStates):
         self.coordinate("coordinator_replace_member", (new, old), *parts)
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
-        """A heartbeat was answered."""
+        """A heartbeat got a response."""
         known = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
-        answer = ANSWERS.get(error, state.FENCED), known.epoch, known.assigned
-        parts = self.member_part(group, member), (self.heartbeats[member], -3), (self.responses[member], 3, *answer)
+        response = RESPONSES.get(error, state.FENCED), known.epoch, known.assigned
+        parts = self.member_part(group, member), (self.heartbeats[member], -3), (self.responses[member], 3, *response)
         self.coordinate("coordinator_handle_heartbeat", (member,), *parts)
 
     # -- consumers
@@ -192,7 +192,7 @@ class ConsumerGroupStates(GroupStates):
         parts = (self.consumers[member], -6), (self.heartbeats[member], -3), (self.responses[member], -3)
         self.consume("consumer_leave", (member,), *parts)
 
-    def full_row(self, _told: Array) -> Array | None:
+    def full_row(self, _reported: Array) -> Array | None:
         """The group and its consumers, read anew. It differs from the journal if a write was forgotten.
 
         The messages come last in the state, and are left out.

@@ -1,4 +1,4 @@
-"""Lets `specs.groups.consumer` judge a step of a coordinator whose consumers are not known.
+"""Lets `specs.groups.consumer` check a step of a coordinator whose consumers are not known.
 
 The spec gets a consumer that has sent just the request. It has no subscriptions, so the assignor is free to leave out
 partitions.
@@ -48,7 +48,7 @@ class Snapshot(NamedTuple):
 
 
 class Step(NamedTuple):
-    """An action with the members that are its arguments, what their heartbeat says, and the kind of its answer."""
+    """An action with the members that are its arguments, what their heartbeat says, and the kind of its response."""
 
     action: str
     arguments: tuple[int, ...] = ()
@@ -56,7 +56,7 @@ class Step(NamedTuple):
     epoch: int | None = None
     """None if there is no heartbeat."""
     owned: PartitionSet = 0
-    answer: int = state.NOTHING
+    response: int = state.NOTHING
 
 
 def snapshot_of(group: ConsumerGroup) -> Snapshot:
@@ -129,7 +129,7 @@ class Translation:
                 SPEC.take(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
 
 
-def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     """Raises Refused or TooLarge."""
     states = Translation(before, step, after)
     right = states.state_of(before)
@@ -140,12 +140,12 @@ def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
         states.assign(right, after)
     else:
         SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
-    if step.answer != state.NOTHING:
+    if step.response != state.NOTHING:
         m = states.ids[step.arguments[0]]
         response = reached.responses[m]
         member = reached.members[m]
-        response.kind = step.answer
-        if step.answer == state.ASSIGNED:
+        response.kind = step.response
+        if step.response == state.ASSIGNED:
             response.epoch = member.epoch
             response.assigned = member.assigned
     for member in (right.members[states.ids[m.number]] for m in after.members):
@@ -154,8 +154,8 @@ def judge_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.compare(states.instance, reached, right)
 
 
-def judge_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
-    """Judge that a commit was accepted. Raises Refused or TooLarge."""
+def check_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
+    """Check that a commit was accepted. Raises Refused or TooLarge."""
     if epoch == LEAVES_FOR_A_WHILE and any((other.number, other.epoch) == (member, epoch) for other in group.members):
         return  # to Apache Kafka, this is the epoch of a static member that is away; the spec has none for it
     states = Translation(group, Step("", (member,), owned=partitions), group)

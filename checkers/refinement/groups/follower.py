@@ -2,7 +2,7 @@
 
 As long as it can, it follows the coordinators and the consumers together, through a journal. It cannot once a request
 about membership arrives that its consumer has given up, the group or its log is lost, or the ids of members or
-partitions are beyond its bounds. From then on it judges each step of a coordinator alone (`coordinator_judge`).
+partitions are beyond its bounds. From then on it checks each step of a coordinator alone (`coordinator_checker`).
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from logproof.checkers.refinement.groups.classic_oracle import GENERATIONS, INST
 from logproof.checkers.refinement.groups.classic_states import ClassicGroupStates
 from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consumer_oracle
 from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates
-from logproof.checkers.refinement.groups.coordinator_judge import CoordinatorJudge
+from logproof.checkers.refinement.groups.coordinator_checker import CoordinatorChecker
 from logproof.checkers.refinement.groups.group_states import GroupStates
 from logproof.checkers.refinement.groups.observer_list import ObserverList
 from logproof.model.client.applications import Consumer
@@ -54,7 +54,7 @@ class GroupFollower(GroupObserver):
         self.settings = settings
         self.events = events
         self.journal = journal_of(settings, events)
-        self.coordinator_judge = CoordinatorJudge()
+        self.coordinator_checker = CoordinatorChecker()
         self.observers = ObserverList(self, self.journal)
         self.position_observers: dict[int, PositionObserver] = {}
 
@@ -73,16 +73,16 @@ class GroupFollower(GroupObserver):
         self.journal.group_now = partial(active_group, system.cluster, self.settings.group_id)
 
     def end_journal(self, reason: str) -> None:
-        """Follow only the coordinators from now on. The steps that wait for their commit are still judged."""
+        """Follow only the coordinators from now on. The steps that wait for their commit are still checked."""
         if self.journal.in_part is None:
             self.journal.in_part = len(self.events), reason
-            self.observers.tell(self, self.coordinator_judge)
+            self.observers.notify(self, self.coordinator_checker)
 
     def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:
         """A request is about to reach a broker, or (None) has done so."""
         coordinator = cluster.brokers[broker].groups.coordinator_of(self.settings.group_id)
         hosted = coordinator.groups.get(self.settings.group_id) if coordinator and coordinator.is_active else None
-        self.coordinator_judge.see(None if hosted is None else hosted.group, request)
+        self.coordinator_checker.see(None if hosted is None else hosted.group, request)
 
     def make_room(self, consumer: GroupMember) -> None:
         """End the journal unless its spec has room for the next member id of a consumer."""
@@ -103,7 +103,7 @@ class GroupFollower(GroupObserver):
         """The generations or epochs of the group begin anew."""
         self.end_journal("a group was removed")
 
-    def ask_in_vain(self, request: Request) -> None:
+    def request_in_vain(self, request: Request) -> None:
         """The specs have no such requests. A heartbeat of the classic protocol changes nothing that they have."""
         if not isinstance(request, HeartbeatRequest):
             self.end_journal("a request about membership has arrived after it was given up")

@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Sized
 
 from logproof.checkers.refinement.oracle import Oracle
-from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.spec_checker import Journal
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.coordinator import Group

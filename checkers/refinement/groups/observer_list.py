@@ -16,10 +16,10 @@ class ObserverList(GroupObserver):
         """They are told in this order."""
         self.listeners = {name: list[Callable[..., None]]() for name in dir(GroupObserver) if not name.startswith("_")}
         for name, listeners in self.listeners.items():
-            setattr(self, name, partial(tell, listeners))
-        self.tell(*observers)
+            setattr(self, name, partial(notify, listeners))
+        self.notify(*observers)
 
-    def tell(self, *observers: GroupObserver) -> None:
+    def notify(self, *observers: GroupObserver) -> None:
         """Tell these from now on, and no others. The first one may call this while it is being told."""
         for name, listeners in self.listeners.items():
             usual = getattr(GroupObserver, name)
@@ -28,7 +28,7 @@ class ObserverList(GroupObserver):
             ]
 
 
-def tell(listeners: list[Callable[..., None]], *news: Any) -> None:
+def notify(listeners: list[Callable[..., None]], *news: Any) -> None:
     """Tell all listeners the same."""
     for listener in listeners:
         listener(*news)

@@ -10,7 +10,7 @@ from functools import cache
 from typing import Final
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.spec_judge import Journal
+from logproof.checkers.refinement.spec_checker import Journal
 from logproof.model.cluster.partition import Partition
 from logproof.model.events import NEVER
 from logproof.model.protocol import Error, ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupStateResponse
@@ -53,7 +53,7 @@ class ShareStates(ShareObserver, Journal):
         self.settings = partition.settings.share
         self.brokers = list(partition.replicas)
         self.shares: dict[int, SharePartition] = {}
-        self.told = {broker: (dict[int, Lock](), set[int]()) for broker in self.brokers}
+        self.reported = {broker: (dict[int, Lock](), set[int]()) for broker in self.brokers}
         """For each broker, its last memory of the group, and the locks and acknowledgements that the journal has."""
         self.versions: dict[tuple[int, tuple[int, ...]], int] = {}
         """The last version of the group's state with each start offset and acknowledgements."""
@@ -77,7 +77,7 @@ class ShareStates(ShareObserver, Journal):
         """Append a step of a leader."""
         share = self.shares[broker]
         replica = self.brokers.index(broker)
-        locks, acknowledged = self.told[broker]
+        locks, acknowledged = self.reported[broker]
         changed = {offset for offset, _ in locks.items() ^ share.locks.items()} | (acknowledged ^ share.acknowledged)
         if not self.has_room(max((share.start_offset, *changed))):
             return
@@ -87,7 +87,7 @@ class ShareStates(ShareObserver, Journal):
         for offset in sorted(changed):
             step += column + 2 + FIELDS * offset, FIELDS, *fields_of(share.locks.get(offset))
             step.append(offset in share.acknowledged)
-        self.told[broker] = dict(share.locks), set(share.acknowledged)
+        self.reported[broker] = dict(share.locks), set(share.acknowledged)
         self.add(step)
 
     def view(self, broker: int) -> tuple[int, int, int]:
@@ -122,7 +122,7 @@ class ShareStates(ShareObserver, Journal):
     ) -> None:
         """The records of the response count only if they are those that the leader has locked."""
         epoch, log_start, end = self.view(broker)
-        locked = sorted(offset for offset, _ in share.locks.items() - self.told[broker][0].items())
+        locked = sorted(offset for offset, _ in share.locks.items() - self.reported[broker][0].items())
         got = len(offsets) if list(offsets) == locked else NONE
         times = now - EARLIEST_MS, now - EARLIEST_MS + self.settings.record_lock_duration_ms
         self.write("leader_acquire", broker, epoch, request.member_id, request.max_records, got, log_start, end, *times)
@@ -140,5 +140,5 @@ class ShareStates(ShareObserver, Journal):
             self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
             self.write("leader_confirm", broker, not error)
 
-    def full_row(self, _told: Array) -> None:
+    def full_row(self, _reported: Array) -> None:
         """Each step writes all that has changed."""

@@ -28,7 +28,7 @@ class GroupProgress:
 
     def check(self, log: ReplicaLog, coordinator: Coordinator) -> None:
         for group_id, hosted in coordinator.groups.items():
-            unsent = hosted.outbox.answers or hosted.outbox.records
+            unsent = hosted.outbox.responses or hosted.outbox.records
             if PROMPT.fails_if(unsent):
                 self.report(PROMPT, f"group {group_id} has neither sent nor written {unsent}")
         if self.high_watermarks.get(coordinator) != coordinator.high_watermark:

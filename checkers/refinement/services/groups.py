@@ -210,7 +210,7 @@ def is_subscribed(group: Group, partitions: int, metadata: Metadata) -> bool:
 
 
 def must_accept(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool | None:
-    """Whether a group must accept a request or refuse it. None for the requests that its spec judges."""
+    """Whether a group must accept a request or refuse it. None for the requests that its spec checks."""
     if type(request) is protocol.OffsetCommitRequest:
         return request.generation < 0 if group is None else may_commit(group, request)
     if isinstance(request, protocol.OffsetDeleteRequest):
@@ -340,7 +340,9 @@ class GroupRules:
         end = call.end
         coordinator = call.broker, replica.partition, replica.state.leader_epoch
         if isinstance(request, protocol.OffsetFetchRequest) and isinstance(response, protocol.OffsetFetchResponse):
-            self.tell_offsets(log, request, response, self.confirmed.get(coordinator, replica.epoch_start_offset))
+            self.check_fetched_offsets(
+                log, request, response, self.confirmed.get(coordinator, replica.epoch_start_offset)
+            )
             return
         if isinstance(request, protocol.TxnOffsetCommitRequest):
             self.stage_offsets(log, request, response, call.end_before)
@@ -356,7 +358,7 @@ class GroupRules:
             self.report(rule, f"the log of group {request.group_id} has not committed what this says: {response}")
         self.confirmed[coordinator] = max(end, self.confirmed.get(coordinator, replica.epoch_start_offset))
 
-    def tell_offsets(
+    def check_fetched_offsets(
         self, log: ReplicaLog, request: protocol.OffsetFetchRequest, response: protocol.OffsetFetchResponse, since: int
     ) -> None:
         """Offsets are those of a committed state that is not before an earlier response. Stable ones are final."""
@@ -365,11 +367,11 @@ class GroupRules:
         partitions = [p for p in range(request.partitions.bit_length()) if request.partitions >> p & 1]
         if response.error:
             partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
-        told = offsets_of(response)
+        reported = offsets_of(response)
         OFFSETS_FETCHED.count()
         for state in self.groups.committed_since(log, since):
             is_staged = any(entry[1] == request.group_id and entry[2].item in partitions for entry in state.staged)
-            if offsets_in(state.of(request.group_id), partitions) == told and not (
+            if offsets_in(state.of(request.group_id), partitions) == reported and not (
                 request.require_stable and is_staged
             ):
                 return

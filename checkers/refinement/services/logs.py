@@ -1,4 +1,4 @@
-"""The logs behind the services, as their rules read them: whole, as the spec of replication has judged them."""
+"""The logs behind the services, as their rules read them: whole, as the spec of replication has checked them."""
 
 from __future__ import annotations
 
@@ -123,7 +123,7 @@ class Call(Generic[T]):
     is_right: bool | None = None
     """Whether it must be accepted or refused, if a rule knows that."""
     due: Sequence[tuple[FoundOffset, int] | None] = ()
-    """For each part of a DeleteRecords that can be judged: its error or its offset, and where the log must start."""
+    """For each part of a DeleteRecords that can be checked: its error or its offset, and where the log must start."""
 
     @property
     def end(self) -> int:

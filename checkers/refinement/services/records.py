@@ -1,7 +1,7 @@
 """Rules for Produce, Fetch, DeleteRecords, the requests for offsets, and what retention and compaction remove.
 
 A replica that has fetched across a gap may never have seen some batches of a producer. What it knows of producers is
-not judged.
+not checked.
 
 Source: KIP-32, KIP-98, KIP-107, KIP-207, KIP-279, KIP-320, KIP-392.
 """
@@ -154,7 +154,7 @@ class RecordRules:
         self.report = report
         self.producers = Fold(Producers(), Producers.after)
         self.partition: int | None = None
-        """That of the response which is being judged."""
+        """That of the response which is being checked."""
 
     def log_at(self, broker: int, partition: int) -> ReplicaLog | None:
         """The log that the next part of a response is about."""
@@ -194,7 +194,7 @@ class RecordRules:
             self.report(TIMESTAMPS, "a batch lacks the timestamps that its topic asks for")
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
-        """The result for one of several partitions may be old by now. It is judged if the broker still leads."""
+        """The result for one of several partitions may be old by now. It is checked if the broker still leads."""
         for (partition, data), result in zip(call.request.batches, response.partitions, strict=True):
             log = self.log_at(call.broker, partition)
             if len(response.partitions) == 1:
@@ -301,7 +301,7 @@ class RecordRules:
             if LEADER_EPOCH.fails_if(
                 error is not (Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH)
             ):
-                problem = f"a broker in epoch {known} answers a client of epoch {leader_epoch} with {error.name}"
+                problem = f"a broker in epoch {known} responds to a client of epoch {leader_epoch} with {error.name}"
                 self.report(LEADER_EPOCH, problem)
         elif error and log.replica.leads:
             is_unsure = log.replica.high_watermark < log.replica.epoch_start_offset
@@ -318,10 +318,10 @@ class RecordRules:
                 continue
             replica = log.replica
             other = result.preferred_read_replica
-            told = result.high_watermark, result.log_start_offset, not is_outside
+            reported = result.high_watermark, result.log_start_offset, not is_outside
             start = replica.log.start_offset
             end = replica.log.end_offset
-            if RANGE.fails_if(told != (replica.high_watermark, start, start <= part.fetch_offset <= end)):
+            if RANGE.fails_if(reported != (replica.high_watermark, start, start <= part.fetch_offset <= end)):
                 self.report(RANGE, describe_range(replica, part, result))
             elif other is not None and (
                 READ_REPLICA.fails_if(other != call.request.rack_id or other not in replica.state.isr)
@@ -374,9 +374,11 @@ class RecordRules:
 
     def check_aborted(self, producers: Producers, headers: Sequence[BatchHeader], result: Fetched) -> None:
         """Each aborted batch must have its entry, and each entry be of an aborted transaction that has not ended."""
-        told = result.aborted_transactions
+        reported = result.aborted_transactions
         due = [aborted for aborted in producers.aborted if aborted[2] >= headers[0].base_offset]
-        named = {aborted: at for aborted in due for p, at in told if p == aborted[0] and aborted[1] <= at < aborted[2]}
+        named = {
+            aborted: at for aborted in due for p, at in reported if p == aborted[0] and aborted[1] <= at < aborted[2]
+        }
         hidden = (
             named.get(aborted, header.next_offset) <= header.base_offset
             for header in headers
@@ -385,11 +387,11 @@ class RecordRules:
             and header.producer_id == aborted[0]
             and aborted[1] <= header.base_offset < aborted[2]
         )
-        if ABORTED.fails_if(len(named) != len(told) or not all(hidden)):
+        if ABORTED.fails_if(len(named) != len(reported) or not all(hidden)):
             right = [aborted[:2] for aborted in due if aborted[1] < headers[-1].next_offset]
             span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
             problem = (
-                f"a fetch of {span} names the aborted (producer id, first offset) {list(told)}; its log has {right}"
+                f"a fetch of {span} names the aborted (producer id, first offset) {list(reported)}; its log has {right}"
             )
             self.report(ABORTED, problem)
 
@@ -416,7 +418,7 @@ class RecordRules:
     # -- DeleteRecords
 
     def begin_deletion(self, call: Call[protocol.DeleteRecordsRequest]) -> None:
-        """Note what is right. A partition that is named twice is not judged."""
+        """Note what is right. A partition that is named twice is not checked."""
         named = [part.partition for part in call.request.partitions]
         logs = (self.logs.at(call.broker, partition) if named.count(partition) == 1 else None for partition in named)
         call.due = [
@@ -598,7 +600,7 @@ def offset_for_time(leader: Replica, timestamp: int) -> tuple[int, int] | None:
 
 
 def is_end_of_epoch(log: ReplicaLog, epoch: int, found: FoundOffset) -> bool:
-    """Whether an answer names the last epoch up to the one that was asked for, and its end. In a gap, any may."""
+    """Whether a response names the last epoch up to the one that was asked for, and its end. In a gap, any may."""
     whole = log.whole
     count = bisect_right(whole.entries[1::2], epoch)
     right = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)

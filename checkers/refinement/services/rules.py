@@ -23,7 +23,7 @@ class Service(NamedTuple):
     """The rules for one type of request: when it arrives, when it is handled, and when its response leaves.
 
     A request for a coordinator has an internal topic and a key. Where the broker does not lead the partition of that,
-    only the response is judged.
+    only the response is checked.
     """
 
     respond: Callable[[Call[Any], Any], None]
@@ -68,7 +68,9 @@ class ServiceRules:
             protocol.InitProducerIdRequest: Service(topics.give_producer_id),
             **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, topics.begin)),
             protocol.ShareFetchRequest: Service(shares.acquire),
-            protocol.ShareGroupStateRequest: Service(shares.tell_state, None, shares.store, SHARE_STATE_TOPIC, key_of),
+            protocol.ShareGroupStateRequest: Service(
+                shares.check_read_state, None, shares.store, SHARE_STATE_TOPIC, key_of
+            ),
             **dict.fromkeys((*protocol.GROUP_RESPONSES, protocol.TxnOffsetCommitRequest), of_groups),
             **dict.fromkeys(protocol.TransactionRequest.__subclasses__(), of_ids),
         }
@@ -101,7 +103,7 @@ class ServiceRules:
                 service.finish(call)
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
-        """Judge a response. The log behind it may have failed or been deleted meanwhile."""
+        """Check a response. The log behind it may have failed or been deleted meanwhile."""
         if (found := self.calls.pop((broker, request_id), None)) is not None:
             service, call = found
             if call.log is not None:
@@ -125,7 +127,7 @@ class ServiceRules:
                     self.shares.compare_memory(log, of_shares)
 
     def append(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
-        """Judge a batch that a leader appends, at a time by its clock."""
+        """Check a batch that a leader appends, at a time by its clock."""
         self.records.check_timestamp(partition, batch, now)
         self.records.append(partition, batch)
         if batch.header.is_transactional and not batch.header.is_control:

@@ -1,6 +1,6 @@
 """Rules for share groups: what coordinators store and tell, and the batches that members get.
 
-`specs.groups.share_partition` judges the memory of leaders, and each state once it is committed.
+`specs.groups.share_partition` checks the memory of leaders, and each state once it is committed.
 
 Source: GRP-6 of `specs.guarantees`; KIP-932.
 """
@@ -84,15 +84,15 @@ class ShareRules:
             elif IN_LOG.fails_if(self.states.at(log, call.end).get(key_of(request)) != old.after(request)):
                 self.report(IN_LOG, "a share coordinator writes a state that does not follow")
 
-    def tell_state(self, call: Call[ShareGroupStateRequest], response: protocol.ShareGroupStateResponse) -> None:
+    def check_read_state(self, call: Call[ShareGroupStateRequest], response: protocol.ShareGroupStateResponse) -> None:
         """A response has the state that its request has written, once that is committed."""
         log = call.log
         request = call.request
         if response.error or log is None:
             return
-        told = Stored(request.leader_epoch, response.start_offset, response.acknowledged)
+        reported = Stored(request.leader_epoch, response.start_offset, response.acknowledged)
         is_committed = call.end_before < call.end <= log.replica.high_watermark
-        if CONFIRMED.fails_if(not is_committed or self.states.at(log, call.end).get(key_of(request)) != told):
+        if CONFIRMED.fails_if(not is_committed or self.states.at(log, call.end).get(key_of(request)) != reported):
             self.report(CONFIRMED, "a share coordinator tells a state that is not committed")
 
     def acquire(self, call: Call[protocol.ShareFetchRequest], response: ShareResponse) -> None:

@@ -31,7 +31,7 @@ from logproof.model.controller.metadata import (
 )
 from logproof.model.protocol import INTERNAL_TOPICS, Error, PartitionId, Replicas, Topic, TopicsRequest
 
-ASKED = Property("QUO-2", "nothing_else_changes", "topics change only as somebody has asked", "service")
+REQUESTED = Property("QUO-2", "nothing_else_changes", "topics change only as somebody has asked", "service")
 PLACED = Property("PART-4", "replicas_are_placed", "a partition has its replicas on different brokers", "service")
 MOVED = Property("PART-4", "replicas_move_when_in_sync", "old replicas go once the new ones are in sync", "service")
 IN_LOG = Property("QUO-2", "memory_is_the_log", "each node has the metadata that it has read", "service")
@@ -111,7 +111,7 @@ class TopicRules:
         """The cluster is about to be created."""
         self.logs = logs
         self.report = report
-        self.asked = Counter[Change]()
+        self.requested = Counter[Change]()
         """What was asked for, and has not happened yet."""
         self.claims: list[tuple[Change, tuple[Change, ...]]] = []
         """For each change that has several forms, the request that it has taken, and these forms."""
@@ -134,13 +134,13 @@ class TopicRules:
         cluster = self.logs.cluster
         for topic in cluster.settings.first_topics:
             numbers = cluster.metadata.topics[topic.name]
-            self.asked[Change(topic.name, topic.partitions, topic)] += 1
+            self.requested[Change(topic.name, topic.partitions, topic)] += 1
             self.replay(tuple(PartitionRecord(number, cluster.metadata.partitions[number]) for number in numbers))
 
     def begin(self, call: Call[TopicsRequest]) -> None:
         """A request arrives. Its call notes how many changes there were before."""
         self.read_log()
-        self.asked.update(changes_of(call.request))
+        self.requested.update(changes_of(call.request))
         call.end_before = len(self.done)
 
     def are_brokers(self, replicas: Replicas) -> bool:
@@ -149,20 +149,20 @@ class TopicRules:
             n for n in range(len(self.logs.cluster.brokers)) if n in replicas
         ]
 
-    def happen(self, *forms: Change, is_asked: bool = True) -> None:
+    def happen(self, *forms: Change, is_requested: bool = True) -> None:
         """A committed change must have been asked for, in one of its forms."""
         self.done += forms
-        ASKED.count(int(is_asked))
-        if is_asked and (found := self.claim(forms, frozenset())):
+        REQUESTED.count(int(is_requested))
+        if is_requested and (found := self.claim(forms, frozenset())):
             if len(set(forms)) > 1:
                 self.claims.append((found, forms))
-        elif is_asked:
-            self.report(ASKED, f"nobody has asked for this: {forms[0]}")
+        elif is_requested:
+            self.report(REQUESTED, f"nobody has asked for this: {forms[0]}")
 
     def claim(self, forms: tuple[Change, ...], tried: frozenset[Change]) -> Change | None:
         """Take a request in one of some forms. An earlier change gives its own up if another one explains it, too."""
-        if found := next((form for form in forms if self.asked[form]), None):
-            self.asked[found] -= 1
+        if found := next((form for form in forms if self.requested[form]), None):
+            self.requested[found] -= 1
             return found
         for at, (taken, others) in enumerate(self.claims):
             if taken in forms and taken not in tried and (other := self.claim(others, tried.union(forms))):
@@ -182,8 +182,8 @@ class TopicRules:
                 self.happen(Change(record.name))
             elif isinstance(record, ConfigChange):
                 old = self.configs[record.topic.name]
-                if ASKED.fails_if(old.name not in self.topics):
-                    self.report(ASKED, "a topic that does not exist gets a setting")
+                if REQUESTED.fails_if(old.name not in self.topics):
+                    self.report(REQUESTED, "a topic that does not exist gets a setting")
                 self.configs[old.name] = replace(
                     record.topic,
                     partitions=old.partitions,
@@ -206,12 +206,12 @@ class TopicRules:
         topic = self.configs[name] = self.configs[name] if there else new[0].state.topic
         size = len(self.assignments[there[0]].replicas) if there else topic.replication_factor
         change = Change(name, len(there) + len(new), None if there else topic, replicas=placed)
-        is_fixed = topic.replicas and not self.asked[change]
-        if ASKED.fails_if(
+        is_fixed = topic.replicas and not self.requested[change]
+        if REQUESTED.fails_if(
             [(record.state.topic, record.state.index) for record in new]
             != [(topic, len(there) + n) for n in range(len(new))]
         ):
-            self.report(ASKED, "the partitions of a topic do not fit together")
+            self.report(REQUESTED, "the partitions of a topic do not fit together")
         if PLACED.fails_if(
             not all(
                 self.are_brokers(replicas) and (replicas == topic.replicas if is_fixed else len(replicas) == size)
@@ -219,7 +219,7 @@ class TopicRules:
             )
         ):
             self.report(PLACED, "a partition has other replicas than its topic asks for")
-        self.happen(change, change._replace(replicas=()), is_asked=bool(there) or name not in INTERNAL_TOPICS)
+        self.happen(change, change._replace(replicas=()), is_requested=bool(there) or name not in INTERNAL_TOPICS)
         for partition, state in new:
             there.append(partition)
             self.assignments[partition] = Assignment(state.replicas)
@@ -241,7 +241,7 @@ class TopicRules:
         is_back = set(target) == home and bool(old.adding | old.removing)
         targets = (target, None) if is_back else (target,)
         forms = (Change(partition, replicas=(replicas,)) for replicas in targets)
-        self.happen(*forms, is_asked=target != target_of(old))
+        self.happen(*forms, is_requested=target != target_of(old))
         self.assignments[partition] = new
 
     def read_log(self) -> None:
@@ -347,7 +347,7 @@ class TopicRules:
         if known is not None and known[0] == broker.metadata_offset and known[1] is response:
             return
         self.described[call.broker], metadata = (broker.metadata_offset, response), broker.metadata
-        told = {
+        reported = {
             topic.name: [(p.partition, p.leader, p.replicas, p.isr) for p in topic.partitions]
             for topic in response.topics
         }
@@ -356,7 +356,7 @@ class TopicRules:
             for name, numbers in metadata.topics.items()
         }
         if DESCRIBED.fails_if(
-            told != read or set(response.brokers) != set(range(len(cluster.brokers))) - metadata.fenced
+            reported != read or set(response.brokers) != set(range(len(cluster.brokers))) - metadata.fenced
         ):
             self.report(DESCRIBED, "a broker describes other metadata than it has read")
         elif broker.metadata_offset == len(cluster.log) and IN_LOG.fails_if(metadata != cluster.metadata):

@@ -1,6 +1,6 @@
 """Rules for transaction coordinators: responses and markers follow committed records, and memory is what the log says.
 
-`transaction_coordinator` judges what a coordinator decides. These rules judge when it acts on that.
+`transaction_coordinator` checks what a coordinator decides. These rules check when it acts on that.
 
 Source: KIP-98, KIP-890.
 """

@@ -1,4 +1,4 @@
-"""Lets the history checkers judge a history of a run, and makes violations of what they find."""
+"""Lets the history checkers check a history of a run, and makes violations of what they find."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache, partial
 from typing import Any, TypeVar, cast
 
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.run import Run
@@ -23,8 +23,8 @@ class Check(Observer):
 
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.judges: list[SpecJudge] = []
-        """The specs that follow a part of the system. The simulation lets them judge what is new in their journals."""
+        self.spec_checkers: list[SpecChecker] = []
+        """The specs that follow a part of the system. The simulation lets them check what is new in their journals."""
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -64,7 +64,7 @@ def combine(kind: type[T], observers: Sequence[T]) -> T:
         if name.startswith("observe_"):
             setattr(combined, name, partial(combine_parts, {}, partial(default, combined), listeners))
         elif listeners:
-            setattr(combined, name, listeners[0] if len(listeners) == 1 else partial(tell, listeners))
+            setattr(combined, name, listeners[0] if len(listeners) == 1 else partial(notify, listeners))
     return cast("T", combined)
 
 
@@ -83,7 +83,7 @@ def combine_parts(
     return known[names]
 
 
-def tell(listeners: Sequence[Callable[..., None]], *news: object) -> None:
+def notify(listeners: Sequence[Callable[..., None]], *news: object) -> None:
     """Tell all listeners the same."""
     for listener in listeners:
         listener(*news)

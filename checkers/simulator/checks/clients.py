@@ -7,13 +7,13 @@ replaced others.
 
 There is one more exception, as Apache Kafka's consumer misses these records, too. After a change of the leader, it asks
 for the end of the epoch of the last record that it has read (KIP-320). If an unclean leader has no record of this
-epoch, it answers with the end of an earlier one. The consumer compares only offsets: it goes on from this end or from
+epoch, it responds with the end of an earlier one. The consumer compares only offsets: it goes on from this end or from
 its position, whichever is lower. But the logs may diverge even before. An example with one record in each batch:
 
 1. Broker 0 leads in epoch 1 and appends A at offset 19. Nobody fetches it, and broker 1 becomes the leader.
 2. Broker 1 appends B at offset 19 in epoch 2. The consumer reads B, so its position is 20.
 3. An unclean election makes broker 0 the leader in epoch 6. The consumer asks for the end of epoch 2.
-4. The answer is that epoch 1 ends at 20. This is not below the position, so the consumer goes on and never reads A.
+4. The response is that epoch 1 ends at 20. This is not below the position, so the consumer goes on and never reads A.
 
 A follower would ask again with an earlier epoch (KIP-279).
 
@@ -74,11 +74,11 @@ class Resets(Check):
         return run.has_cluster and any(consumer.auto_offset_reset == "latest" for consumer in run.system.consumers)
 
     def receive_request(self, _broker: int, _request_id: RequestId, request: Request, _now: int) -> None:
-        """ListOffsets is answered at once."""
+        """ListOffsets gets a response at once."""
         self.request = request if isinstance(request, ListOffsetsRequest) else None
 
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
-        """The specs of consumers judge when they ask, and what they do with the answer."""
+        """The specs of consumers check when they ask, and what they do with the response."""
         if self.request is not None and isinstance(response, OffsetsResponse):
             for query, found in zip(self.request.partitions, response.partitions, strict=True):
                 if query.timestamp == LATEST and not found.error:

@@ -20,7 +20,7 @@ from logproof.model.client.network_client import IDS_PER_MS
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
-from logproof.model.group.coordinator.generations import Asked, Generations
+from logproof.model.group.coordinator.generations import Generations, MemberRequests
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
@@ -175,10 +175,12 @@ class GroupRules(GroupObserver):
                 if self.revoked.get(key, -1) < since != self.history.since[key]:
                     self.late_commits.add(partition)
 
-    def complete_join(self, group: Generations, asked: Asked) -> None:
+    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
-        if MAX_SIZE.fails_if(len(asked) > group.settings.group_max_size):
-            self.report(MAX_SIZE, f"{len(asked)} members have joined, and {group.settings.group_max_size} may", None)
+        if MAX_SIZE.fails_if(len(requested) > group.settings.group_max_size):
+            self.report(
+                MAX_SIZE, f"{len(requested)} members have joined, and {group.settings.group_max_size} may", None
+            )
 
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """Some errors need a cause."""
@@ -209,12 +211,12 @@ class GroupRules(GroupObserver):
 
     def begin_reading(self, consumer: GroupMember, response: OffsetFetchResponse) -> None:
         """A new position is what a response says. Without an offset, it is at 0 or waits for a reset."""
-        told = {commit.partition: (max(commit.offset, 0), commit.leader_epoch) for commit in response.offsets}
+        reported = {commit.partition: (max(commit.offset, 0), commit.leader_epoch) for commit in response.offsets}
         for partition, position in consumer.positions.items():
             if (consumer.client, partition) in self.without_position:
                 self.without_position.remove((consumer.client, partition))
-                if RESUMES.fails_if((begun := position.reached[1:]) != told.get(partition)):
-                    right = told.get(partition, response.error.name)
+                if RESUMES.fails_if((begun := position.reached[1:]) != reported.get(partition)):
+                    right = reported.get(partition, response.error.name)
                     found = f"it begins at (offset, epoch) {begun}, and was told {right}"
                     self.report(RESUMES, found, consumer.client, partition)
 
@@ -232,7 +234,7 @@ class GroupRules(GroupObserver):
         """A member that has not heard of its removal may be of the same generation as a new one."""
         self.void = self.void or "the group was removed, and its generations began anew"
 
-    def ask_in_vain(self, _request: Request) -> None:
+    def request_in_vain(self, _request: Request) -> None:
         """Note the event."""
         self.late_event = len(self.run.events)
 
@@ -261,7 +263,7 @@ class GroupRules(GroupObserver):
         if partition in self.late_commits:
             why = LATE_COMMIT
         if why and partition not in ledger.deleted:
-            self.run.excuses[f"the offsets of group {self.group_id} in {key}"] = why
+            self.run.expected_stalls[f"the offsets of group {self.group_id} in {key}"] = why
         return bool(why) or partition in ledger.deleted
 
 
@@ -323,7 +325,7 @@ class Groups(Check):
             history = rules.history
             is_whole = is_drained and not self.run.ledger.deleted
             if rules.void:
-                self.run.excuses[f"the history of group {name}"] = rules.void
+                self.run.expected_stalls[f"the history of group {name}"] = rules.void
             else:
                 settings = HistorySettings(drained=is_whole)
                 yield from find_anomalies(recorder.build(), settings, name, rules.is_expected, self.run.gaps)

@@ -1,4 +1,4 @@
-"""Lets the rules of `refinement.services` judge each request and response of the brokers."""
+"""Lets the rules of `refinement.services` check each request and response of the brokers."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from logproof.model.protocol import Request, RequestId, Response
 
 
 class Services(Check):
-    """It reads the logs as `PartitionSpecs` has judged them, and must come after that."""
+    """It reads the logs as `PartitionSpecs` has checked them, and must come after that."""
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.logs = Logs()
         self.rules = ServiceRules(self.logs, self.report)
         self.where: tuple[int | None, int | None] = None, None
-        """The node and the partition that are being judged."""
+        """The node and the partition that are being checked."""
 
     def report(self, rule: Property, problem: str) -> None:
         """Note a violation at the node and the partition that are being checked."""
@@ -57,7 +57,7 @@ class Services(Check):
             self.logs.journals[partition.id] = partition.observer
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
-        """Judge a batch."""
+        """Check a batch."""
         self.where = None, partition.id
         leader = partition.leader_in(batch.header.leader_epoch)
         self.rules.append(
@@ -69,7 +69,7 @@ class Services(Check):
         self.rules.transactions.commit(partition, batch)
 
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
-        """Judge retention and compaction."""
+        """Check retention and compaction."""
         self.where = replica.number, replica.partition
         self.rules.records.clean(replica, before, now)
 
@@ -79,20 +79,20 @@ class Services(Check):
         self.rules.receive_request(broker, request_id, request, now)
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
-        """Judge what a coordinator has written."""
+        """Check what a coordinator has written."""
         del request_id
         self.where = broker, None
         self.rules.finish_request()
         self.rules.records.partition = None
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
-        """Judge a response."""
+        """Check a response."""
         self.where = broker, None
         self.rules.send_response(broker, request_id, response)
         self.rules.records.partition = None
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
-        """A controller is judged whenever it checks the sessions."""
+        """A controller is checked whenever it checks the sessions."""
         del epoch, now
         if broker is None:
             self.where = None, None

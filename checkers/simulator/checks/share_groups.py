@@ -26,10 +26,10 @@ Key = tuple[str, int]
 """A group and a partition."""
 
 
-def starts_of(told: Sequence[Shared]) -> dict[Key, int]:
+def starts_of(reported: Sequence[Shared]) -> dict[Key, int]:
     """The lowest start offset that members were told."""
     starts = dict[Key, int]()
-    for item in (item for item in told if item.what == "acquired"):
+    for item in (item for item in reported if item.what == "acquired"):
         key = (item.request.group_id, item.request.partition)
         start = item.response.start_offset
         starts[key] = min(starts.get(key, start), start)
@@ -65,13 +65,13 @@ def violation_at(ledger: Ledger, broken: Property, key: Key, offset: int, found:
     return broken.violated(f"offset {offset} {found}", replace(ledger.places[key[1]], group=key[0]))
 
 
-def find_violations(told: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
+def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
     """What members must not see. `is_drained` is whether the groups are done with all records."""
     violated = partial(violation_at, ledger)
     values = {(p, record.offset): record.value for p in ledger.topics for record in ledger.records(p)}
     accepted = set[tuple[Key, int]]()
     confirmed = dict[tuple[Key, int], list[tuple[int, int]]]()
-    for place, (what, request, response, records, since) in enumerate(told):
+    for place, (what, request, response, records, since) in enumerate(reported):
         key = (request.group_id, request.partition)
         epoch = response.current_leader.epoch
         if ledger.is_lost(request.partition):
@@ -88,11 +88,11 @@ def find_violations(told: Sequence[Shared], ledger: Ledger, *, is_drained: bool)
             elif FINAL.fails_if(any(at < since and by <= epoch for at, by in confirmed.get((key, record.offset), ()))):
                 yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
     if is_drained:
-        yield from find_skipped(told, ledger, accepted)
+        yield from find_skipped(reported, ledger, accepted)
 
 
-def find_skipped(told: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:
-    for key, start in starts_of(told).items():
+def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:
+    for key, start in starts_of(reported).items():
         kept = ledger.due(key[1]) if key[1] in ledger.topics else ()
         end = ledger.ends[key[1]]
         due = (record.offset for record in kept if record.offset >= start)

@@ -11,7 +11,7 @@ from logproof.checkers.refinement.groups.follower import PARTITIONS, GroupFollow
 from logproof.checkers.refinement.groups.share_states import ShareStates
 from logproof.checkers.refinement.quorum_oracle import NODES, oracle_for
 from logproof.checkers.refinement.quorum_states import QuorumStates
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
@@ -32,7 +32,9 @@ from logproof.model.quorum.observer import Observer as QuorumObserver
 from logproof.model.share.coordinator import SNAPSHOTS
 from logproof.model.share.share_partition import ShareObserver
 
-ANSWERED = Property("QUO-6", "held_fetches_are_answered", "a deposed controller refuses the fetches that it holds back")
+COMPLETED = Property(
+    "QUO-6", "held_fetches_are_answered", "a deposed controller refuses the fetches that it holds back"
+)
 CHECK_QUORUM = Property("QUO-3", "leaders_need_a_majority", "a leader gets more time only when a majority has fetched")
 COORDINATOR = Property(
     "GRP-1", "coordinators_keep_to_the_spec", "each step of a coordinator is one that the spec allows", "service"
@@ -50,8 +52,8 @@ class PartitionSpecs(Check):
         """Let another instance of the spec follow a new partition."""
         if self.run.ledger.is_running:
             states = PartitionStates(partition, self.run.cluster.metadata, self.run.events)
-            self.judges.append(SpecJudge("cluster", states, place=self.run.ledger.places[partition.id]))
-            self.judges[-1].ids = {"replica": states.brokers}
+            self.spec_checkers.append(SpecChecker("cluster", states, place=self.run.ledger.places[partition.id]))
+            self.spec_checkers[-1].ids = {"replica": states.brokers}
 
 
 # ---------------------------------------------------------------------------------------------------------- controllers
@@ -73,7 +75,7 @@ class WatchedQuorum(QuorumStates):
         self.hear(leader, follower)
 
     def handle_fetch(self, leader: int, follower: int) -> None:
-        """A leader has counted or answered a fetch."""
+        """A leader has counted or responded to a fetch."""
         super().handle_fetch(leader, follower)
         self.hear(leader, follower)
 
@@ -101,9 +103,9 @@ class WatchedQuorum(QuorumStates):
             is_refused = any(
                 isinstance(effect, Message) and effect.delivery == refusal for effect in quorum.effects[-50:]
             )
-            if fetch is quorum.fetches.get(follower) and fetch.response is None and ANSWERED.fails_if(not is_refused):
+            if fetch is quorum.fetches.get(follower) and fetch.response is None and COMPLETED.fails_if(not is_refused):
                 place = Place(member=f"controller {fetch.receiver}")
-                self.run.report(ANSWERED.violated(f"the fetch of controller {follower} gets no response", place))
+                self.run.report(COMPLETED.violated(f"the fetch of controller {follower} gets no response", place))
 
 
 def quorum_of(run: Run) -> QuorumSettings | None:
@@ -131,8 +133,8 @@ class QuorumSpec(Check):
     def begin(self) -> None:
         controllers = self.run.cluster.controllers if self.run.has_cluster else None
         self.states.begin(controllers.quorum if isinstance(controllers, ControllerQuorum) else self.run.quorum)
-        self.judges.append(SpecJudge("quorum", self.states, place=Place("__cluster_metadata", 0)))
-        self.judges[-1].ids = {"voter": range(CONTROLLER, CONTROLLER + NODES)}
+        self.spec_checkers.append(SpecChecker("quorum", self.states, place=Place("__cluster_metadata", 0)))
+        self.spec_checkers[-1].ids = {"voter": range(CONTROLLER, CONTROLLER + NODES)}
 
 
 # --------------------------------------------------------------------------------------------------------------- groups
@@ -156,8 +158,8 @@ class GroupSpecs(Check):
     def begin(self) -> None:
         for name, group in self.groups.items():
             group.begin(self.run.deployment)
-            self.judges.append(SpecJudge("group", group.journal, 1, Place(group=name)))
-            self.judges[-1].ids = {"partition": self.partitions}
+            self.spec_checkers.append(SpecChecker("group", group.journal, 1, Place(group=name)))
+            self.spec_checkers[-1].ids = {"partition": self.partitions}
 
     def observe_group(self, group_id: str) -> GroupObserver:
         """The journal of a group."""
@@ -200,13 +202,13 @@ class GroupSpecs(Check):
             group.show(self.run.cluster, broker, request)
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
-        """That spec has judged the steps of the request, and those of timers before it."""
+        """That spec has checked the steps of the request, and those of timers before it."""
         del request_id
         if (group := self.shown) is not None:
             self.shown = None
             group.show(self.run.cluster, broker, None)
             COORDINATOR.count()
-            for problem in group.coordinator_judge.wrong[:1]:
+            for problem in group.coordinator_checker.wrong[:1]:
                 place = Place(group=group.settings.group_id, member=f"broker {broker}")
                 self.run.report(COORDINATOR.violated(problem, place))
 
@@ -232,10 +234,10 @@ class ShareSpecs(Check):
             run.cluster.partitions[partition], run.events
         )
         states.stopped = self.stopped
-        self.judges.append(
-            SpecJudge("share group", states, place=replace(run.ledger.places[partition], group=group_id))
+        self.spec_checkers.append(
+            SpecChecker("share group", states, place=replace(run.ledger.places[partition], group=group_id))
         )
-        self.judges[-1].ids = {"replica": states.brokers}
+        self.spec_checkers[-1].ids = {"replica": states.brokers}
         return states
 
     def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
@@ -270,11 +272,13 @@ class ClientSpecs(Check):
         for number, client in run.deployment.clients.items():
             place = Place(member=run.name_of(number))
             if isinstance(client, Sender) and client.producer.settings.enable_idempotence:
-                self.judges.append(SpecJudge("producer", ProducerStates(client.producer, run.events), place=place))
+                self.spec_checkers.append(
+                    SpecChecker("producer", ProducerStates(client.producer, run.events), place=place)
+                )
             if isinstance(client, Processor):
-                self.judges.append(
-                    SpecJudge("producer", ProducerStates(client.producer.records, run.events), place=place)
+                self.spec_checkers.append(
+                    SpecChecker("producer", ProducerStates(client.producer.records, run.events), place=place)
                 )
             if isinstance(client, Consumer):
                 client.fetcher.observer = states = ConsumerStates(run.events)
-                self.judges.append(SpecJudge("consumer", states, place=place))
+                self.spec_checkers.append(SpecChecker("consumer", states, place=place))

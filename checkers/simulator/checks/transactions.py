@@ -1,6 +1,6 @@
 """The check of transactions. It reads the committed logs by itself, and reports as soon as something is wrong.
 
-The spec judges each decision of a coordinator. The rest are the properties of `specs.transactions` on the real logs:
+The spec checks each decision of a coordinator. The rest are the properties of `specs.transactions` on the real logs:
 nothing hangs, fenced producers change nothing, readers and producers see the outcome, the last stable offset is exact,
 and each input has one output. In the end, all inputs must be processed, and the history checkers must find nothing.
 
@@ -43,8 +43,10 @@ KNOWN = Property("TXN-5", "nothing_hangs", "the coordinator knows each partition
 ATOMIC = Property("TXN-3", "transactions_are_atomic", "all markers of a transaction agree")
 ONCE = Property("TXN-4", "inputs_are_processed_once", "each input has one committed output")
 STABLE = Property("TXN-3", "last_stable_offset_is_exact", "the last stable offset is where the first open one begins")
-ASKED = Property("TXN-5", "commits_are_asked_for", "a transaction is committed only if its producer has asked for it")
-TOLD = Property("TXN-6", "producers_are_told_the_outcome", "a producer is told the outcome that readers see")
+REQUESTED = Property(
+    "TXN-5", "commits_are_asked_for", "a transaction is committed only if its producer has asked for it"
+)
+REPORTED = Property("TXN-6", "producers_are_told_the_outcome", "a producer is told the outcome that readers see")
 CONTIGUOUS = Property("TXN-4", "no_input_is_skipped", "committed transactions skip no input")
 VISIBLE = Property("TXN-3", "only_committed_records_are_read", "read_committed gets only committed records")
 COMPLETE = Property("TXN-3", "committed_records_are_read", "read_committed gets all committed records, in order")
@@ -188,13 +190,13 @@ class TransactionRules(TransactionObserver):
         """What a processor has asked for and is told must agree with the markers."""
         commits = self.outcomes.get(attempt.number)
         transaction = attempt.transaction
-        if commits and ASKED.fails_if(not transaction.commits):
-            self.report(ASKED, f"transaction {attempt.number} is committed, and its producer has aborted it")
-        elif commits is not None and TOLD.fails_if(
+        if commits and REQUESTED.fails_if(not transaction.commits):
+            self.report(REQUESTED, f"transaction {attempt.number} is committed, and its producer has aborted it")
+        elif commits is not None and REPORTED.fails_if(
             transaction.outcome is (SendOutcome.FAILED if commits else SendOutcome.ACKNOWLEDGED)
         ):
-            told, real = ("failed", "committed") if commits else ("is committed", "aborted")
-            self.report(TOLD, f"its producer hears that transaction {attempt.number} {told}, and it is {real}")
+            reported, real = ("failed", "committed") if commits else ("is committed", "aborted")
+            self.report(REPORTED, f"its producer hears that transaction {attempt.number} {reported}, and it is {real}")
         if commits or transaction.outcome is SendOutcome.ACKNOWLEDGED:
             earlier = (
                 other

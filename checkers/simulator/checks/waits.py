@@ -1,4 +1,4 @@
-"""How long brokers wait. The specs have no time: they let a leader drop a follower, or answer, at any step.
+"""How long brokers wait. The specs have no time: they let a leader drop a follower, or respond, at any step.
 
 A timeout hides a wake-up that was missed, since all goes on in the end. So whenever a heartbeat of a broker arrives,
 nothing may wait there that is due. Each rule compares readings of one broker's clock.

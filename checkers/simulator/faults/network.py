@@ -10,7 +10,7 @@ from logproof.checkers.simulator.actions import Action, Target, name_nodes, node
 from logproof.checkers.simulator.links import SHAPES, Links, draw_order
 from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.checkers.simulator.scheduler import FATES, LATENCY_MS_MAX, LOST, REPEATED
-from logproof.model.client.events import GiveUp, TakeAnswer
+from logproof.model.client.events import GiveUp, ReceiveResponse
 from logproof.model.events import Event
 
 PEERS = Role.BROKERS, Role.CONTROLLERS
@@ -158,19 +158,19 @@ class DelayResponse(Action):
         if request is None:
             return False
 
-        def admit(event: TakeAnswer | GiveUp) -> bool:
+        def admit(event: ReceiveResponse | GiveUp) -> bool:
             is_held = (event.client, event.correlation_id) == (request.client, request.correlation_id)
             if is_held:
                 held.append(event)
             return not is_held
 
         def release() -> None:
-            for kind in (TakeAnswer, GiveUp):
+            for kind in (ReceiveResponse, GiveUp):
                 scheduler.interceptors[kind].remove(admit)
             for event in held:
                 scheduler.after(0, event, request.client)
 
-        for kind in (TakeAnswer, GiveUp):
+        for kind in (ReceiveResponse, GiveUp):
             scheduler.interceptors.setdefault(kind, []).append(admit)
         run.begin_fault("delayed a response", self.delay_ms, release)
         return True

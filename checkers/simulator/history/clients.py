@@ -57,8 +57,8 @@ class Operation:
             type_ = "fail"
         elif found == {SendOutcome.ACKNOWLEDGED} and is_durable:
             type_ = "ok"
-        told = self.offsets if is_durable else {}
-        value: list[Json] = [["send", self.keys[t], [told[t], t] if t in told else t] for t in self.outcomes]
+        reported = self.offsets if is_durable else {}
+        value: list[Json] = [["send", self.keys[t], [reported[t], t] if t in reported else t] for t in self.outcomes]
         return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
 
 

@@ -6,7 +6,7 @@ poll never ends, and another consumer must read these records.
 Each time that a consumer gets a partition, it reads it as another process: within one ownership, no poll may skip or
 repeat records, but the next owner may repeat what was not committed.
 
-A coordinator that has been replaced, and does not know it yet, may answer with old offsets. Apache Kafka does not
+A coordinator that has been replaced, and does not know it yet, may respond with old offsets. Apache Kafka does not
 prevent that, so the outcome of such a request counts as unknown. The consumer then repeats records.
 """
 
@@ -67,7 +67,7 @@ class GroupHistory(GroupObserver):
         self.since: dict[tuple[int, int], int] = {}
         """The generation or member epoch in which each client got each partition."""
         self.former = set[RequestId]()
-        """The requests that a former coordinator has answered."""
+        """The requests that a former coordinator has responded to."""
         self.absent: dict[int, int] = {}
         """What stands for no offset in the partitions whose offsets may have been removed."""
         self.pending: dict[tuple[int, int], list[Event]] = {}
@@ -152,8 +152,8 @@ class GroupHistory(GroupObserver):
             for type_ in ("invoke", "info"):
                 self.add(Event(type_, process, "commit", value, fields={"group": self.settings.group_id}))
 
-    def ask_former_coordinator(self, request_id: RequestId) -> None:
-        """Whatever the answer is, it tells nothing."""
+    def reach_former_coordinator(self, request_id: RequestId) -> None:
+        """Whatever the response is, it tells nothing."""
         self.former.add(request_id)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
@@ -175,15 +175,15 @@ class GroupHistory(GroupObserver):
                 )
                 for n, offsets in commits.items()
             ]
-        elif isinstance(request, OffsetFetchRequest) and (asked := request.partitions & set_of(self.exact)):
+        elif isinstance(request, OffsetFetchRequest) and (requested := request.partitions & set_of(self.exact)):
             group = {"group": self.settings.group_id}
-            fetch = Event("invoke", self.next_process(client), "fetch", self.keys_of(asked), fields=group)
+            fetch = Event("invoke", self.next_process(client), "fetch", self.keys_of(requested), fields=group)
             self.pending[client, number] = [self.add(fetch)]
 
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
-        """A commit or a fetch of offsets ends. A commit may still take effect without an answer.
+        """A commit or a fetch of offsets ends. A commit may still take effect without a response.
 
-        That is also so if the coordinator has been replaced before it could answer.
+        That is also so if the coordinator has been replaced before it could respond.
         """
         for begun in self.pending.pop((consumer.client, number), ()):
             end: Completion = "info"

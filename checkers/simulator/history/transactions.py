@@ -46,11 +46,11 @@ def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end:
     )
 
 
-def place_told(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[Json]) -> Iterator[Entry]:
+def place_reports(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[Json]) -> Iterator[Entry]:
     """The events of the processors and of the reader."""
     processes = dict[int, int]()
     subscribed = set[int]()
-    for place, now, client, what, item in supervisor.told:
+    for place, now, client, what, item in supervisor.reported:
         process = processes.setdefault(client, client)
         events = list[Event]()
         if isinstance(item, Polled):
@@ -75,8 +75,8 @@ def transaction_entries(system: Deployment, ledger: Ledger, keys: Mapping[int, s
     """
     supervisor = system.supervisor
     assert supervisor is not None
-    last = max((told.now for told in supervisor.told), default=0)
+    last = max((reported.now for reported in supervisor.reported), default=0)
     inputs = (records for attempt in supervisor.attempts for records in attempt.inputs)
     yield from client_entries([*system.seen, *read_all(system, ledger, last)], keys, others=inputs)
     names = {number: str(place) for number, place in ledger.places.items()}
-    yield from place_told(supervisor, names, list(keys.values()))
+    yield from place_reports(supervisor, names, list(keys.values()))

@@ -138,7 +138,7 @@ def draw_faults(choices: Choices, system: System, brokers: tuple[int, ...]) -> t
     faults += swarm.some(Reassign(when=operator))
     if system.cluster.quorum:
         faults += swarm.some(Resign(ActiveController(), when=operator))
-    if system.producers and choices.happens("brokers that can't answer clients", once_in=3):
+    if system.producers and choices.happens("brokers that can't serve clients", once_in=3):
         faults.append(Isolate(AnyOf(*brokers), range(100, 1000), Role.CLIENTS, "sent", when=swarm.every(300, 1000)))
     if system.producers and choices.happens("restarts while clients pause", once_in=8):
         faults.append(

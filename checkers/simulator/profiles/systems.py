@@ -199,7 +199,7 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: B
         max_poll_interval_ms=choices.between(100, 1000, "poll interval in ms"),
         commits_old_positions=choices.flag("old positions are committed again"),
         auto_commit_interval_ms=choices.between(20, 200, "commit interval in ms"),
-        offsets_check_interval_ms=choices.pick((NEVER, 100, 20), "interval between questions for all offsets in ms"),
+        offsets_check_interval_ms=choices.pick((NEVER, 100, 20), "interval between requests for all offsets in ms"),
         request_timeout_ms=choices.between(20, 200, "request timeout in ms"),
         retry_backoff_ms=10,
         max_poll_records=choices.between(1, 20, "records of a poll"),
@@ -322,8 +322,8 @@ def draw_system(choices: Choices, options: RunOptions) -> System:
     brokers = size.brokers or choices.pick((3, 3, 3, 2, 4), "brokers")
     if profile == "groups":
         return draw_group_system(choices, options, brokers)
-    is_asked = any((*size[:3], size.transactions, size.share_groups)) or profile in ("transactions", "share_groups")
-    if is_asked or (profile == "cluster" and choices.flag("several partitions")):
+    is_requested = any((*size[:3], size.transactions, size.share_groups)) or profile in ("transactions", "share_groups")
+    if is_requested or (profile == "cluster" and choices.flag("several partitions")):
         return draw_large_system(choices, options, brokers)
     is_unclean = choices.happens("unclean elections", once_in=6 if profile == "cluster" else 2)
     if profile == "cluster" and size.brokers is None and choices.happens("one broker", once_in=8):
@@ -354,9 +354,9 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     profile = options.profile
     is_special = bool(size.transactions or size.share_groups) or profile != "cluster"
 
-    def count_of(asked: int | None, feature: Profile, most: int) -> int:
-        if asked is not None or profile == feature:
-            return choices.between(1, most, feature) if asked is None else asked
+    def count_of(requested: int | None, feature: Profile, most: int) -> int:
+        if requested is not None or profile == feature:
+            return choices.between(1, most, feature) if requested is None else requested
         is_drawn = profile != "replication" and choices.happens(feature, once_in=8 if is_special else ODDS[feature])
         return choices.between(1, most, feature) if is_drawn else 0
 

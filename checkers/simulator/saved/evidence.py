@@ -1,6 +1,6 @@
 """The evidence in a saved run: its trace in the terms of a spec, and the history that its clients saw.
 
-Neither names anything of the reference cluster, so both can be judged after the cluster has changed. The steps of a
+Neither names anything of the reference cluster, so both can be checked after the cluster has changed. The steps of a
 trace are written as in counterexamples (`checkers.counterexample.file_format`). They leave out the history variables of
 the spec, which the cluster does not have.
 """
@@ -23,7 +23,7 @@ from logproof.checkers.refinement.cluster_states import bounds_of
 from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower, share_states
 from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED
-from logproof.checkers.refinement.spec_judge import FOUND, SpecJudge
+from logproof.checkers.refinement.spec_checker import FOUND, SpecChecker
 from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.checks.anomalies import find_anomalies
@@ -41,7 +41,7 @@ from logproof.specs.quorum import protocol as quorum
 
 
 class Subject(NamedTuple):
-    """A spec that judges runs, its history variables, and the largest bounds that a file may ask for."""
+    """A spec that checks runs, its history variables, and the largest bounds that a file may ask for."""
 
     spec: Spec
     history: tuple[str, ...]
@@ -75,9 +75,9 @@ def evidence_of(failure: Failure) -> dict[str, object]:
     """The trace of the spec that has found a violation, or the history in which it is. A rule has neither."""
     simulation = failure.simulation
     name = failure.violation.property
-    judge = simulation.judge_of(failure.violation)
+    checker = simulation.spec_checker_of(failure.violation)
     is_drained = failure.stage is Stage.AFTER_HEALING
-    evidence: dict[str, object] = {"trace": judge and trace_as_json(judge), "history": None}
+    evidence: dict[str, object] = {"trace": checker and trace_as_json(checker), "history": None}
     if failure.violation.check != "clients":
         return evidence
     for check in simulation.checks:
@@ -89,15 +89,15 @@ def evidence_of(failure: Failure) -> dict[str, object]:
     return evidence
 
 
-def trace_as_json(judge: SpecJudge) -> dict[str, object]:
-    """All steps that a system has told a judge. The last ones may be wrong."""
-    oracle = judge.oracle
+def trace_as_json(checker: SpecChecker) -> dict[str, object]:
+    """All steps that a system has told a checker. The last ones may be wrong."""
+    oracle = checker.oracle
     names = {column: show_path(path) for path, column in oracle.places.items()}
     default = oracle.row_of(oracle.instance.struct.default())
-    row = judge.states.initial.copy()
+    row = checker.states.initial.copy()
     steps = list[object]()
     initial = {names[column]: int(row[column]) for column in np.flatnonzero(row != default).tolist()}
-    for step in oracle.steps(judge.states.journal):
+    for step in oracle.steps(checker.states.journal):
         before = row.copy()
         step.apply(row)
         changed = {names[at]: (int(before[at]), int(row[at])) for at in np.flatnonzero(row != before).tolist()}
@@ -106,7 +106,7 @@ def trace_as_json(judge: SpecJudge) -> dict[str, object]:
     return {"subject": oracle.instance.spec.name, "bounds": oracle.instance.bounds, "initial": initial, "steps": steps}
 
 
-class JudgedTrace(NamedTuple):
+class CheckedTrace(NamedTuple):
     """A trace up to its first wrong step, and what is wrong with that step; nothing if the spec allows all steps."""
 
     instance: Instance
@@ -120,7 +120,7 @@ class JudgedTrace(NamedTuple):
         return Violated(str(self.trace.steps[-1].step), self.trace, self.problem)
 
 
-def judge_trace(node: Node) -> JudgedTrace:
+def check_saved_trace(node: Node) -> CheckedTrace:
     """Let the spec take the steps of a saved trace, in plain Python. Raises UserError if it does not fit the spec."""
     found = node.fields(("subject", "bounds", "initial", "steps"))
     if found["subject"].text() not in SUBJECTS:
@@ -132,15 +132,15 @@ def judge_trace(node: Node) -> JudgedTrace:
     steps = list[TraceStep]()
     problem = ""
     for place in found["steps"].items():
-        told = read_step(place)
-        steps.append(claim.entry(place.place, told))
+        reported = read_step(place)
+        steps.append(claim.entry(place.place, reported))
         after = take(instance, state, steps[-1].step)
         if isinstance(after, str):
             problem = after
         else:
             right = changes(fields_of(instance, state), fields_of(instance, after))
             state = after
-            problem = describe_difference(told.changed, right, subject.history)
+            problem = describe_difference(reported.changed, right, subject.history)
         if problem:
             break
     guard = ""
@@ -148,7 +148,7 @@ def judge_trace(node: Node) -> JudgedTrace:
         step = steps[-1].step
         action = next(action for action in instance.actions if action.name == step.action)
         guard = find_guard(instance, state, action, tuple(value for _, value in step.parameters))
-    return JudgedTrace(instance, Trace(initial, tuple(steps)), problem, guard)
+    return CheckedTrace(instance, Trace(initial, tuple(steps)), problem, guard)
 
 
 def read_instance(subject: Subject, node: Node) -> Instance:
@@ -177,18 +177,18 @@ def take(instance: Instance, state: Record, step: Step) -> Record | str:
     return FOUND[NOT_ALLOWED] if after is None else after
 
 
-def describe_difference(told: Mapping[str, Change], right: Mapping[str, Change], history: tuple[str, ...]) -> str:
+def describe_difference(reported: Mapping[str, Change], right: Mapping[str, Change], history: tuple[str, ...]) -> str:
     """The fields that a step has changed in another way than the spec; nothing if there are none."""
     differences = []
-    for path in {**right, **told}:
-        if told.get(path) != right.get(path) and path.partition("[")[0].partition(".")[0] not in history:
-            there = told[path][1] if path in told else right[path][0]
-            wanted = right[path][1] if path in right else told[path][0]
+    for path in {**right, **reported}:
+        if reported.get(path) != right.get(path) and path.partition("[")[0].partition(".")[0] not in history:
+            there = reported[path][1] if path in reported else right[path][0]
+            wanted = right[path][1] if path in right else reported[path][0]
             differences.append(f"{path} is {there}, where {wanted} would be right")
     return f"the result differs: {'; '.join(differences)}" if differences else ""
 
 
-def judge_history(node: Node) -> tuple[int, list[Violation]]:
+def check_saved_history(node: Node) -> tuple[int, list[Violation]]:
     """The number of events of a saved history, and its anomalies. Version 2 has only events. Raises UserError."""
     found = {"events": node} if isinstance(node.value, list) else node.fields(("events", "drained", "subscribed"))
     settings = {"drained": False} | {name: read(value, bool) for name, value in found.items() if name != "events"}

@@ -1,8 +1,8 @@
 """Saves a failing run of the reference cluster, and reads it again.
 
 A file has two parts. The settings and the events repeat the run, but only on a cluster that has the same events, which
-`cluster_version` says. The `evidence` is in the terms of the specs and of histories, and is judged without any cluster.
-docs/internals/reference-cluster.md lists the fields. Whoever edits a file is told the first wrong place.
+`cluster_version` says. The `evidence` is in the terms of the specs and of histories, and is checked without any
+cluster. docs/internals/reference-cluster.md lists the fields. Whoever edits a file is told the first wrong place.
 
 Version 1 had the format name of counterexamples, and neither `cluster_version`, nor `origin`, nor evidence. Its runs,
 and all of cluster version 1, are translated (`first_cluster`). Version 2 had no `violation`, and no events that settle.
@@ -37,7 +37,7 @@ VERSION: Final = 4
 CLUSTER_VERSION: Final = 2
 """Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
 KIND: Final = "cluster"
-JUDGES: Final = (*get_args(CheckKind), "quorum")
+CHECKER_KINDS: Final = (*get_args(CheckKind), "quorum")
 COMMON: Final = "format", "version", "kind", "verdict", "judge", "property", "settings", "events"
 FIELDS: Final = {
     1: (*COMMON, "clients"),
@@ -52,16 +52,20 @@ class Origin(NamedTuple):
 
     seed: int
     events: int
-    mutant: str | None
+    bug: str | None
     recipe: str | None
     subject: str = "cluster"
     set: tuple[str, ...] = ()
 
 
+ORIGIN_KEYS: Final = "seed", "events", "mutant", "recipe", "subject", "set"
+"""The keys under which a file has the fields of `Origin`."""
+
+
 class SavedRun(NamedTuple):
     """What can be read of a file without knowing the cluster that wrote it."""
 
-    judge: str
+    checker: str
     broken: str
     """The name of the property."""
     missing: tuple[int, ...]
@@ -74,7 +78,7 @@ class SavedRun(NamedTuple):
         found = self.fields
         settings = self.fields["settings"]
         if self.cluster_version == 1:
-            return first_cluster.translate(found, is_quorum=self.judge == "quorum")
+            return first_cluster.translate(found, is_quorum=self.checker == "quorum")
         system = read_system(settings) if "cluster" in settings.mapping() else read_quorum(settings)
         plan = Plan(system, tuple(map(read_step, found["events"].items())))
         simulation = Simulation(Scenario(system, checks=()))
@@ -94,7 +98,7 @@ class SavedRun(NamedTuple):
         if "checks" in self.fields and self.fields["checks"].value == "brokers":
             return Search(self.broken, stages=(Stage.AT_AN_EVENT,), checks=BROKER_CHECKS).reproduce(self.read_plan())
         return Search(
-            self.broken, self.missing, checks=checks_for(self.judge), healing_events=healing_events
+            self.broken, self.missing, checks=checks_for(self.checker), healing_events=healing_events
         ).reproduce(self.read_plan())
 
 
@@ -124,7 +128,7 @@ def to_json(failure: Failure, origin: Origin | None = None) -> str:
         "property": violation.property,
         "violation": violation.as_json(),
         "checks": "brokers" if failure.simulation.scenario.checks == BROKER_CHECKS else "all",
-        "origin": origin and origin._asdict(),
+        "origin": origin and dict(zip(ORIGIN_KEYS, origin, strict=True)),
         "cluster_version": CLUSTER_VERSION,
         "settings": asdict(failure.plan.system),
         "missing": violation.missing,
@@ -163,8 +167,8 @@ def read_run(node: Node) -> SavedRun:
         COMMON, (file_format.FORMAT if is_first else FORMAT, version, KIND, "violated"), strict=False
     ):
         found[name].require(value)
-    if found["judge"].value not in JUDGES:
-        found["judge"].refuse(f"must be one of {', '.join(JUDGES)}")
+    if found["judge"].value not in CHECKER_KINDS:
+        found["judge"].refuse(f"must be one of {', '.join(CHECKER_KINDS)}")
     cluster_version = 1 if is_first else found["cluster_version"].integer()
     broken = found["property"].text()
     if "checks" in found and found["checks"].value not in ("all", "brokers"):
@@ -183,10 +187,10 @@ def read_origin(node: Node) -> Origin | None:
     """The options that gave a run, if the file knows them."""
     if node.value is None:
         return None
-    found = node.fields(Origin._fields[:4], Origin._fields[4:])
-    mutant, recipe = (None if found[name].value is None else found[name].text() for name in ("mutant", "recipe"))
+    found = node.fields(ORIGIN_KEYS[:4], ORIGIN_KEYS[4:])
+    bug, recipe = (None if found[name].value is None else found[name].text() for name in ("mutant", "recipe"))
     seed = found["seed"].value  # seeds may have more than 64 bits
     subject = found["subject"].text() if "subject" in found else "cluster"
     sizes = tuple(text.text() for text in found["set"].items()) if "set" in found else ()
     seed = seed if type(seed) is int else found["seed"].integer()
-    return Origin(seed, found["events"].integer(), mutant, recipe, subject, sizes)
+    return Origin(seed, found["events"].integer(), bug, recipe, subject, sizes)

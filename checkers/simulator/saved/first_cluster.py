@@ -125,21 +125,21 @@ def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
             n for n, replica in run.cluster.partitions[0].replicas.items() if replica.state.leader_epoch >= numbers[2]
         )
         yield client_events.Wake(client.number)
-        yield from answer_at_once(client, MetadataRequest, next(knows, 0))
+        yield from respond_at_once(client, MetadataRequest, next(knows, 0))
     elif name not in {"ask_leader", "tell_leader"}:
         yield from next_of_connection(client, numbers[1:3] if "produce" in name else [], has_arrived="take" in name)
-    yield from answer_at_once(client, InitProducerIdRequest, 0)
+    yield from respond_at_once(client, InitProducerIdRequest, 0)
 
 
-def answer_at_once(client: NetworkClient, kind: type, broker: int) -> Iterator[Event]:
-    """Let a broker answer a request that the first clients did not need to send."""
+def respond_at_once(client: NetworkClient, kind: type, broker: int) -> Iterator[Event]:
+    """Let a broker respond to a request that the first clients did not need to send."""
     for number in [
         n
         for n, exchange in client.exchanges.items()
         if isinstance(exchange.request, kind) and exchange.done is not None
     ]:
         yield client_events.HandleRequest(client.number, number, broker)
-        yield client_events.TakeAnswer(client.number, number)
+        yield client_events.ReceiveResponse(client.number, number)
 
 
 def next_of_connection(client: NetworkClient, line: list[int], *, has_arrived: bool) -> Iterator[Event]:
@@ -148,7 +148,7 @@ def next_of_connection(client: NetworkClient, line: list[int], *, has_arrived: b
         is_meant = [exchange.broker, exchange.connection] == line if line else hasattr(exchange.request, "partitions")
         if is_meant and (exchange.response is not None if has_arrived else not exchange.has_arrived):
             yield (
-                client_events.TakeAnswer(client.number, number)
+                client_events.ReceiveResponse(client.number, number)
                 if has_arrived
                 else client_events.HandleRequest(client.number, number, exchange.broker)
             )

@@ -108,7 +108,7 @@ class FailureRun:
             self.scheduler.perform(self.next_messages)
         self.scheduler.after(SEND_INTERVAL_MS, self.send)
 
-    def tell(self, text: str) -> None:
+    def report(self, text: str) -> None:
         """Add to the story."""
         self.story.append((self.scheduler.now, text))
 
@@ -156,14 +156,14 @@ class FailureRun:
         if not self.state.isr and not self.state.elr:
             last = next(state.leader for state in reversed(self.partition.states) if state.leader is not None)
             self.until(lambda: self.state.leader is not None or self.scheduler.perform(ElectUncleanly(0, last)))
-            self.tell(f"no replica is known to be complete, so broker {self.state.leader} is elected")
+            self.report(f"no replica is known to be complete, so broker {self.state.leader} is elected")
             self.wait()
         self.is_sending = False
         self.until(lambda: not self.system.senders[0].pending)
         self.wait()
         self.simulation.heal()
         assert not self.simulation.violations, f"{self.setup} does not converge after {self.story}"
-        self.tell("all brokers are connected and have the same log")
+        self.report("all brokers are connected and have the same log")
         log = [int(record.value or b"") for record in read_log(self.partition)]
         return outcome_of(sorted(acknowledged(self.system.seen)), log)
 
@@ -187,10 +187,10 @@ def outcome_of(promised: list[int], log: list[int]) -> FailureResult:
 def leader_restarts(run: FailureRun) -> None:
     """As in a rolling restart. The leader hands over without waiting for its followers (KAFKA-20554)."""
     if run.setup.replicas > 1 and run.setup.producer.acks == "1":
-        run.tell("the fetches of the followers are late for a moment; they stay in the ISR")
+        run.report("the fetches of the followers are late for a moment; they stay in the ISR")
         run.simulation.apply(Isolate(tuple(run.brokers[1:]), from_=LEADER))
         run.wait(2 * SEND_INTERVAL_MS)
-    run.tell("broker 0, the leader, is shut down cleanly and starts again")
+    run.report("broker 0, the leader, is shut down cleanly and starts again")
     held = run.hold_requests()
     run.scheduler.perform(ShutDown(LEADER))
     run.until(lambda: run.knows_leader(LEADER))
@@ -201,10 +201,10 @@ def leader_restarts(run: FailureRun) -> None:
 
 def leader_cut_off(run: FailureRun) -> None:
     """The producer is on the leader's side."""
-    run.tell("broker 0, the leader, is cut off from the other brokers and the controller; the producer reaches it")
+    run.report("broker 0, the leader, is cut off from the other brokers and the controller; the producer reaches it")
     run.isolate([LEADER])
     run.until(lambda: run.state.leader != LEADER)
-    run.tell("the controller fences it" + ("" if run.state.leader is None else f", and elects {run.state.leader}"))
+    run.report("the controller fences it" + ("" if run.state.leader is None else f", and elects {run.state.leader}"))
     run.wait()
 
 
@@ -214,37 +214,39 @@ def unclean_election(run: FailureRun) -> None:
     if not others:
         return
     if run.setup.min_isr < run.setup.replicas:
-        run.tell(f"broker {last} can't reach the leader, and falls out of the ISR; writes go on")
+        run.report(f"broker {last} can't reach the leader, and falls out of the ISR; writes go on")
         run.simulation.apply(Isolate(last, from_=LEADER))
         run.until(lambda: last not in run.state.isr)
         run.wait()
-    run.tell("the other brokers fail" if last not in run.state.isr else f"all brokers fail, and {last} loses its disk")
+    run.report(
+        "the other brokers fail" if last not in run.state.isr else f"all brokers fail, and {last} loses its disk"
+    )
     run.isolate(others)
     run.simulation.apply(Isolate(tuple(others), from_=Role.CLIENTS))
     if last in run.state.isr:
         run.wipe(last)
     run.until(lambda: run.state.leader not in others)
     run.wait()
-    run.tell("the partition waits for them" if run.state.leader is None else f"broker {last} is elected")
+    run.report("the partition waits for them" if run.state.leader is None else f"broker {last} is elected")
 
 
 def last_replica(run: FailureRun) -> None:
     """The followers come back only after the leader has."""
     if run.setup.replicas > 1:
-        run.tell("the followers are cut off, until only broker 0, the leader, is in sync")
+        run.report("the followers are cut off, until only broker 0, the leader, is in sync")
         run.isolate(run.brokers[1:])
         run.until(lambda: run.state.isr == {LEADER} and len(run.system.cluster.metadata.fenced) == len(run.brokers) - 1)
         run.wait()
-    run.tell("broker 0 crashes, and comes back without its data")
+    run.report("broker 0 crashes, and comes back without its data")
     run.wipe(LEADER)
     run.wait()
     if run.state.leader == LEADER:
-        run.tell("it is elected again")
+        run.report("it is elected again")
 
 
-def lost_answer(run: FailureRun) -> None:
+def lost_response(run: FailureRun) -> None:
     """Requests still arrive."""
-    run.tell("the responses of the leader are lost, until a request of the producer has timed out")
+    run.report("the responses of the leader are lost, until a request of the producer has timed out")
     run.simulation.apply(Isolate(LEADER, from_=Role.CLIENTS, only="sent"))
     run.wait(REQUEST_TIMEOUT_MS + SEND_INTERVAL_MS)
 
@@ -252,14 +254,14 @@ def lost_answer(run: FailureRun) -> None:
 def refused_request(run: FailureRun) -> None:
     """With a single replica, the same broker leads again at once."""
     first, *later = run.hold_requests()
-    run.tell("the leader is fenced for a moment, and refuses the first of the requests that are under way")
+    run.report("the leader is fenced for a moment, and refuses the first of the requests that are under way")
     run.scheduler.perform(Fence(LEADER))
     run.until(lambda: run.knows_leader(LEADER))
     first()
     run.until(lambda: run.state.leader is not None and run.knows_leader(run.state.leader))
     if run.state.leader != LEADER:
         run.wait()
-    run.tell(f"broker {run.state.leader} is elected, and the other requests arrive at broker 0")
+    run.report(f"broker {run.state.leader} is elected, and the other requests arrive at broker 0")
     for deliver in later:
         deliver()
 
@@ -269,13 +271,13 @@ def slow_request(run: FailureRun) -> None:
     if run.setup.replicas == 1:
         return
     held = run.hold_requests()
-    run.tell("requests to broker 0 are slow; meanwhile broker 1 is elected, and gets the next messages")
+    run.report("requests to broker 0 are slow; meanwhile broker 1 is elected, and gets the next messages")
     run.is_sending = False
     run.scheduler.perform(Elect(0, LEADER + 1))
     run.wait()
     run.scheduler.perform(run.next_messages)
     run.wait(SEND_INTERVAL_MS)
-    run.tell("broker 0 is elected again, and the slow requests arrive")
+    run.report("broker 0 is elected again, and the slow requests arrive")
     run.scheduler.perform(Elect(0, LEADER))
     run.until(lambda: run.knows_leader(LEADER))
     for deliver in held:
@@ -287,7 +289,7 @@ SCRIPTS: Final[Mapping[str, Callable[[FailureRun], None]]] = {
     "leader-cut-off": leader_cut_off,
     "unclean-election": unclean_election,
     "last-replica": last_replica,
-    "lost-answer": lost_answer,
+    "lost-answer": lost_response,
     "refused-request": refused_request,
     "slow-request": slow_request,
 }

@@ -1,4 +1,4 @@
-"""Questions about consumer groups, their answers, and what happens in the scenario that shows each."""
+"""Questions about consumer groups, their explanations, and what happens in the scenario that shows each."""
 
 from __future__ import annotations
 
@@ -49,10 +49,10 @@ DEFAULTS: Final[Mapping[Protocol, Settings]] = {
 
 @dataclass(frozen=True, slots=True)
 class GroupRecipe:
-    """A question, its answer, and what happens."""
+    """A question, its explanation, and what happens."""
 
     question: str
-    answer: str
+    explanation: str
     disturbances: Callable[[int], Sequence[Disturbance]]
     """What happens to a group with so many consumers."""
     joining: int = 0
@@ -136,13 +136,13 @@ SCENARIOS: Final[Mapping[str, GroupRecipe]] = {
 COMPARISON: Final = "protocols"
 """One more recipe: it compares the protocols in all others."""
 QUESTIONS: Final[Mapping[str, tuple[str, str]]] = {
-    **{name: (scenario.question, scenario.answer) for name, scenario in SCENARIOS.items()},
+    **{name: (scenario.question, scenario.explanation) for name, scenario in SCENARIOS.items()},
     COMPARISON: (
         "Which protocol costs my groups the least?",
         "KIP-848 or the cooperative one. An eager group stops as a whole in each rebalance.",
     ),
 }
-"""The question and the answer of each recipe about consumer groups."""
+"""The question and the explanation of each recipe about consumer groups."""
 
 
 def name_of(client: int) -> str:

@@ -70,13 +70,13 @@ class WatchedReaders(Check):
         return self.readers
 
 
-def play(question: GroupRecipe, settings: Settings) -> RebalanceResult:
+def play(recipe: GroupRecipe, settings: Settings) -> RebalanceResult:
     """Let a group go through what answers a question. `settings.members` are there from the beginning."""
-    disturbances = question.disturbances(settings.members)
+    disturbances = recipe.disturbances(settings.members)
     settings = replace(
         settings,
-        members=settings.members + question.joining,
-        static_members=question.static_members,
+        members=settings.members + recipe.joining,
+        static_members=recipe.static_members,
         processing_ms=RECORD_INTERVAL_MS,
     )
     starts = {CLIENT + k: round(GOLDEN_RATIO * k % 1 * settings.heartbeat_interval_ms) for k in range(settings.members)}

@@ -126,7 +126,7 @@ class Members(GroupObserver):
 
 
 class RecordedGroup(Check):
-    """Records the history of a system's only group, and judges nothing."""
+    """Records the history of a system's only group, and checks nothing."""
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
@@ -162,7 +162,7 @@ def record(scenario: Scenario, seed: int, is_done: Callable[[Simulation], bool],
     simulation.heal(events_max=HEALING_EVENTS_MAX)
     if missing:
         run.note(MISSING_FAULTS, missing)
-    is_complete = not simulation.violations and not run.excuses
+    is_complete = not simulation.violations and not run.expected_stalls
     if not planned:
         run.notes.entries.clear()
     recorder = name_processes(simulation.check(RecordedGroup).history, run.notes) if run.system.cluster.groups else None

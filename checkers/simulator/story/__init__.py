@@ -15,7 +15,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story.events import describe_event, is_routine
 from logproof.checkers.simulator.story.last_events import trace_last_events
 from logproof.checkers.simulator.story.states import States, changes_between, states_of
-from logproof.model.client.events import HandleRequest, TakeAnswer
+from logproof.model.client.events import HandleRequest, ReceiveResponse
 from logproof.model.events import CONTROLLER, Event
 
 ENDING: Final = "the faults end, and the system goes on for {}"
@@ -82,7 +82,7 @@ class Narrator:
         text, node, sender = describe_event(self.run, event)
         if isinstance(event, HandleRequest):
             self.arrivals[event.client, event.correlation_id] = event.broker
-        elif isinstance(event, TakeAnswer):
+        elif isinstance(event, ReceiveResponse):
             sender = self.arrivals.get((event.client, event.correlation_id), sender)
         states = states_of(self.run)
         if not self.run.scheduler.perform_at(event, now):
@@ -108,11 +108,11 @@ class Narrator:
         """Whether a change is only replication that has gone well: of followers, or of the logs of coordinators."""
         if node >= CONTROLLER or subject == self.focus or self.run.ledger.place_of(subject) is NOWHERE:
             return False
-        is_told = subject in self.lines[-1].text and not self.has_settled
-        return not is_told and (subject.startswith("__") or not states[node][subject][0].startswith("leads"))
+        is_reported = subject in self.lines[-1].text and not self.has_settled
+        return not is_reported and (subject.startswith("__") or not states[node][subject][0].startswith("leads"))
 
 
-def tell_story(failure: Failure) -> Story:
+def build_story(failure: Failure) -> Story:
     """Repeat a failing plan, and tell what happens."""
     run = Simulation(Scenario(failure.plan.system, checks=())).state
     place = failure.violation.place

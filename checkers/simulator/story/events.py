@@ -19,7 +19,7 @@ from logproof.checkers.simulator.story.messages import (
 from logproof.model import protocol
 from logproof.model.client import events as c
 from logproof.model.cluster import events as e
-from logproof.model.cluster.messages import DivergingResponse, FetchAnswer, FetchRequest, FetchResponse
+from logproof.model.cluster.messages import AnyFetchResponse, DivergingResponse, FetchRequest, FetchResponse
 from logproof.model.cluster.storage import WIPED
 from logproof.model.events import CONTROLLER, Event
 from logproof.model.outside_events import OutsideAppend, OutsideRequest
@@ -40,9 +40,9 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (e.Produce, "leader", "Produce({partition}, acks={acks}) of one record arrives"),
         (e.AdvanceHighWatermark, "leader", "tries to advance the high watermark of {partition}"),
         (e.Fetch, "follower", "sends a Fetch for {partition}"),
-        (e.AnswerFetch, "peer", "Fetch({partition}, {message})", "follower"),
+        (e.ServeFetch, "peer", "Fetch({partition}, {message})", "follower"),
         (e.CheckParked, "leader", "responds to the Fetch requests for {partition} that have waited for long"),
-        (e.AnswerParkedFetch, "peer", "responds to the waiting Fetch of broker {follower} for {partition}"),
+        (e.CompleteParkedFetch, "peer", "responds to the waiting Fetch of broker {follower} for {partition}"),
         (e.TakeResponse, "follower", "Fetch response: {partition}: {message}", "peer"),
         (e.LoseFetch, "follower", "its Fetch for {partition}, or the response, is lost"),
         (e.CheckIsr, "leader", "looks for followers of {partition} that lag"),
@@ -54,7 +54,7 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (e.CheckLogs, "broker", "applies retention and compaction"),
         (e.CleanLog, "broker", "applies retention and compaction to {partition}"),
         (e.FailDisk, "broker", "its disk begins to fail"),
-        (e.AnswerForwarded, "broker", "passes the controller's response on to the operator"),
+        (e.RelayResponse, "broker", "passes the controller's response on to the operator"),
         (e.LoadGroups, "broker", "loads more of __consumer_offsets-{index}"),
         (e.UpdateHighWatermark, "broker", "its coordinator sees that more of __consumer_offsets-{index} is committed"),
         (e.CheckGroups, "broker", "checks the timeouts of the groups in __consumer_offsets-{index}"),
@@ -100,7 +100,7 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (c.MoveReplicas, "client", "asks to reassign {partition} to the brokers {replicas}"),
         (c.DeleteRecords, "client", "asks to delete the records of {partition} before offset {offset}"),
         (q.Poll, "node", "a timer ends"),
-        (q.AskLeader, "node", "asks who leads", "asker"),
+        (q.FindLeader, "node", "asks who leads", "asker"),
         (q.SendVote, "node", "sends its Vote request to controller {voter} again"),
         (q.HandleVote, "node", "Vote", "candidate"),
         (q.TakeVote, "node", "Vote response", "voter"),
@@ -110,7 +110,7 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (q.HearResignation, "node", "EndQuorumEpoch(epoch={epoch}) arrives"),
         (q.SendFetch, "node", "sends its Fetch again"),
         (q.HandleFetch, "peer", "Fetch({message})", "node"),
-        (q.AnswerParked, "node", "responds to the waiting Fetch of controller {follower}"),
+        (q.CompleteParked, "node", "responds to the waiting Fetch of controller {follower}"),
         (q.RefuseFetch, "node", "hears that its Fetch has failed"),
         (q.TakeResponse, "node", "Fetch response", "peer"),
         (q.Append, "node", "appends an entry"),
@@ -122,7 +122,7 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (q.LoseDisk, "node", "restarts with an empty disk"),
     )
 }
-OF_REQUESTS: Final = c.HandleRequest, c.TakeAnswer, c.GiveUp
+OF_REQUESTS: Final = c.HandleRequest, c.ReceiveResponse, c.GiveUp
 ROUTINE_APIS: Final = frozenset({"Metadata", "FindCoordinator", "Fetch", "ListOffsets", "Heartbeat", "ShareFetch"})
 
 
@@ -176,8 +176,12 @@ def in_flight(run: Run, event: e.PartitionEvent | e.AlterPartition) -> dict[str,
     """The message between replicas that an event delivers, and the leader at its other end."""
     partition = run.cluster.partitions[event.partition]
     if isinstance(event, e.AlterPartition):
-        asked = partition.requests.get(event.leader)
-        return {"message": f"isr={sorted(asked[0].isr)}, leader_epoch={asked[0].leader_epoch}"} if asked else {}
+        requested = partition.requests.get(event.leader)
+        return (
+            {"message": f"isr={sorted(requested[0].isr)}, leader_epoch={requested[0].leader_epoch}"}
+            if requested
+            else {}
+        )
     fetch = partition.fetches.get(asdict(event).get("follower", -1))
     if fetch is None:
         return {}
@@ -191,19 +195,19 @@ def in_flight(run: Run, event: e.PartitionEvent | e.AlterPartition) -> dict[str,
         text = f"{f'records up to offset {ends[-1]}' if ends else 'no records'}, high_watermark={fetch.high_watermark}"
     elif isinstance(fetch, DivergingResponse):
         text = f"diverging epoch {fetch.epoch} ends at {fetch.end_offset}"
-    elif isinstance(fetch, FetchAnswer):
+    elif isinstance(fetch, AnyFetchResponse):
         text = f"OFFSET_OUT_OF_RANGE, log_start_offset={fetch.log_start_offset}"
     return {"peer": peer, "message": text}
 
 
 def is_routine(run: Run, event: Event) -> bool:
     """Whether an event gets no line if it only follows from another: all but what clients really do and learn."""
-    if not isinstance(event, c.HandleRequest | c.TakeAnswer):
+    if not isinstance(event, c.HandleRequest | c.ReceiveResponse):
         return True
     exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
     if exchange is None or api_of(exchange.request) not in ROUTINE_APIS:
         return exchange is None
-    response = exchange.response if isinstance(event, c.TakeAnswer) else None
+    response = exchange.response if isinstance(event, c.ReceiveResponse) else None
     if isinstance(response, protocol.FetchResponse):
         return not any(part.records for part in response.partitions)
     if isinstance(response, protocol.ShareResponse):

@@ -61,12 +61,14 @@ def trace_last_events(failure: Failure) -> list[str]:
 
 def has_arisen(failure: Failure, repetition: Simulation) -> bool:
     """Whether a rule has reported the violation again, or the step that a spec refuses is in its journal."""
-    original = failure.simulation.judge_of(failure.violation)
+    original = failure.simulation.spec_checker_of(failure.violation)
     if original is None:
         return failure.violation.property in repetition.state.violations
     position = failure.simulation.refused_position(original)
     same = (
-        oracle for oracle in repetition.judges if (oracle.system, oracle.place) == (original.system, original.place)
+        oracle
+        for oracle in repetition.spec_checkers
+        if (oracle.system, oracle.place) == (original.system, original.place)
     )
     return any(len(oracle.states.journal) > position for oracle in same)
 

@@ -16,21 +16,21 @@ from logproof.checkers.simulator.scenarios.recording import Recording
 from logproof.cli.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
 from logproof.systems.workload.simulated import PlannedFault, record_group
 
-GROUP_MUTANTS: Final = tuple(name for name, part in PARTS.items() if part == "group")
+GROUP_BUGS: Final = tuple(name for name, part in PARTS.items() if part == "group")
 POLLS_PER_CRASH: Final = 50
 FAULT_MS: Final = 15_000
 """It is longer than the session of a broker, so another one takes over."""
 
 
-def asks_for_group(given: Mapping[str, str], bug: str | None) -> bool:
+def selects_group(given: Mapping[str, str], bug: str | None) -> bool:
     """Whether the settings or the bug are those of a consumer group. Other workloads have partitions, too."""
-    return bug in GROUP_MUTANTS or given.keys() == {"partitions"} or any((given.keys() & NAMES) - {"partitions"})
+    return bug in GROUP_BUGS or given.keys() == {"partitions"} or any((given.keys() & NAMES) - {"partitions"})
 
 
 def record_requested_group(given: Mapping[str, str], operations: int, seed: int, bug: str | None) -> Recording:
     """Record the history of a group in which so many polls return records. Raises UserError for a wrong setting."""
-    if bug not in (None, *GROUP_MUTANTS):
-        raise UserError(f"--bug {bug}: for a group, choose from {', '.join(GROUP_MUTANTS)}")
+    if bug not in (None, *GROUP_BUGS):
+        raise UserError(f"--bug {bug}: for a group, choose from {', '.join(GROUP_BUGS)}")
     texts = [f"{name}={value}" for name, value in given.items()]
     if PROTOCOL not in given and STRATEGY not in given:
         texts.append(f"{STRATEGY}=range")

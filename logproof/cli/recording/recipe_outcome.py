@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
-from logproof.checkers.history.findings.failure_rule import FailureRule, Judgement, judge
+from logproof.checkers.history.findings.failure_rule import Assessment, FailureRule, apply_failure_rule
 from logproof.checkers.history.history import NONE, History
 from logproof.checkers.history.missing_faults import missing_faults
 from logproof.checkers.history.settings import settings_of
 from logproof.checkers.results.verdict import VerdictName
 from logproof.reports.history_verdict.json_form import losses_in
-from logproof.reports.history_verdict.text import format_evidence, report, tell_losses, verdict_line
+from logproof.reports.history_verdict.text import describe_losses, format_evidence, report, verdict_line
 from logproof.systems.workload.recipes import Recipe
 
 EVIDENCE_MAX = 3
@@ -27,56 +27,56 @@ class RecipeOutcome:
     """The exit code: 0 if so, 1 if the promise is broken, 2 if nothing is shown."""
     sentence: str
     found: CheckResult
-    judgement: Judgement
+    assessment: Assessment
 
     @property
     def findings(self) -> tuple[str, ...]:
         """What is wrong with the recording."""
-        return tuple(finding.name for finding in self.judgement.failures)
+        return tuple(finding.name for finding in self.assessment.failures)
 
 
-def judge_recording(recipe: Recipe, history: History) -> RecipeOutcome:
+def check_recording(recipe: Recipe, history: History) -> RecipeOutcome:
     found = check_history(history, CheckOptions(settings=settings_of(history)))
-    judgement = judge(found, FailureRule())
-    return RecipeOutcome(*_compare(recipe, history, judgement), found, judgement)
+    assessment = apply_failure_rule(found, FailureRule())
+    return RecipeOutcome(*_compare(recipe, history, assessment), found, assessment)
 
 
-def tell_verdict(history: History) -> tuple[VerdictName, list[str]]:
+def describe_verdict(history: History) -> tuple[VerdictName, list[str]]:
     """The verdict on a recording without a recipe, and what `logproof check` says of it."""
     found = check_history(history, CheckOptions(settings=settings_of(history)))
-    judgement = judge(found, FailureRule())
-    return judgement.verdict, list(report(history, found, judgement, everything=False))
+    assessment = apply_failure_rule(found, FailureRule())
+    return assessment.verdict, list(report(history, found, assessment, everything=False))
 
 
-def _compare(recipe: Recipe, history: History, judgement: Judgement) -> tuple[int, str]:
-    if judgement.failures and not recipe.shows:
-        return 1, f"NOT as expected: {', '.join(finding.name for finding in judgement.failures)}"
-    if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in judgement.failures):
+def _compare(recipe: Recipe, history: History, assessment: Assessment) -> tuple[int, str]:
+    if assessment.failures and not recipe.shows:
+        return 1, f"NOT as expected: {', '.join(finding.name for finding in assessment.failures)}"
+    if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in assessment.failures):
         return 2, f"inconclusive, because this run has none of {', '.join(sorted(recipe.shows))}"
     missing = [name for name in recipe.needs if NONE == history.functions.find(name) == history.errors.find(name)]
     if missing:
         return 2, f"inconclusive, because this never happened: {', '.join(missing)}"
     if missing_faults(history) and not recipe.shows:
         return 2, f"inconclusive, because the run was too short: {missing_faults(history)}"
-    if judgement.verdict == "unknown":
+    if assessment.verdict == "unknown":
         return 2, "inconclusive, because the verdict on the history is unknown"
     return 0, f"as expected, {recipe.outcome}"
 
 
-def tell_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Iterator[str]:
+def build_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Iterator[str]:
     """Yield what became of the acknowledged messages, or all findings if the outcome is not as expected."""
     found = outcome.found
-    judgement = outcome.judgement
+    assessment = outcome.assessment
     if outcome.code:
-        yield from report(history, found, judgement, everything=False)
+        yield from report(history, found, assessment, everything=False)
         return
     losses = losses_in(found)
     # The word of a verdict would promise its exit code, and a recipe's says whether the outcome is the expected one.
-    yield f"as expected: {verdict_line(found, judgement, losses).partition(': ')[2] or recipe.outcome}"
+    yield f"as expected: {verdict_line(found, assessment, losses).partition(': ')[2] or recipe.outcome}"
     if losses is not None:
-        yield from tell_losses(history, losses, is_headline=not judgement.failures)
+        yield from describe_losses(history, losses, is_headline=not assessment.failures)
     if losses is None or not losses.gone:
-        for finding in judgement.failures:
+        for finding in assessment.failures:
             if finding.name in recipe.shows:
                 yield f"  {finding.explanation}"
                 yield from (f"    {format_evidence(one)}" for one in found.anomalies[finding.name][:EVIDENCE_MAX])

@@ -75,17 +75,17 @@ def show_script(finding: BugReport, request: Request, kind: str) -> tuple[int, i
 def prepare(name: str, request: Request) -> tuple[str, Iterator[Round]]:
     """What a finding is reproduced on, and the rounds, which are played when they are asked for."""
 
-    def tell(text: str) -> None:
+    def report(text: str) -> None:
         print(f"  {text}")
 
     if name in STORIES:
         story = STORIES[name]
         cluster = "" if story.kafka_settings is None else f" with {describe_cluster(request, story.kafka_settings)}"
-        return story.installed() + cluster, reproduce_story(story, request, tell)
+        return story.installed() + cluster, reproduce_story(story, request, report)
     reproduction = REPRODUCTIONS[name]
     if request.case == "remedy" and reproduction.remedy_leaves is None:
         raise UserError(f"the remedy of {name} can't be run; those of all findings that lose records can")
-    return describe_cluster(request, reproduction.settings), reproduce(reproduction, request, tell)
+    return describe_cluster(request, reproduction.settings), reproduce(reproduction, request, report)
 
 
 def exit_code(rounds: Sequence[Round], *, expects_clean: bool) -> int:

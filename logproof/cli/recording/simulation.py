@@ -25,7 +25,7 @@ from logproof.checkers.simulator.profiles import draw_recording
 from logproof.checkers.simulator.scenarios import recording
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.recording import SIMULATION, SOUND_WORKLOAD
-from logproof.cli.recording.group import GROUP_MUTANTS, asks_for_group, describe_group, record_requested_group
+from logproof.cli.recording.group import GROUP_BUGS, describe_group, record_requested_group, selects_group
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings
@@ -48,11 +48,11 @@ def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recip
     if arguments.out is None:
         raise UserError("--out FILE is missing: it names the file to which the history is written")
     refuse_unwritable(arguments.out)
-    refuse_unknown_bug(arguments.bug, (*bug_names("cluster"), *GROUP_MUTANTS))
+    refuse_unknown_bug(arguments.bug, (*bug_names("cluster"), *GROUP_BUGS))
     if recipe is not None:
-        return record_settings(arguments, {**recipe.settings, **given}, recipe.mutant)
+        return record_settings(arguments, {**recipe.settings, **given}, recipe.bug)
     started = now()
-    if asks_for_group(given, arguments.bug):
+    if selects_group(given, arguments.bug):
         recorded = record_requested_group(given, arguments.operations, arguments.seed, arguments.bug)
         configuration = list(describe_group(recorded))
     elif given.keys() - {"acks"}:

@@ -19,15 +19,15 @@ from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.saved.file import known_run
-from logproof.checkers.simulator.scenarios.schedules.judges import compare_judges
+from logproof.checkers.simulator.scenarios.schedules.checker_comparison import compare_spec_and_clients
 from logproof.checkers.simulator.shrink import shrink
 from logproof.cli.injected_bugs import descriptions
-from logproof.cli.simulate.schedules import WIDTH, judge_counterexamples
+from logproof.cli.simulate.schedules import WIDTH, check_counterexamples
 from logproof.cli.simulate.shared_seeds import share_out
 from logproof.model.cluster.switches import Switches
 from logproof.reports.text_table import Row, lines_of, widths_of
 
-JUDGES = {
+CHECKER_KINDS = {
     "spec": "the spec",
     "journal": "the spec",
     "clients": "clients",
@@ -37,7 +37,8 @@ JUDGES = {
     "service": "a rule",
 }
 HEADINGS = ("bug", "published as", "found by", "runs", "events", "what is wrong")
-WIDTHS = max(map(len, PARTS)), 22, max(map(len, JUDGES.values())), 4, 6, 40
+JSON_KEYS = ("mutant", "published_as", "judge", "runs", "events", "problem")
+WIDTHS = max(map(len, PARTS)), 22, max(map(len, CHECKER_KINDS.values())), 4, 6, 40
 """The widths of the columns. The table is printed line by line, so they don't depend on what is found."""
 NOTHING = "nothing"
 PUBLISHED = re.compile(r"\(([^()]*)\)\.$")
@@ -47,9 +48,9 @@ PUBLISHED = re.compile(r"\(([^()]*)\)\.$")
 class Found(NamedTuple):
     """How a known bug was found."""
 
-    mutant: str
+    bug: str
     published_as: str
-    judge: str
+    checker: str
     runs: int
     """How many runs it took, the last of which shows the bug."""
     events: int
@@ -63,20 +64,20 @@ def run(arguments: Namespace) -> int:
     if arguments.subject == "cluster":
         return compare_checkers(arguments, seeds)
     look = partial(find, seeds=seeds, events=arguments.events, budget=arguments.max_shrink_events)
-    mutants = bug_names(arguments.subject)
+    bugs = bug_names(arguments.subject)
     known = list[Found]()
     missed = list[str]()
     if not arguments.json:
         print(*lines_for(), sep="\n", flush=True)
-    for mutant, found in zip(mutants, share_out(look, mutants, arguments), strict=True):
+    for bug, found in zip(bugs, share_out(look, bugs, arguments), strict=True):
         if found is None:
-            missed.append(mutant)
+            missed.append(bug)
         else:
             known.append(found)
             if not arguments.json:
                 print(*lines_for(*found), sep="\n", flush=True)
     if arguments.json:
-        print(json.dumps({"found": [result._asdict() for result in known], "missed": missed}))
+        print(json.dumps({"found": [dict(zip(JSON_KEYS, result, strict=True)) for result in known], "missed": missed}))
     elif missed:
         print(f"nothing is wrong in {quantity(arguments.seeds, 'run')} with {', '.join(missed)}")
     return 1 if missed else 0
@@ -88,23 +89,23 @@ def lines_for(*cells: object) -> list[str]:
     return lines_of(rows, WIDTHS, [str] * len(HEADINGS))[2 if cells else 0 :]
 
 
-def find(mutant: str, seeds: Sequence[int], events: int, budget: int) -> Found | None:
-    """Run a system with a known bug until a judge finds something. None if all runs are right."""
+def find(bug: str, seeds: Sequence[int], events: int, budget: int) -> Found | None:
+    """Run a system with a known bug until a checker finds something. None if all runs are right."""
     for number, seed in enumerate(seeds, 1):
-        result = simulate(seed, RunOptions(PROFILES[mutant], bugs_of(mutant), events)).result
+        result = simulate(seed, RunOptions(PROFILES[bug], bugs_of(bug), events)).result
         if (violation := result.violation) is not None and result.plan is not None:
             small = shrink(result.plan, violation, budget)
-            source = PUBLISHED.search(descriptions(PARTS[mutant]).get(mutant, ""))
+            source = PUBLISHED.search(descriptions(PARTS[bug]).get(bug, ""))
             count = len(result.plan if small is None else small.plan)
             return Found(
-                mutant, source[1] if source else "", JUDGES[violation.check], number, count, violation.property
+                bug, source[1] if source else "", CHECKER_KINDS[violation.check], number, count, violation.property
             )
     return None
 
 
 def compare_checkers(arguments: Namespace, seeds: Sequence[int]) -> int:
     """Print what the spec and what clients find of each bug of the replication. Returns 1 if both miss one."""
-    rows = list(share_out(partial(judge_mutant, seeds=seeds), bug_names("replication"), arguments))
+    rows = list(share_out(partial(check_bug, seeds=seeds), bug_names("replication"), arguments))
     if arguments.json:
         print(json.dumps([dict(zip(("mutant", "spec", "clients"), row, strict=True)) for row in rows]))
     else:
@@ -112,23 +113,23 @@ def compare_checkers(arguments: Namespace, seeds: Sequence[int]) -> int:
     return 1 if any(row[1:] == (NOTHING, NOTHING) for row in rows) else 0
 
 
-def judge_mutant(mutant: str, seeds: Sequence[int]) -> tuple[str, str, str]:
-    """A bug, and what each judge finds of it."""
-    found = compare_judges(Switches(**{mutant: True}), seeds)
+def check_bug(bug: str, seeds: Sequence[int]) -> tuple[str, str, str]:
+    """A bug, and what each checker finds of it."""
+    found = compare_spec_and_clients(Switches(**{bug: True}), seeds)
     spec, clients = (f"{said} (seed {seed})" if said else NOTHING for seed, said in (found.spec, found.clients))
     if clients == NOTHING:
-        complaints = [row.complaint for row in judge_counterexamples(mutant) if row.complaint]
-        clients = f"{', '.join(complaints[0].anomalies)} (counterexample)" if complaints else NOTHING
-    if spec == clients == NOTHING and (saved := known_run(mutant)) and (failure := saved.replay()):
+        problems = [row.problem for row in check_counterexamples(bug) if row.problem]
+        clients = f"{', '.join(problems[0].anomalies)} (counterexample)" if problems else NOTHING
+    if spec == clients == NOTHING and (saved := known_run(bug)) and (failure := saved.replay()):
         spec = f"{failure.violation.property} (saved run)"
-    return mutant, spec, clients
+    return bug, spec, clients
 
 
 def table(rows: Sequence[tuple[str, str, str]], seeds: int) -> Iterator[str]:
     cells = [Row(("bug", "the spec refuses", "clients see")), *map(Row, rows)]
     yield from lines_of(cells, widths_of(cells, WIDTH), [str] * 3)
     yield ""
-    for number, judge in ((1, "the spec refuses"), (2, "clients see")):
+    for number, checker in ((1, "the spec refuses"), (2, "clients see")):
         missed = [row[0] for row in rows if row[number] == NOTHING]
         if missed:
-            yield f"{judge} nothing in {quantity(seeds, 'run')} with {', '.join(missed)}"
+            yield f"{checker} nothing in {quantity(seeds, 'run')} with {', '.join(missed)}"

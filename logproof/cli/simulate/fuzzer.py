@@ -59,12 +59,12 @@ def print_totals(totals: Totals, arguments: Namespace) -> int:
     outcome = outcome_of(arguments.name, totals)
     if arguments.json:
         properties = [examination._asdict() for examination in outcome.examined]
-        details = {"runs": totals.runs, "reason": outcome.complaint, "properties": properties}
+        details = {"runs": totals.runs, "reason": outcome.problem, "properties": properties}
         print(json.dumps({"verdict": outcome.verdict, **details, **totals.scope.as_json()}))
         return EXIT_CODES[outcome.verdict]
     for guarantee in GUARANTEES:
         if cases := [each.cases for each in outcome.examined if each.guarantee == guarantee]:
             print(f"{guarantee:<9}{quantity(sum(cases), 'case')} of {quantity(len(cases), 'property', 'properties')}")
     print(*totals.scope.lines(), sep="\n")
-    print(outcome.summary if outcome.complaint is None else f"unknown: {outcome.complaint}")
+    print(outcome.summary if outcome.problem is None else f"unknown: {outcome.problem}")
     return EXIT_CODES[outcome.verdict]

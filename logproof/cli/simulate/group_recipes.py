@@ -66,7 +66,7 @@ def run(arguments: Namespace) -> int:
 def lines(scenario: GroupRecipe, courses: Sequence[RebalanceResult], rows: Sequence[Sequence[str]]) -> Iterator[str]:
     look = terminal_look()
     window = window_of(courses)
-    yield from (scenario.question, *wrap(scenario.answer, look.width), "", *disturbances_of(courses[0]), "")
+    yield from (scenario.question, *wrap(scenario.explanation, look.width), "", *disturbances_of(courses[0]), "")
     if courses[0].settings.members <= LETTERS:
         for course in courses:
             yield from (f"{course.protocol} ({course.assignor})", *draw(course, window, look), "")

@@ -16,12 +16,12 @@ from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import Failure
 from logproof.checkers.simulator.saved.file import Origin, save
 from logproof.checkers.simulator.shrink import shrink
-from logproof.checkers.simulator.story import Story, tell_story
+from logproof.checkers.simulator.story import Story, build_story
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.progress import text_progress
 from logproof.reports.run_story import describe_violation, lay_out_story, story_lines
 
-TOLD_MAX = 200
+SHOWN_MAX = 200
 """Of a longer run, only so many of the last events are printed, unless all are asked for."""
 
 
@@ -29,17 +29,17 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
     """Print a violation, shrink its run, and tell and save that. Returns the shrunk plan."""
     if not arguments.json:
         print(*describe_violation(violation), f"  after {quantity(violation.event, 'event')}", sep="\n", flush=True)
-    with text_progress() as (tell, _):
+    with text_progress() as (report, _):
         small = shrink(
             plan, violation, arguments.max_shrink_events,
-            lambda steps, used: tell(f"shrinking: {quantity(steps, 'event')} left, at {used:.0%} of the limit"),
+            lambda steps, used: report(f"shrinking: {quantity(steps, 'event')} left, at {used:.0%} of the limit"),
         )  # fmt: skip
     if small is None:
         print("replaying its events does not reproduce it, so it is neither shrunk nor saved", file=sys.stderr)
         return plan
-    story = tell_story(small)
+    story = build_story(small)
     if not arguments.json:
-        print("", *story_lines(story, None if arguments.verbose else TOLD_MAX), sep="\n")
+        print("", *story_lines(story, None if arguments.verbose else SHOWN_MAX), sep="\n")
         print(*describe_violation(story.violation, is_brief=True), sep="\n")
     if arguments.save is not None:
         save(small, arguments.save, origin)
@@ -51,22 +51,22 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
 
 def write_drawings(failure: Failure, story: Story, arguments: Namespace, command: str) -> None:
     """Write the files that the user asks for. With --verbose, print the trace of the spec that refuses a step."""
-    judge = failure.simulation.judge_of(failure.violation)
-    asked = vars(arguments)
-    if arguments.html or asked.get("svg"):
+    checker = failure.simulation.spec_checker_of(failure.violation)
+    requested = vars(arguments)
+    if arguments.html or requested.get("svg"):
         from logproof.reports.pages.run_page import run_page, title_of  # noqa: PLC0415 - few need pages
         from logproof.reports.pages.space_time_svg import as_svg  # noqa: PLC0415
 
         if arguments.html:
             write_atomically(arguments.html, run_page(story, command).encode())
-        if asked.get("svg"):
+        if requested.get("svg"):
             write_atomically(arguments.svg, as_svg(lay_out_story(story), title_of(story)).encode())
-    if asked.get("itf") and judge is None:
+    if requested.get("itf") and checker is None:
         raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
-    if judge is not None and (asked.get("itf") or arguments.verbose):
-        violated = Violated(story.violation.step or story.violation.property, judge.trace(), story.violation.found)
+    if checker is not None and (requested.get("itf") or arguments.verbose):
+        violated = Violated(story.violation.step or story.violation.property, checker.trace(), story.violation.found)
         if arguments.verbose and not arguments.json:
             print("\nWhat each step changes in the state of the spec, which counts its nodes from 0:")
-            print(draw(judge.oracle.instance, violated, terminal_look(full=False)), end="")
-        if asked.get("itf"):
-            write_atomically(arguments.itf, json.dumps(to_itf(judge.oracle.instance, violated), indent=1).encode())
+            print(draw(checker.oracle.instance, violated, terminal_look(full=False)), end="")
+        if requested.get("itf"):
+            write_atomically(arguments.itf, json.dumps(to_itf(checker.oracle.instance, violated), indent=1).encode())

@@ -132,10 +132,10 @@ def options_of(arguments: Namespace) -> RunOptions:
     profile = arguments.subject
     if profile == "cluster" and arguments.bug is not None:
         profile = PROFILES[arguments.bug].replace("controllers", "replication")
-        is_asked = size.transactions or size.share_groups or (profile == "groups" and size.groups)
+        is_requested = size.transactions or size.share_groups or (profile == "groups" and size.groups)
         if profile in sizes and not sizes[profile]:
             raise UserError(f"--set {profile}=0: the bug {arguments.bug} needs them")
-        profile = "cluster" if is_asked and profile in ("replication", "groups") else profile
+        profile = "cluster" if is_requested and profile in ("replication", "groups") else profile
         size = size._replace(groups=size.groups or 1) if PROFILES[arguments.bug] == "groups" else size
     if arguments.subject == "groups" and size.groups == 0:
         raise UserError("--set groups=0: leaves no group to check; `logproof simulate cluster` can run without")

@@ -16,7 +16,7 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
-from logproof.checkers.simulator.scenarios.schedules.client_judgement import Complaint, complaint_after
+from logproof.checkers.simulator.scenarios.schedules.client_check import ClientProblem, problem_after
 from logproof.checkers.simulator.scenarios.schedules.counterexamples import Followed, follow
 from logproof.checkers.simulator.scenarios.schedules.state_cover import SMALL, explore_and_cover
 from logproof.cli.injected_bugs import refuse_unknown_bug
@@ -31,16 +31,16 @@ WIDTH = 120
 
 
 @dataclass(frozen=True, slots=True)
-class Judged:
-    """A counterexample of the spec, and what the judges say of clusters that follow it."""
+class CheckedSchedule:
+    """A counterexample of the spec, and what the checkers say of clusters that follow it."""
 
-    mutant: str
+    bug: str
     breaks: str
     steps: int
     refused_action: str
     with_bug: Followed
     without_bug: Followed
-    complaint: Complaint | None
+    problem: ClientProblem | None
     """What clients of the cluster with the bug see afterwards."""
 
 
@@ -53,37 +53,37 @@ def run(arguments: Namespace) -> int:
 
 def run_counterexamples(arguments: Namespace) -> int:
     """Let clusters follow the counterexamples of a bug, or of all bugs. Returns 0 if all find what they should."""
-    rows = list(judge_counterexamples(arguments.bug))
+    rows = list(check_counterexamples(arguments.bug))
     if not rows:
         raise UserError(f"--bug {arguments.bug}: the spec has no counterexample of it; try `logproof simulate cluster`")
     print(json.dumps([as_json(row) for row in rows]) if arguments.json else "\n".join(table(rows)))
     return 0 if all(is_as_expected(row) for row in rows) else 1
 
 
-def judge_counterexamples(mutant: str | None) -> Iterator[Judged]:
+def check_counterexamples(bug: str | None) -> Iterator[CheckedSchedule]:
     """The counterexamples in the gallery of bugs that the cluster can have."""
     known = {switch.name for switch in fields(Switches)}
     for path in sorted(FOLDER.glob(f"{protocol.SPEC.name}-*.json")):
         counterexample = load(path)
         name = counterexample.variant
-        if name not in known or mutant not in (None, name):
+        if name not in known or bug not in (None, name):
             continue
         instance = instance_of(counterexample)
         trace = violation_of(counterexample, instance).trace
         with_bug, without_bug = (follow(instance, trace, switches) for switches in (Switches(**{name: True}), NO_BUGS))
         refused = trace.steps[with_bug.refused_step - 1].step.action
-        complaint = complaint_after(with_bug.plan)
-        yield Judged(name, counterexample.broken, trace.depth, refused, with_bug, without_bug, complaint)
+        problem = problem_after(with_bug.plan)
+        yield CheckedSchedule(name, counterexample.broken, trace.depth, refused, with_bug, without_bug, problem)
 
 
-def is_as_expected(row: Judged) -> bool:
+def is_as_expected(row: CheckedSchedule) -> bool:
     """Whether the spec finds the bug at the step that it refuses, and finds nothing without the bug."""
     wrong = row.with_bug.violation
     is_found = wrong is not None and wrong.event == row.with_bug.refused_step
-    return is_found and row.without_bug.violation is None and complaint_after(row.without_bug.plan) is None
+    return is_found and row.without_bug.violation is None and problem_after(row.without_bug.plan) is None
 
 
-def table(rows: list[Judged]) -> Iterator[str]:
+def table(rows: list[CheckedSchedule]) -> Iterator[str]:
     yield "Clusters with a known bug follow a counterexample of the spec with the same bug."
     yield ""
     header = Row(("bug", "property that breaks", "steps", "first wrong step", "late", "what clients see"))
@@ -92,36 +92,36 @@ def table(rows: list[Judged]) -> Iterator[str]:
     yield ""
     yield "first wrong step: the one that the spec without the bug refuses"
     yield "late: how many events later the spec finds the bug in the cluster"
-    seen = {row.mutant for row in rows if row.complaint}
-    for mutant in dict.fromkeys(row.mutant for row in rows if row.mutant not in seen):
-        yield f"gap: clients see nothing of {mutant}"
+    seen = {row.bug for row in rows if row.problem}
+    for bug in dict.fromkeys(row.bug for row in rows if row.bug not in seen):
+        yield f"gap: clients see nothing of {bug}"
     wrong = [row for row in rows if not is_as_expected(row)]
-    yield from (f"not as expected: {row.mutant}, {row.breaks}" for row in wrong)
+    yield from (f"not as expected: {row.bug}, {row.breaks}" for row in wrong)
     if not wrong:
         yield "A cluster without the bug leaves each counterexample at the first wrong step. No check fails."
 
 
-def cells_of(row: Judged) -> tuple[str, ...]:
+def cells_of(row: CheckedSchedule) -> tuple[str, ...]:
     wrong = row.with_bug.violation
     refused = row.with_bug.refused_step
-    complaint = row.complaint
+    problem = row.problem
     late = "not found" if wrong is None else str(wrong.event - refused)
-    seen = f"{', '.join(complaint.anomalies)}, if broker {complaint.elected} is elected" if complaint else "nothing"
-    return row.mutant, row.breaks, str(row.steps), f"{refused}: {row.refused_action}", late, seen
+    seen = f"{', '.join(problem.anomalies)}, if broker {problem.elected} is elected" if problem else "nothing"
+    return row.bug, row.breaks, str(row.steps), f"{refused}: {row.refused_action}", late, seen
 
 
-def as_json(row: Judged) -> dict[str, object]:
+def as_json(row: CheckedSchedule) -> dict[str, object]:
     wrong = row.with_bug.violation
     unharmed = row.without_bug.violation
-    complaint = row.complaint
+    problem = row.problem
     return {
-        "mutant": row.mutant,
+        "mutant": row.bug,
         "breaks": row.breaks,
         "steps": row.steps,
         "refused_step": row.with_bug.refused_step,
         "found_at": wrong and wrong.event,
         "found_step": wrong and wrong.step,
-        "clients": list(complaint.anomalies) if complaint else None,
+        "clients": list(problem.anomalies) if problem else None,
         "found_without_bug": unharmed and unharmed.step,
     }
 

@@ -38,7 +38,7 @@ STALLS_MAX = 8
 
 def record(trial: Trial, members: Members, key: str, promised: int, seen: int) -> None:
     """Put a promised and an observed number into the history."""
-    trial.tell(f"{members.describe()}; {key}: {seen}")
+    trial.report(f"{members.describe()}; {key}: {seen}")
     with trial.history.call("write", key, promised, client="promise"):
         pass
     with trial.history.call("read", key, client="members") as call:

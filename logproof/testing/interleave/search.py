@@ -75,8 +75,8 @@ def settings_of(item: pytest.Function) -> tuple[range, float]:
     count = given.pop("seeds", SEEDS)
     delay = given.pop("delay", DELAY_SECONDS)
     first = item.config.getoption("interleave_seed")
-    if (asked := item.config.getoption("interleave_seeds")) is not None:
-        count = asked
+    if (requested := item.config.getoption("interleave_seeds")) is not None:
+        count = requested
     elif first is not None:
         count = 1
     first = first or 0

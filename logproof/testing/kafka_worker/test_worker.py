@@ -13,7 +13,7 @@ def test_no_fault_makes_the_worker_lose_a_message():
     assert_app_holds(worker, input="in", output="out", promise="at-least-once")
 
 
-def test_a_lost_answer_does_not_write_an_order_twice(kafka_cluster):
+def test_a_lost_response_does_not_write_an_order_twice(kafka_cluster):
     kafka_cluster.create_topic("orders")
     kafka_cluster.lose_next_answer("Produce")
     producer = Producer({"bootstrap.servers": kafka_cluster.bootstrap_servers, "enable.idempotence": True})

@@ -1,4 +1,4 @@
-"""A log on three replicas, each of which keeps its records in a file. It has one planted bug: see `append`."""
+"""A log on three replicas, each of which keeps its records in a file. It has one injected bug: see `append`."""
 
 import json
 import os

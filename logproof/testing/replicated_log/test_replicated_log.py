@@ -71,7 +71,7 @@ def test_crashes(crashing_disk):
             log.append(record)
             crashing_disk.acknowledge(record)
 
-    def judge(acknowledged):
+    def check(acknowledged):
         assert ReplicatedLog(crashing_disk.folder).read()[: len(acknowledged)] == acknowledged
 
-    crashing_disk.assert_survives(program, judge)
+    crashing_disk.assert_survives(program, check)

@@ -60,17 +60,17 @@ class ClassicGroup(Generations):
             self.expected.pop(member_id, None)
             if member_id in self.members:
                 self.remove(member_id, now)
-            self.answer_join(request_id, Error.GROUP_MAX_SIZE_REACHED)
+            self.respond_to_join(request_id, Error.GROUP_MAX_SIZE_REACHED)
         elif member_id == NO_MEMBER:
             if instance is not None:
                 self.join_static(request_id, request, now)
             elif request.spare in self.members:  # a later request has overtaken it, and no id is given out twice
-                self.answer_join(request_id, Error.UNKNOWN_MEMBER_ID)
+                self.respond_to_join(request_id, Error.UNKNOWN_MEMBER_ID)
             else:
                 self.expected[request.spare] = now + (request.timeouts_ms or self.settings.timeouts_ms)[0]
-                self.answer_join(request_id, Error.MEMBER_ID_REQUIRED, request.spare)
+                self.respond_to_join(request_id, Error.MEMBER_ID_REQUIRED, request.spare)
         elif error := self.identity_error(member_id, instance, known=member_id in self.expected):
-            self.answer_join(request_id, error)
+            self.respond_to_join(request_id, error)
         elif member_id in self.expected:
             del self.expected[member_id]
             self.add(request_id, member_id, request, now)
@@ -94,9 +94,9 @@ class ClassicGroup(Generations):
             return number in joined or len(joined) < limit
         return number in self.members or len(self.members) < limit
 
-    def answer_join(self, request_id: RequestId, error: Error, member: int = NO_MEMBER) -> None:
+    def respond_to_join(self, request_id: RequestId, error: Error, member: int = NO_MEMBER) -> None:
         """Refuse a JoinGroup, or name the member id that the consumer must join with."""
-        self.outbox.answers.append((request_id, JoinGroupResponse(error, member)))
+        self.outbox.responses.append((request_id, JoinGroupResponse(error, member)))
 
     def identity_error(self, member_id: int, instance: int | None, *, known: bool = False) -> Error | None:
         """Why a member id is refused: nobody has it, or another process has taken the place of a static member."""
@@ -119,11 +119,11 @@ class ClassicGroup(Generations):
         if old is None or (switches.instance_joins_twice and self.state is State.PREPARING_REBALANCE):
             self.add(request_id, request.spare, request, now)
             return
-        if old == request.spare:  # it has missed the answer to its first request
+        if old == request.spare:  # it has missed the response to its first request
             self.rejoin(request_id, structs.replace(request, member_id=old), now)
             return
         if request.spare < old and not switches.abandoned_join_replaces_member:  # a later request has overtaken it
-            self.answer_join(request_id, Error.FENCED_INSTANCE_ID)
+            self.respond_to_join(request_id, Error.FENCED_INSTANCE_ID)
             return
         is_stable = self.state is State.STABLE or self.is_written
         member = self.replace(old, request.spare, request_id)
@@ -138,7 +138,7 @@ class ClassicGroup(Generations):
             member.user_data, member.topics = request.user_data, request.topics
             if is_stable and not switches.replacement_not_logged:
                 self.write()
-            self.answer_with_generation(request_id, request.spare)
+            self.respond_with_generation(request_id, request.spare)
             self.observer.replace_member(self, old, request.spare, request_id)
             return
         if self.state is not State.PREPARING_REBALANCE:
@@ -148,15 +148,15 @@ class ClassicGroup(Generations):
         self.observer.replace_member(self, old, request.spare, None)
         self.await_others(request_id, request.spare, request, now)
 
-    def replace(self, old: int, new: int, asked_by: RequestId) -> Member:
+    def replace(self, old: int, new: int, join_request: RequestId) -> Member:
         """Give a static member another member id. Requests of the old one are refused, but not the one that asks."""
         member = self.members.pop(old)
         self.members[new] = member
         if self.leader == old:
             self.leader = new
         for request_id, response in ((member.join, JoinGroupResponse), (member.sync, SyncGroupResponse)):
-            if request_id not in {None, asked_by}:
-                self.outbox.answers.append((request_id, response(Error.FENCED_INSTANCE_ID)))
+            if request_id not in {None, join_request}:
+                self.outbox.responses.append((request_id, response(Error.FENCED_INSTANCE_ID)))
         member.join = member.sync = None
         return member
 
@@ -169,7 +169,7 @@ class ClassicGroup(Generations):
         self.await_others(request_id, member_id, request, now)
 
     def rejoin(self, request_id: RequestId, request: JoinGroupRequest, now: int) -> None:
-        """Let a member rejoin. If nothing has changed, it gets the answer again that it has missed."""
+        """Let a member rejoin. If nothing has changed, it gets the response again that it has missed."""
         member = self.members[request.member_id]
         member.timeouts_ms = request.timeouts_ms
         self.renew_session(member, now)
@@ -179,8 +179,8 @@ class ClassicGroup(Generations):
         if self.state is State.PREPARING_REBALANCE or is_changed or (is_stable and self.leader == request.member_id):
             self.await_others(request_id, request.member_id, request, now)
         else:
-            self.answer_with_generation(request_id, request.member_id)
-            self.observer.answer_join(self, request.member_id, request_id)
+            self.respond_with_generation(request_id, request.member_id)
+            self.observer.respond_to_join(self, request.member_id, request_id)
 
     def await_others(self, request_id: RequestId, member_id: int, request: JoinGroupRequest, now: int) -> None:
         """Let a member wait for the next generation, which begins when all have joined. Note what it claims to own."""
@@ -201,15 +201,15 @@ class ClassicGroup(Generations):
     def sync(self, request_id: RequestId, request: SyncGroupRequest, now: int) -> None:
         """Tell a member its assignment, once the leader's is in the log."""
         if error := self.member_error(request.member_id, request.instance_id, request.generation):
-            self.outbox.answers.append((request_id, SyncGroupResponse(error)))
+            self.outbox.responses.append((request_id, SyncGroupResponse(error)))
             return
         member = self.members[request.member_id]
         self.renew_session(member, now)
         member.must_sync = False
         if self.state is State.PREPARING_REBALANCE:
-            self.outbox.answers.append((request_id, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
+            self.outbox.responses.append((request_id, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
         elif self.state is State.STABLE:
-            self.outbox.answers.append((request_id, SyncGroupResponse(Error.NONE, member.assignment)))
+            self.outbox.responses.append((request_id, SyncGroupResponse(Error.NONE, member.assignment)))
             self.observer.handle_sync(self, request.member_id, [(request.member_id, request_id)])
         else:
             self.park_sync(request_id, request)
@@ -238,14 +238,14 @@ class ClassicGroup(Generations):
             self.renew_session(self.members[request.member_id], now)
             is_preparing = self.state is State.PREPARING_REBALANCE
             error = Error.REBALANCE_IN_PROGRESS if is_preparing else Error.NONE
-        self.outbox.answers.append((request_id, HeartbeatResponse(error)))
+        self.outbox.responses.append((request_id, HeartbeatResponse(error)))
 
     def leave(self, request_id: RequestId, request: LeaveGroupRequest, now: int) -> None:
         """Let a member go."""
         self.expected.pop(request.member_id, None)
         if request.member_id in self.members:
             self.remove(request.member_id, now)
-        self.outbox.answers.append((request_id, LeaveGroupResponse(Error.NONE)))
+        self.outbox.responses.append((request_id, LeaveGroupResponse(Error.NONE)))
 
     def member_error(self, member_id: int, instance: int | None, generation: int) -> Error | None:
         """Why a request of a member is refused."""

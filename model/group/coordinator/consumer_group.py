@@ -5,7 +5,7 @@ gives the member its next assignment (see `reconciliation`). All that the coordi
 
 Source: GroupMetadataManager.consumerGroupHeartbeat, ConsumerGroup and TargetAssignmentBuilder of Apache Kafka; KIP-848,
 KIP-1251.
-Left out: answers without an assignment; the interval between two runs of the assignor.
+Left out: responses without an assignment; the interval between two runs of the assignor.
 """
 
 from __future__ import annotations
@@ -106,7 +106,7 @@ class ConsumerGroup:
             if request.member_epoch >= JOINS:
                 self.observer.handle_heartbeat(self, request.member_id, error or Error.NONE)
             response = ConsumerGroupHeartbeatResponse(error or Error.NONE, request.member_epoch)
-            self.outbox.answers.append((request_id, response))
+            self.outbox.responses.append((request_id, response))
             return
         member = self.members[request.member_id]
         if request.rebalance_timeout_ms not in (None, member.rebalance_timeout_ms):
@@ -124,7 +124,7 @@ class ConsumerGroup:
         member.session_end = now + self.settings.session_timeout_ms
         self.observer.handle_heartbeat(self, request.member_id, Error.NONE)
         response = ConsumerGroupHeartbeatResponse(Error.NONE, member.epoch, member.assigned)
-        self.outbox.answers.append((request_id, response))
+        self.outbox.responses.append((request_id, response))
 
     def is_outdated(self) -> bool:
         """Whether the topics have other partitions than those that the assignor has assigned."""
@@ -139,7 +139,7 @@ class ConsumerGroup:
         return subscribed(self.topics, names)
 
     def epoch_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
-        """Why a heartbeat is refused. One of the previous epoch is not, since the last answer may have been lost."""
+        """Why a heartbeat is refused. One of the previous epoch is not, since the last response may have been lost."""
         error = self.identity_error(request)
         if error is not None:
             return error

@@ -1,8 +1,8 @@
 """The coordinator of the groups in one partition of `__consumer_offsets`, for as long as its broker leads it.
 
 It reads the log first, and refuses all requests until all of that is committed. Otherwise, it would not know how much
-of it the coordinator before it had acknowledged. Then it answers requests. An answer waits until the followers have all
-that the coordinator had written before, since a new coordinator might not know it otherwise.
+of it the coordinator before it had acknowledged. Then it responds to requests. A response waits until the followers
+have all that the coordinator had written before, since a new coordinator might not know it otherwise.
 
 While the log accepts no writes, the coordinator refuses each request that would need one, and nothing has changed.
 
@@ -132,7 +132,9 @@ class HostedGroup:
         elif isinstance(request, ConsumerGroupHeartbeatRequest) == isinstance(self.group, ConsumerGroup):
             self.group.handle(request_id, request, now)
         else:
-            self.outbox.answers.append((request_id, GROUP_RESPONSES[type(request)](Error.INCONSISTENT_GROUP_PROTOCOL)))
+            self.outbox.responses.append(
+                (request_id, GROUP_RESPONSES[type(request)](Error.INCONSISTENT_GROUP_PROTOCOL))
+            )
 
     def commit_offsets(self, request_id: RequestId, request: OffsetCommitRequest, now: int) -> None:
         """Write offsets to the log, if the consumer may commit them."""
@@ -142,7 +144,7 @@ class HostedGroup:
         if error is None:
             self.outbox.records += commit_records(request, now)
             self.observer.accept_commit(request_id)
-        self.outbox.answers.append((request_id, OffsetCommitResponse(error or Error.NONE)))
+        self.outbox.responses.append((request_id, OffsetCommitResponse(error or Error.NONE)))
 
     def delete_offsets(self, request_id: RequestId, request: OffsetDeleteRequest, staged: PartitionSet) -> None:
         """Delete offsets, unless a member has subscribed to the topic of one."""
@@ -155,7 +157,7 @@ class HostedGroup:
             tombstones = self.offsets.tombstones(lambda p: request.partitions >> p & 1, staged)
             self.outbox.records += tombstones
             self.observer.delete_offsets([record.key.item for record in tombstones])
-        self.outbox.answers.append((request_id, OffsetDeleteResponse(error)))
+        self.outbox.responses.append((request_id, OffsetDeleteResponse(error)))
 
     def expire_offsets(self, before_ms: int, metadata: Metadata, staged: PartitionSet) -> None:
         """Remove the offsets of deleted partitions, and old ones if the group has been empty for as long."""
@@ -178,7 +180,7 @@ class HostedGroup:
             self.outbox.records += tombstones
             self.observer.delete_offsets([record.key.item for record in tombstones])
             self.remove()
-        self.outbox.answers.append((request_id, DeleteGroupResponse(error)))
+        self.outbox.responses.append((request_id, DeleteGroupResponse(error)))
 
     def is_unused(self, now: int) -> bool:
         """Whether the group has no offsets, nobody is about to join, and it was empty at the last check already."""
@@ -202,7 +204,7 @@ class HostedGroup:
         """Let the group be what it was before its last change."""
         vars(self.group).update(vars(before))
         self.outbox.records.clear()
-        self.outbox.answers.clear()
+        self.outbox.responses.clear()
         self.outbox.continuation = None
         self.is_removed = False
         self.observer.undo()
@@ -237,10 +239,10 @@ class Coordinator:
         """The offset up to which the coordinator knows the log as committed."""
         self.is_active = False
         self.waiting = deque[tuple[int, RequestId | HostedGroup, Response | Callable[[int], None]]]()
-        """Answers, and what else groups do when the log is committed up to an offset."""
-        self.unanswered: dict[RequestId, type[Response]] = {}
+        """Responses, and what else groups do when the log is committed up to an offset."""
+        self.pending: dict[RequestId, type[Response]] = {}
         self.sent: list[tuple[RequestId, Response]] = []
-        """The answers that are ready."""
+        """The responses that are ready."""
 
     def group_of(self, group_id: str, *, is_consumer_group: bool | None) -> HostedGroup:
         """A group. Unless it is configured or has members, it takes the protocol of a request or record, if any."""
@@ -292,7 +294,7 @@ class Coordinator:
         return self.position >= self.end_offset
 
     def activate(self, now: int) -> None:
-        """Begin to answer requests."""
+        """Begin to respond to requests."""
         self.is_active = True
         for hosted in self.groups.values():
             hosted.expiry_check_ms = now + hosted.settings.offsets_retention_check_interval_ms
@@ -305,7 +307,7 @@ class Coordinator:
 
     def handle(self, request_id: RequestId, request: GroupRequest, now: int) -> None:
         """Carry out a request, or refuse it. Offsets are told once all are known that any coordinator has accepted."""
-        kind = self.unanswered[request_id] = GROUP_RESPONSES[type(request)]
+        kind = self.pending[request_id] = GROUP_RESPONSES[type(request)]
         hosted = self.groups.get(request.group_id)
         is_too_early = hosted and hosted.settings.switches.offsets_of_lagging_high_watermark and self.is_loaded
         if not (self.is_active or (is_too_early and isinstance(request, OffsetFetchRequest))):
@@ -351,7 +353,7 @@ class Coordinator:
         records = tuple(commit_records(request, now))
         self.end_offset = self.log.append(encode_batch(request.group_id, records, now, Producer(*request.producer, 0)))
         self.staged.stage(request.producer[0], request.group_id, records, self.end_offset)
-        hosted.outbox.answers.append((request_id, OffsetCommitResponse(Error.NONE)))
+        hosted.outbox.responses.append((request_id, OffsetCommitResponse(Error.NONE)))
         self.flush(hosted, now)
 
     def end_transaction(self, producer_id: int, end_offset: int, *, commits: bool) -> None:
@@ -360,18 +362,18 @@ class Coordinator:
             if commits:
                 self.group_of(group_id, is_consumer_group=None).offsets.replay(record, written, end_offset)
 
-    def take_answers(self) -> list[tuple[RequestId, Response]]:
-        """The answers that are ready. The caller sends them."""
+    def take_responses(self) -> list[tuple[RequestId, Response]]:
+        """The responses that are ready. The caller sends them."""
         sent = self.sent
         self.sent = []
         for request_id, _ in sent:
-            self.unanswered.pop(request_id, None)
+            self.pending.pop(request_id, None)
         return sent
 
-    def refuse_unanswered(self) -> list[tuple[RequestId, Response]]:
-        """The answers to the requests that still wait when the coordinator ends."""
-        self.sent += ((request_id, kind(Error.NOT_COORDINATOR)) for request_id, kind in self.unanswered.items())
-        return self.take_answers()
+    def refuse_pending(self) -> list[tuple[RequestId, Response]]:
+        """The responses to the requests that still wait when the coordinator ends."""
+        self.sent += ((request_id, kind(Error.NOT_COORDINATOR)) for request_id, kind in self.pending.items())
+        return self.take_responses()
 
     # -- time
 
@@ -427,7 +429,7 @@ class Coordinator:
         return deepcopy(hosted.group, {id(part): part for part in shared})
 
     def flush(self, hosted: HostedGroup, now: int, before: Group | None = None) -> bool:
-        """Append what a group has written, and send its answers once all before them is committed.
+        """Append what a group has written, and send its responses once all before them is committed.
 
         If the log accepts no writes, the group returns to what it was before. Returns False then.
         """
@@ -443,10 +445,10 @@ class Coordinator:
             outbox.records.clear()
         hosted.observer.append(self.epoch, self.end_offset)
         if self.end_offset <= self.high_watermark or hosted.settings.switches.answered_before_commit:
-            self.sent += outbox.answers
+            self.sent += outbox.responses
         else:
-            self.waiting += ((self.end_offset, *answer) for answer in outbox.answers)
-        outbox.answers.clear()
+            self.waiting += ((self.end_offset, *response) for response in outbox.responses)
+        outbox.responses.clear()
         if outbox.continuation is not None:
             self.waiting.append((self.end_offset, hosted, outbox.continuation))
             outbox.continuation = None

@@ -29,7 +29,7 @@ from logproof.model.protocol import (
     UserData,
 )
 
-Asked = Sequence[tuple[int, RequestId | None]]
+MemberRequests = Sequence[tuple[int, RequestId | None]]
 """Members that have sent a request, and these requests."""
 
 
@@ -55,13 +55,13 @@ class Member:
     assignment: PartitionSet = 0
     session_end: int = NEVER
     join: RequestId | None = None
-    """Its JoinGroup, which is answered when all have joined."""
+    """Its JoinGroup, which gets a response when all have joined."""
     user_data: UserData = NO_USER_DATA
     """What it says of its last assignment. The log does not have it."""
     must_sync: bool = False
     """Whether it has yet to ask for its assignment of this generation."""
     sync: RequestId | None = None
-    """Its SyncGroup, which is answered when the leader has assigned the partitions."""
+    """Its SyncGroup, which gets a response when the leader has assigned the partitions."""
     timeouts_ms: tuple[int, int] | None = None
     """Those of its session and of rebalances, if they are not those of the group's settings."""
     topics: tuple[str, ...] | None = None
@@ -71,25 +71,25 @@ class Member:
 class ClassicGroupObserver:
     """Is told every change of a group right after it happened. This one ignores them.
 
-    `asked` has the members whose requests are answered, with these requests.
+    `requested` has the members whose requests get a response, with these requests.
     """
 
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
 
-    def answer_join(self, group: Generations, member: int, asked: RequestId) -> None:
+    def respond_to_join(self, group: Generations, member: int, requested: RequestId) -> None:
         """A member was told the present generation again."""
 
-    def replace_member(self, group: Generations, old: int, new: int, asked: RequestId | None) -> None:
+    def replace_member(self, group: Generations, old: int, new: int, requested: RequestId | None) -> None:
         """A static member has another member id. If a request is given, it gets the old assignment."""
 
-    def complete_join(self, group: Generations, asked: Asked) -> None:
+    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
         """The next generation has begun."""
 
     def assign_partitions(self, group: Generations) -> None:
         """The leader has assigned the partitions."""
 
-    def handle_sync(self, group: Generations, member: int, asked: Asked) -> None:
+    def handle_sync(self, group: Generations, member: int, requested: MemberRequests) -> None:
         """A member has asked for its assignment. It gets it if the leader has assigned the partitions."""
 
     def expel(self, group: Generations, member: int) -> None:
@@ -157,7 +157,7 @@ class Generations:
         self.is_written = False
         for member in self.members.values():
             if member.sync is not None:
-                self.outbox.answers.append((member.sync, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
+                self.outbox.responses.append((member.sync, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
             member.sync = None
             member.assignment = 0
             member.must_sync = False
@@ -193,17 +193,17 @@ class Generations:
         if self.leader not in joined:
             self.leader = joined[0]
         self.state = State.COMPLETING_REBALANCE
-        asked = [(number, self.members[number].join) for number in joined]
-        for number, request_id in asked:
+        requested = [(number, self.members[number].join) for number in joined]
+        for number, request_id in requested:
             member = self.members[number]
             member.join = None
             member.must_sync = True
             self.renew_session(member, now)
             assert request_id is not None
-            self.answer_with_generation(request_id, number)
-        self.observer.complete_join(self, asked)
+            self.respond_with_generation(request_id, number)
+        self.observer.complete_join(self, requested)
 
-    def answer_with_generation(self, request_id: RequestId, member_id: int) -> None:
+    def respond_with_generation(self, request_id: RequestId, member_id: int) -> None:
         """Tell a member the current generation, and the leader all members."""
         members = None
         if member_id == self.leader:
@@ -211,8 +211,8 @@ class Generations:
                 ClaimingMember(number, m.instance, m.generation, m.owned, m.user_data, m.topics)
                 for number, m in sorted(self.members.items())
             )
-        answer = JoinGroupResponse(Error.NONE, member_id, self.generation, members)
-        self.outbox.answers.append((request_id, answer))
+        response = JoinGroupResponse(Error.NONE, member_id, self.generation, members)
+        self.outbox.responses.append((request_id, response))
 
     def take_assignments(self, generation: int, now: int) -> None:
         """The assignments are in the log. Tell the members that wait for them, unless another rebalance has begun."""
@@ -222,7 +222,7 @@ class Generations:
         self.is_written = False
         for member in self.members.values():
             if member.sync is not None:
-                self.outbox.answers.append((member.sync, SyncGroupResponse(Error.NONE, member.assignment)))
+                self.outbox.responses.append((member.sync, SyncGroupResponse(Error.NONE, member.assignment)))
                 member.sync = None
                 self.renew_session(member, now)
 
@@ -240,7 +240,7 @@ class Generations:
         member = self.members.pop(member_id)
         for request_id, response in ((member.join, JoinGroupResponse), (member.sync, SyncGroupResponse)):
             if request_id is not None:
-                self.outbox.answers.append((request_id, response(Error.UNKNOWN_MEMBER_ID)))
+                self.outbox.responses.append((request_id, response(Error.UNKNOWN_MEMBER_ID)))
         if self.state is not State.PREPARING_REBALANCE:
             self.prepare_rebalance(now)
         self.observer.expel(self, member_id)

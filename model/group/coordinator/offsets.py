@@ -1,6 +1,6 @@
 """The committed offsets of a group.
 
-A commit is in memory at once, and is answered when it is in the log. Whoever asks for offsets gets those that are
+A commit is in memory at once, and gets a response when it is in the log. Whoever asks for offsets gets those that are
 committed in the log.
 
 Source: OffsetMetadataManager of Apache Kafka; KIP-211 for expiry.

@@ -1,6 +1,6 @@
-"""What a group has to say after an event: records for the log, and answers to requests.
+"""What a group has to say after an event: records for the log, and responses to requests.
 
-The coordinator appends the records. It sends an answer when all that was appended before is committed.
+The coordinator appends the records. It sends a response when all that was appended before is committed.
 
 Source: CoordinatorResult of Apache Kafka.
 """
@@ -19,6 +19,6 @@ class Outbox:
     """Collects what a group says during one event."""
 
     records: list[Record] = field(default_factory=list)
-    answers: list[tuple[RequestId, Response]] = field(default_factory=list)
+    responses: list[tuple[RequestId, Response]] = field(default_factory=list)
     continuation: Callable[[int], None] | None = None
     """What happens when the records are committed. It is given the time."""

@@ -1,7 +1,7 @@
 """The state of producers in a partition, used to detect duplicates, fence zombies and track transactions.
 
 For each idempotent producer, it has the epoch, the last five batches, and the start of the open transaction, if any. A
-batch that repeats one of the five is answered with the earlier offsets. Any other batch must continue with the next
+batch that repeats one of the five gets a response with the earlier offsets. Any other batch must continue with the next
 sequence number; 2^31-1 is followed by 0.
 
 A transaction is open from its first record to its marker. Readers of committed records stop at the last stable offset,

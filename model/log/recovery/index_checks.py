@@ -2,7 +2,7 @@
 
 The last entry of each index is looked up in the batches, because it determines the end of the log, its largest
 timestamp, and where the next entries go. The other entries are only checked to be in ascending order, and lookups don't
-rely on more than that. So a flipped bit in an offset or time index never changes an answer. It is either detected here
+rely on more than that. So a flipped bit in an offset or time index never changes a result. It is either detected here
 or makes a lookup slower.
 
 All entries of the transaction index are checked: the abort marker must exist, and the first offset must not be in a

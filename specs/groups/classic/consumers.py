@@ -1,6 +1,6 @@
 """The consumers of `specs.groups.classic`: they join, take their assignments, and leave or crash.
 
-A request is on its way as long as its consumer waits for the answer. It may arrive late, again and again, or never.
+A request is on its way as long as its consumer waits for the response. It may arrive late, again and again, or never.
 
 Source: AbstractCoordinator.joinGroupIfNeeded, its response handlers, and ConsumerCoordinator.onJoinPrepare and
 onJoinComplete of Apache Kafka; KIP-62, KIP-429.
@@ -69,7 +69,7 @@ def consumer_join(s: State, member: int) -> bool:
 
 @action(member=MEMBER)
 def consumer_repeat_join(s: State, member: int) -> bool:
-    """A consumer has no answer to its JoinGroup in time, and sends it again. The first one may still arrive."""
+    """A consumer has no response to its JoinGroup in time, and sends it again. The first one may still arrive."""
     request = s.late_requests[member]
     if s.consumers[member].state != state.JOINING or request.is_sent or s.disturbances >= MAX_DISTURBANCES:
         return False

@@ -32,14 +32,14 @@ def prepare_rebalance(s: State) -> None:
 
 
 def answer_join(s: State, member: int) -> None:
-    """Tell a member the current generation. If it no longer waits for that, the answer is lost."""
+    """Tell a member the current generation. If it no longer waits for that, the response is lost."""
     if s.consumers[member].state == state.JOINING and not contains(s.late_joins, member):
         s.responses[member].kind = state.JOINED
         s.responses[member].generation = s.group.generation
 
 
 def answer_sync(s: State, member: int) -> None:
-    """Tell a member its assignment. If it no longer waits for that, the answer is lost."""
+    """Tell a member its assignment. If it no longer waits for that, the response is lost."""
     if s.consumers[member].state == state.SYNCING:
         s.responses[member].kind = state.ASSIGNED
         s.responses[member].generation = s.group.generation
@@ -140,7 +140,7 @@ def is_overdue(s: State, member: int) -> bool:
 def coordinator_expel(s: State, member: int) -> bool:
     """A member leaves, its session times out, or it does not join in time. The others rebalance.
 
-    One that waits for an answer stays, unless it has left.
+    One that waits for a response stays, unless it has left.
     """
     is_absent = s.consumers[member].state == state.ABSENT
     is_needed = is_absent or is_overdue(s, member)
@@ -160,7 +160,7 @@ def coordinator_expel(s: State, member: int) -> bool:
 
 @action()
 def coordinator_fail_over(s: State) -> bool:
-    """Another broker becomes coordinator, and has what is in the log. All that waited for an answer waits in vain."""
+    """Another broker becomes coordinator, and has what is in the log. All that waited for a response waits in vain."""
     if s.disturbances >= MAX_DISTURBANCES:
         return False
     s.disturbances = s.disturbances + 1

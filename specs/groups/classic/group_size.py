@@ -114,7 +114,7 @@ def is_accepted(s: State, consumer: int) -> bool:
 
 
 def refuse(s: State, consumer: int) -> None:
-    """Answer GROUP_MAX_SIZE_REACHED."""
+    """Respond with GROUP_MAX_SIZE_REACHED."""
     s.consumers[consumer] = REFUSED
     s.members = remove(s.members, consumer)
 

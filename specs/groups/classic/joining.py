@@ -42,7 +42,7 @@ def coordinator_handle_join(s: State, member: int) -> bool:
     """A JoinGroup arrives, which starts a rebalance, unless it changes nothing. Then the member is told its generation.
 
     A consumer that names a member id must still be a member. Otherwise it hears that it has lost its partitions.
-    A member that has waited for its answer for too long may have sent it again.
+    A member that has waited for its response for too long may have sent it again.
     """
     if s.consumers[member].state != state.JOINING or contains(s.awaiting_join & ~s.late_joins, member):
         return False
@@ -63,7 +63,7 @@ def coordinator_handle_join(s: State, member: int) -> bool:
 
 
 def await_others(s: State, member: int, claims: int, generation: int) -> None:
-    """Answer a member's JoinGroup when all others have joined, too."""
+    """Respond to a member's JoinGroup when all others have joined, too."""
     if s.state != state.PREPARING_REBALANCE:
         coordinator.prepare_rebalance(s)
     s.group.members = insert(s.group.members, member)
@@ -74,7 +74,7 @@ def await_others(s: State, member: int, claims: int, generation: int) -> None:
 
 @action(member=MEMBER)
 def coordinator_handle_late_join(s: State, member: int) -> bool:
-    """A JoinGroup arrives that its consumer has sent again since, so it does not wait for this answer."""
+    """A JoinGroup arrives that its consumer has sent again since, so it does not wait for this response."""
     request = s.late_requests[member]
     if not request.is_sent or s.last_generation >= MAX_GENERATION:
         return False

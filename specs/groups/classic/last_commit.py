@@ -2,12 +2,12 @@
 
 What is modelled: a member that has a partition, and another consumer that joins and is to get it. The application of
 the member polls again and again, and no poll waits for anything. A poll that learns of the rebalance sends the commit.
-Later ones look whether it was answered. When it was, the member gives up the partition and joins. If the coordinator
-has moved or is loading, the member sends the commit again. If it is never answered, the member joins nevertheless when
-the time for the rebalance is nearly over.
+Later ones look whether it got a response. When it was, the member gives up the partition and joins. If the coordinator
+has moved or is loading, the member sends the commit again. If it never gets a response, the member joins nevertheless
+when the time for the rebalance is nearly over.
 
-The shortest way to go wrong: each poll sends a new commit and forgets the one before. So no answer ever counts, and the
-member does not join. When the time for the rebalance is over, the coordinator expels it.
+The shortest way to go wrong: each poll sends a new commit and forgets the one before. So no response ever counts, and
+the member does not join. When the time for the rebalance is over, the coordinator expels it.
 
 Source: ConsumerCoordinator.onJoinPrepare of Apache Kafka; KAFKA-13310, which made the commit asynchronous, and
 KAFKA-14024.
@@ -102,7 +102,7 @@ def prepare_rebalance(s: State) -> bool:
 
 @action()
 def poll(s: State) -> bool:
-    """The application polls: the member sends the commit, or looks whether it was answered, and joins."""
+    """The application polls: the member sends the commit, or looks whether it got a response, and joins."""
     if not s.is_rebalancing or s.has_joined:
         return False
     if s.commit == ACCEPTED and not NEW_COMMIT_WITH_EACH_POLL:

@@ -38,7 +38,7 @@ ABSENT: Final = 0
 UNJOINED: Final = 1
 """The consumer has heard that it is no longer a member, or not in this generation."""
 JOINING: Final = 2
-"""The consumer has sent a JoinGroup, and repeats it until it gets an answer."""
+"""The consumer has sent a JoinGroup, and repeats it until it gets a response."""
 SYNCING: Final = 3
 """The consumer has sent a SyncGroup."""
 MEMBER_OF_GROUP: Final = 4
@@ -88,7 +88,7 @@ class LateJoin(Record):
 
 
 class Response(Record):
-    """The answer to a JoinGroup, or to a SyncGroup, which has an assignment."""
+    """The response to a JoinGroup, or to a SyncGroup, which has an assignment."""
 
     kind = Int(NOTHING, FENCED, names=("NOTHING", "JOINED", "ASSIGNED", "FENCED"))
     generation = GENERATION
@@ -102,11 +102,11 @@ class State(Record):
     """Members keep their partitions while they join again (KIP-429)."""
     state = Int(EMPTY, STABLE, names=("EMPTY", "PREPARING_REBALANCE", "COMPLETING_REBALANCE", "STABLE"))
     awaiting_join = SetOf(MEMBER)
-    """The members whose JoinGroup the coordinator answers when all have joined."""
+    """The members whose JoinGroup the coordinator completes when all have joined."""
     late_joins = SetOf(MEMBER)
-    """Those of them that do not wait for the answer, because they have sent another JoinGroup since."""
+    """Those of them that do not wait for the response, because they have sent another JoinGroup since."""
     awaiting_sync = SetOf(MEMBER)
-    """The members whose SyncGroup the coordinator answers when it has the leader's."""
+    """The members whose SyncGroup the coordinator completes when it has the leader's."""
     listed_members = SetOf(MEMBER)
     """The members that the leader was told, until it has assigned the partitions to them."""
     unassigned = SetOf(PARTITION)

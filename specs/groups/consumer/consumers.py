@@ -33,7 +33,7 @@ def consumer_start(s: State, member: int, instance_id: int) -> bool:
 
 @action(member=MEMBER)
 def consumer_send_heartbeat(s: State, member: int) -> bool:
-    """A consumer sends a heartbeat, maybe because an earlier one was not answered in time. It no longer waits for that.
+    """A consumer sends a heartbeat, maybe because an earlier one got no response in time. It no longer waits for that.
 
     The heartbeat names the partitions that it has, and those that it was told to take. Otherwise the coordinator could
     believe that it has given them up, and it would take them afterwards.

@@ -29,7 +29,10 @@ def begin_epoch(s: State) -> None:
 
 @action(member=MEMBER)
 def coordinator_add_member(s: State, member: int) -> bool:
-    """The first heartbeat of a new member arrives, which begins a new epoch. `coordinator_handle_heartbeat` answers."""
+    """The first heartbeat of a new member arrives, which begins a new epoch.
+
+    `coordinator_handle_heartbeat` responds.
+    """
     if not s.heartbeats[member].is_sent or s.heartbeats[member].epoch != 0 or contains(s.joined, member):
         return False
     if not epochs.may_begin(s) or joining.is_refused(s, member):
@@ -104,7 +107,7 @@ def forget_member(s: State, member: int) -> None:
 def coordinator_handle_heartbeat(s: State, member: int) -> bool:
     """A heartbeat arrives, once the assignor is done. The member gets its next assignment, or hears that it has none.
 
-    If the consumer has sent another one since, it does not wait for the answer.
+    If the consumer has sent another one since, it does not wait for the response.
     """
     request = s.heartbeats[member]
     if not request.is_sent:
@@ -188,7 +191,7 @@ def free_partitions(s: State, member: int) -> int:
 
 
 def is_fenced(s: State, member: int, epoch: int, owned: int) -> bool:
-    """Whether a heartbeat is refused. One of the previous epoch is not, since the last answer may have been lost."""
+    """Whether a heartbeat is refused. One of the previous epoch is not, since the last response may have been lost."""
     if epoch in (0, s.members[member].epoch):
         return False
     if contains(s.away, member) or epoch != s.members[member].previous_epoch:

@@ -5,7 +5,7 @@ a new epoch. Until the member hears of that, the coordinator refuses it: STALE_M
 under the new epoch. If there is a committed offset, it begins there, and otherwise at the end of the log
 (`auto.offset.reset=latest`).
 
-The shortest way to go wrong: the member takes the refusal for the answer that there is no committed offset. It begins
+The shortest way to go wrong: the member takes the refusal for the response that there is no committed offset. It begins
 at the end of the log, and nobody processes the records in between.
 
 Source: ConsumerGroup.validateOffsetFetch and CommitRequestManager of Apache Kafka; issue 267 of platformatic/kafka;
@@ -53,7 +53,7 @@ REFUSAL_MEANS_NO_OFFSET = ablation(
 REFUSAL_ANSWERS_RETRY = ablation(
     "refusal_answers_retry",
     "O08, KAFKA-20765: the member takes its second request for a copy of the first one, so the refusal of the first "
-    "answers both, again and again.",
+    "responds to both, again and again.",
     Expect("member_gets_its_position", 4, BOUNDS),
 )
 
@@ -91,7 +91,7 @@ def coordinator_begin_epoch(s: State) -> bool:
 
 @action()
 def hear_of_epoch(s: State) -> bool:
-    """The answer to a heartbeat tells the member of its epoch."""
+    """The response to a heartbeat tells the member of its epoch."""
     if s.epoch == s.member_epoch:
         return False
     s.epoch = s.member_epoch
@@ -109,7 +109,7 @@ def ask_for_offset(s: State) -> bool:
 
 @action()
 def coordinator_answer(s: State) -> bool:
-    """The coordinator answers, if the member is in the epoch that it names."""
+    """The coordinator responds, if the member is in the epoch that it names."""
     if s.request == NONE:
         return False
     s.answer = ANSWERED if s.request == s.member_epoch else STALE

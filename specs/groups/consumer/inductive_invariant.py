@@ -79,7 +79,7 @@ def answers_are_current(s: State) -> bool:
 
 
 def fenced_consumers_are_told_nothing(s: State) -> bool:
-    """Only an answer with an assignment has an epoch or partitions."""
+    """Only a response with an assignment has an epoch or partitions."""
     return all(
         s.responses[m].epoch == 0 and s.responses[m].assigned == 0
         for m in range(MEMBERS)

@@ -5,9 +5,9 @@ When a member's heartbeat arrives, the coordinator moves it towards that target:
 has to give up what goes to others, and gets what is free. Only then does its epoch advance. It may commit offsets at
 its epoch, and at an older epoch for partitions that it already had then (KIP-1251).
 
-Consumers may pause at any point, leave, or crash. Heartbeats and their answers may be late or lost. A coordinator that
-fails over has all of this state in its log (see `specs.groups.group_log_replay`), and asks each consumer to name its
-partitions. So consumers name them in every heartbeat here.
+Consumers may pause at any point, leave, or crash. Heartbeats and their responses may be late or lost. A coordinator
+that fails over has all of this state in its log (see `specs.groups.group_log_replay`), and asks each consumer to name
+its partitions. So consumers name them in every heartbeat here.
 
 Two rules keep two consumers from committing the same partition at the same time, and either of them suffices:
 

@@ -1,12 +1,13 @@
-"""A consumer of KIP-848 unsubscribes, and subscribes again, while the answers to its heartbeats are late.
+"""A consumer of KIP-848 unsubscribes, and subscribes again, while the responses to its heartbeats are late.
 
 The consumer sends one heartbeat at a time. When the application unsubscribes, the consumer says at once that it leaves,
-though an earlier heartbeat may not be answered yet. So two answers are under way, in order. The consumer has left when
-the second one is there, which has the epoch -1. Then the application may subscribe again, and the consumer joins with
-epoch 0. If the connection breaks, no answer comes any more, and the consumer has left as well.
+though an earlier heartbeat may have no response yet. So two responses are under way, in order. The consumer has left
+when the second one is there, which has the epoch -1. Then the application may subscribe again, and the consumer joins
+with epoch 0. If the connection breaks, no response comes any more, and the consumer has left as well.
 
-The shortest way to go wrong: the consumer takes the first answer for the end of its leaving, and joins again. Then the
-second answer arrives. The consumer takes -1 for its new epoch, and asks to join with it, which the coordinator refuses.
+The shortest way to go wrong: the consumer takes the first response for the end of its leaving, and joins again. Then
+the second response arrives. The consumer takes -1 for its new epoch, and asks to join with it, which the coordinator
+refuses.
 
 Source: AbstractMembershipManager.onHeartbeatSuccess of Apache Kafka's clients; KAFKA-19335.
 Left out: partitions, other members, and fencing (see `specs.groups.consumer.protocol`).
@@ -50,13 +51,13 @@ ANY_ANSWER_ENDS_LEAVING = ablation(
 
 
 class State(Record):
-    """The consumer, its coordinator, and the answers that are under way, in order."""
+    """The consumer, its coordinator, and the responses that are under way, in order."""
 
     phase = Int(UNSUBSCRIBED, LEAVING, names=("UNSUBSCRIBED", "JOINING", "JOINED", "LEAVING"))
     epoch = EPOCH
     """The epoch of the next heartbeat."""
     is_waiting = Bool()
-    """Whether the consumer has sent a heartbeat, and waits for the answer before it sends another one."""
+    """Whether the consumer has sent a heartbeat, and waits for the response before it sends another one."""
     answers = Seq(EPOCH, 2)
     last_epoch = EPOCH
     """The last epoch that the coordinator has given to the consumer."""
@@ -79,7 +80,7 @@ def subscribe(s: State) -> bool:
 
 @action()
 def send_heartbeat(s: State) -> bool:
-    """The consumer asks to join, or says that it lives. The coordinator answers with its epoch."""
+    """The consumer asks to join, or says that it lives. The coordinator responds with its epoch."""
     if s.phase not in (JOINING, JOINED) or s.is_waiting:
         return False
     if s.epoch == 0:
@@ -105,7 +106,7 @@ def unsubscribe(s: State) -> bool:
 
 @action()
 def handle_answer(s: State) -> bool:
-    """An answer arrives. One with an epoch of the group does not end the consumer's leaving."""
+    """A response arrives. One with an epoch of the group does not end the consumer's leaving."""
     if len(s.answers) == 0:
         return False
     epoch = take(s.answers, 0)
@@ -122,7 +123,7 @@ def handle_answer(s: State) -> bool:
 
 @action()
 def lose_connection(s: State) -> bool:
-    """The connection breaks, or a request times out. The consumer does not wait for any answer any more."""
+    """The connection breaks, or a request times out. The consumer does not wait for any response any more."""
     if len(s.answers) == 0:
         return False
     while_leaving = s.phase == LEAVING
@@ -146,7 +147,7 @@ def joins_and_leaves_end(s: State) -> bool:
 
 
 def earlier_answer_is_late(s: State) -> bool:
-    """The consumer leaves, and an earlier heartbeat is not answered yet."""
+    """The consumer leaves, and an earlier heartbeat has no response yet."""
     return s.phase == LEAVING and len(s.answers) == 2
 
 

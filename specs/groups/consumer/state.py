@@ -76,7 +76,7 @@ class Heartbeat(Record):
 
 
 class Response(Record):
-    """The answer to a heartbeat: the member's epoch and its partitions, or that it has none."""
+    """The response to a heartbeat: the member's epoch and its partitions, or that it has none."""
 
     kind = Int(NOTHING, REFUSED, names=("NOTHING", "ASSIGNED", "FENCED", "REFUSED"))
     epoch = EPOCH

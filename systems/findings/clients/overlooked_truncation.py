@@ -33,27 +33,27 @@ def play(stage: Stage) -> None:
     stage.cluster.wait_for_isr((stage.topic, 0), 1, two)
     if not stage.is_control:
         stage.enqueue(ONLY_ZERO)
-        stage.tell(f"broker 1 is down; broker 0 acknowledges the records {ONLY_ZERO.start} to {ONLY_ZERO.stop - 1}")
+        stage.report(f"broker 1 is down; broker 0 acknowledges the records {ONLY_ZERO.start} to {ONLY_ZERO.stop - 1}")
 
     replace_leader(stage, zero, one)
     stage.enqueue(ONLY_ONE)
     consumer = stage.java_consumer()
     first = consumer.read_until(ONLY_ONE[-1])
     record_reads(stage, first)
-    stage.tell(f"broker 0 is down; broker 1 is elected, and a consumer reads {first}")
+    stage.report(f"broker 0 is down; broker 1 is elected, and a consumer reads {first}")
 
     replace_leader(stage, one, zero)
     stage.enqueue(LATER)
-    stage.tell("broker 1 is down; broker 0 is elected")
+    stage.report("broker 1 is down; broker 0 is elected")
     if stage.has_remedy:
         consumer.kill()
         consumer.log.path.unlink()
         consumer.start()
-        stage.tell("remedy: the consumer starts again at the beginning of the log")
+        stage.report("remedy: the consumer starts again at the beginning of the log")
     rest = consumer.read_until(LATER[-1])[0 if stage.has_remedy else len(first) :]
     record_reads(stage, rest)
     record_end(stage)
-    stage.tell(f"the consumer goes on with {rest}")
+    stage.report(f"the consumer goes on with {rest}")
 
 
 def replace_leader(stage: Stage, old: Broker, new: Broker) -> None:

@@ -1,4 +1,4 @@
-"""The finding `overtaken-batches`: the idempotent producer writes records twice if answers of an old leader are lost.
+"""The finding `overtaken-batches`: the idempotent producer writes records twice if responds of an old leader are lost.
 
 Source: InFlightRequests.canSendMore and TransactionManager.canRetry of Apache Kafka's producer, and ProducerStateEntry
 of its brokers.
@@ -29,12 +29,12 @@ REMEDY_IN_FLIGHT = 1
 PRODUCE = 0
 APART_SECONDS = 3.0
 """The time between the oldest batch in flight and the others. The oldest times out so much earlier."""
-ANSWER_SECONDS = 0.7
-"""The time in which a broker answers a request for metadata."""
+RESPONSE_SECONDS = 0.7
+"""The time in which a broker responds to a request for metadata."""
 
 
 def play(stage: Stage) -> None:
-    """Play one round. In the control, the producer sends no more until it has the answers.
+    """Play one round. In the control, the producer sends no more until it has the responses.
 
     The remedy is one batch in flight.
     """
@@ -46,8 +46,8 @@ def play(stage: Stage) -> None:
     if stage.send(producer, FIRST).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
 
-    oldest, others = send_without_answers(stage, producer, in_flight)
-    stage.tell(f"the records up to {in_flight} are written and replicated, but the responses of broker 0 are lost")
+    oldest, others = send_without_responses(stage, producer, in_flight)
+    stage.report(f"the records up to {in_flight} are written and replicated, but the responses of broker 0 are lost")
 
     begin = one.log.end()
     stage.elect_preferred_leader(two)
@@ -55,27 +55,27 @@ def play(stage: Stage) -> None:
     if not stage.is_control:
         if stage.send(producer, LATER).type != "ok":
             raise NoVerdict("the later records were not acknowledged")
-        stage.tell("broker 1 is elected; the producer learns of it, and broker 1 acknowledges the records 6 to 10")
-    stage.tell(f"the oldest record in flight ends as: {oldest.result().error or 'acknowledged'}")
-    stage.tell(f"those behind it end as: {others.result().error or 'acknowledged'}")
+        stage.report("broker 1 is elected; the producer learns of it, and broker 1 acknowledges the records 6 to 10")
+    stage.report(f"the oldest record in flight ends as: {oldest.result().error or 'acknowledged'}")
+    stage.report(f"those behind it end as: {others.result().error or 'acknowledged'}")
     if stage.is_control and stage.send(producer, LATER).type != "ok":
         raise NoVerdict("the later records were not acknowledged")
     stage.read_everything()
 
 
-def send_without_answers(
+def send_without_responses(
     stage: Stage, producer: JavaProducer, in_flight: int
 ) -> tuple[Future[Outcome], Future[Outcome]]:
-    """Send five batches. The answers to those in flight are lost.
+    """Send five batches. The responses to those in flight are lost.
 
     Returns the outcomes of the oldest and of the others.
-    The producer has just asked for metadata before, so it does not ask on the connection whose answers are lost.
+    The producer has just asked for metadata before, so it does not ask on the connection whose responses are lost.
     """
     leader = stage.brokers[0]
     begin = leader.log.end()
     producer.log.wait_for("^in flight 1$", producer.log.end())
-    Event().wait(ANSWER_SECONDS)
-    stage.cluster.proxies[0].lose_answers(PRODUCE)
+    Event().wait(RESPONSE_SECONDS)
+    stage.cluster.proxies[0].lose_responses(PRODUCE)
     try:
         oldest = stage.in_background(lambda: stage.send(producer, OLDEST, "oldest"))
         Event().wait(APART_SECONDS)
@@ -83,7 +83,7 @@ def send_without_answers(
         replicated = rf"{stage.topic}-0 .*High watermark updated .* to \(offset={OLDEST.start + in_flight},"
         leader.log.wait_for(replicated, begin)
     finally:
-        stage.cluster.proxies[0].lose_answers(None)
+        stage.cluster.proxies[0].lose_responses(None)
     return oldest, others
 
 

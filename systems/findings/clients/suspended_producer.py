@@ -39,7 +39,7 @@ def play(stage: Stage) -> None:
     suspended = now()
     zero.resume()
     zero.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
-    stage.tell(
+    stage.report(
         "all batches in flight are written and replicated; the producer is suspended before it reads the responses"
     )
 
@@ -47,14 +47,14 @@ def play(stage: Stage) -> None:
         one.restart()
         stage.cluster.wait_until_up()
         stage.cluster.wait_for_isr((stage.topic, 0), 3, two)
-        stage.tell("broker 1 restarts cleanly and is back in sync")
+        stage.report("broker 1 restarts cleanly and is back in sync")
     begin = one.log.end()
     stage.reassign((1, 0, 2), two)
     stage.elect_preferred_leader(two)
     one.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin)
     Event().wait(max(0.0, SUSPENDED_SECONDS - (now() - suspended)))
     producer.resume()
-    stage.tell(f"broker 1 is elected; the producer goes on after {now() - suspended:.0f} s")
+    stage.report(f"broker 1 is elected; the producer goes on after {now() - suspended:.0f} s")
     if sending.result().type != "ok":
         raise NoVerdict(f"the producer gave up: {sending.result().error}")
     stage.read_everything()

@@ -44,22 +44,22 @@ def play(stage: Stage) -> None:
             first.log.wait_for(rf"^first reads {number} {OLD - 1}$", seconds=WAIT_SECONDS)
         second.add("second", "classic", is_static=True)
         partition = int(first.log.wait_for("^first must give up ", seconds=WAIT_SECONDS).split()[-1])
-        stage.tell(f"a second static member joins; the first one must give up partition {partition}")
+        stage.report(f"a second static member joins; the first one must give up partition {partition}")
 
         if stage.is_control:
             first.proceed("first")
             first.log.wait_for(f"^first gives up {partition}$", seconds=WAIT_SECONDS)
-            stage.tell("the first member gives it up")
+            stage.report("the first member gives it up")
         else:
             first.kill()
             first = start("first-again")
             first.add("first", "classic", is_static=True)
             first.log.wait_for("^first takes ", seconds=WAIT_SECONDS)
-            stage.tell("the first member crashes meanwhile, restarts, and gets its other partitions again")
+            stage.report("the first member crashes meanwhile, restarts, and gets its other partitions again")
         stage.enqueue(NEW, partition=partition)
         last = rf" reads {partition} {NEW[-1]}$"
         is_read = wait_until(lambda: any(each.log.lines(last) for each in (first, second)), WATCH_SECONDS)
-        stage.tell(
+        stage.report(
             f"ten records come to partition {partition}; "
             + ("a member reads them" if is_read else f"nobody reads them for {WATCH_SECONDS:.0f} s")
         )

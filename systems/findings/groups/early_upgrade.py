@@ -30,7 +30,7 @@ def play(stage: Stage) -> None:
             prepares = rf"Preparing to rebalance group {group_of(stage)} "
             if not wait_until(lambda: any(broker.log.lines(prepares) for broker in stage.brokers), WAIT_SECONDS):
                 raise NoVerdict("the first consumer did not join")
-        stage.tell(
+        stage.report(
             "a classic consumer has joined a new group, "
             + ("and has its partitions" if stage.is_control else "whose first rebalance lasts for 3 s")
         )
@@ -38,7 +38,7 @@ def play(stage: Stage) -> None:
         members.log.wait_for(rf"^second takes |{ENDED}", seconds=WAIT_SECONDS)
         left = stage.read("operator", register, lambda: 2 - len(members.log.lines(ENDED)))
         thrown = re.findall(r"\w+Exception", " ".join(members.log.lines(ENDED)))
-        stage.tell(
+        stage.report(
             f"a consumer with group.protocol=consumer joins; {left} of 2 consumers are left {thrown or ''}".rstrip()
         )
     finally:

@@ -32,24 +32,26 @@ def play(stage: Stage) -> None:
     consumer.subscribe(stage.key)
     if not consumer.poll_until(stage.key, 10, READ_SECONDS) or consumer.commit().type != "ok":
         raise NoVerdict("offset 10 could not be committed")
-    stage.tell(f"a consumer with group.protocol={protocol} has read all records, and has committed offset 10")
+    stage.report(f"a consumer with group.protocol={protocol} has read all records, and has committed offset 10")
 
     Flag().wait(QUIET_SECONDS / 2)
     if stage.has_remedy:
         if consumer.commit().type != "ok":
             raise NoVerdict("offset 10 could not be committed again")
-        stage.tell("remedy: after half of the retention time, the consumer commits the same offset again")
+        stage.report("remedy: after half of the retention time, the consumer commits the same offset again")
     Flag().wait(QUIET_SECONDS / 2)
     if consumer.fetch(stage.key) != 10:
         raise NoVerdict("the committed offset was gone before the restart")
-    stage.tell(f"no records come for {QUIET_SECONDS:.0f} s; the committed offset is still 10")
+    stage.report(f"no records come for {QUIET_SECONDS:.0f} s; the committed offset is still 10")
 
     consumer.reopen()  # leaves the group
     producer.send(stage.key, range(10, 20))
     Flag().wait(DOWN_SECONDS)
     restarted = stage.client(settings)
     offset = restarted.fetch(stage.key)
-    stage.tell(f"the consumer restarts, which takes {DOWN_SECONDS:.0f} s; ten records come; now the offset is {offset}")
+    stage.report(
+        f"the consumer restarts, which takes {DOWN_SECONDS:.0f} s; ten records come; now the offset is {offset}"
+    )
     restarted.subscribe(stage.key)
     if not restarted.poll_until(stage.key, 20, READ_SECONDS):
         raise NoVerdict("the consumer has not come to the end of the log")

@@ -41,7 +41,9 @@ def share_partitions(stage: Stage, members: GroupMembers) -> None:
         members.log.wait_for(rf"^first reads {number} {RECORDS - 1}$", seconds=WAIT_SECONDS)
     members.add("second", "classic")
     partition = members.log.wait_for("^first must give up ", seconds=WAIT_SECONDS).split()[-1]
-    stage.tell(f"a second classic member joins; the first one must give up partition {partition}, which takes a while")
+    stage.report(
+        f"a second classic member joins; the first one must give up partition {partition}, which takes a while"
+    )
 
     protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
     members.add("third", protocol)
@@ -49,15 +51,15 @@ def share_partitions(stage: Stage, members: GroupMembers) -> None:
     if wait_until(lambda: bool(members.log.lines(taken)), OVERLAP_SECONDS):
         owner = members.log.lines(taken)[0].split()[0]
         members.log.wait_for(rf"^{owner} reads {partition} {RECORDS - 1}$", seconds=WAIT_SECONDS)
-        stage.tell(
+        stage.report(
             f"a third member joins with group.protocol={protocol}; the {owner} one gets the partition and reads it"
         )
     else:
-        stage.tell(f"a third member joins with group.protocol={protocol}; nobody else gets the partition")
+        stage.report(f"a third member joins with group.protocol={protocol}; nobody else gets the partition")
     members.proceed("first")
     members.log.wait_for(f"^first gives up {partition}$", seconds=WAIT_SECONDS)
     members.log.wait_for(taken, seconds=WAIT_SECONDS)
-    stage.tell("the first member has given up the partition")
+    stage.report("the first member has given up the partition")
 
 
 def record_owners(recorder: Recorder, topic: str, lines: Iterable[str]) -> None:

@@ -52,7 +52,7 @@ def commit(stage: Stage, consumer: RecordedClient) -> None:
     """Commit the offset of the group."""
     if consumer.commit().type != "ok":
         raise NoVerdict(f"offset {COMMITTED} could not be committed")
-    stage.tell(f"a group has committed offset {COMMITTED}; records {COMMITTED} to {END - 1} wait for it")
+    stage.report(f"a group has committed offset {COMMITTED}; records {COMMITTED} to {END - 1} wait for it")
 
 
 def restart(stage: Stage, consumer: RecordedClient, isolation: Isolation | None = None) -> None:
@@ -60,7 +60,7 @@ def restart(stage: Stage, consumer: RecordedClient, isolation: Isolation | None 
     consumer.reopen(isolation)
     offset = consumer.fetch(stage.key)
     consumer.assign(stage.key)
-    stage.tell(f"the consumer starts again; the coordinator says that the group has committed {offset}")
+    stage.report(f"the consumer starts again; the coordinator says that the group has committed {offset}")
     if not consumer.poll_until(stage.key, END, READ_SECONDS):
         raise NoVerdict("the consumer has not come to the end of the log")
 

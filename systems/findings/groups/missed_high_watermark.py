@@ -34,8 +34,8 @@ GROUPS = tuple(f"monitored-{number}" for number in range(10_000))
 """The groups that each monitor asks for in one request."""
 HOLD_SECONDS = 60.0
 QUIET_SECONDS = 5.0
-ANSWER_SECONDS = 20.0
-"""So long a consumer may wait for an answer. The coordinator gives up after 5 s."""
+RESPONSE_SECONDS = 20.0
+"""So long a consumer may wait for a response. The coordinator gives up after 5 s."""
 
 
 def prepare(cluster: KafkaCluster) -> None:
@@ -74,20 +74,20 @@ def play(stage: Stage) -> None:
         proxy.deliver()
         one.log.wait_for(f"Partition {OFFSETS}-0 .*High watermark updated", begin)
     coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
-    stage.tell(
+    stage.report(
         "another broker is elected, and loads the group's offsets; the high watermark moves "
         + ("afterwards" if stage.is_control else "just before the new coordinator is active")
     )
 
     Flag().wait(QUIET_SECONDS)
-    default = stage.client(replace(CLIENT, group=f"group-of-{stage.topic}", timeout_seconds=ANSWER_SECONDS))
+    default = stage.client(replace(CLIENT, group=f"group-of-{stage.topic}", timeout_seconds=RESPONSE_SECONDS))
     outcome = default.run(Operation("fetch", keys=(stage.key,)))
-    stage.tell(f"a consumer with default settings asks for the committed offset: {outcome.error or outcome.value}")
+    stage.report(f"a consumer with default settings asks for the committed offset: {outcome.error or outcome.value}")
     if stage.has_remedy:
         if outcome.type == "ok":
             raise NoVerdict("the coordinator has missed nothing, so the remedy had nothing to avert")
         requests.commit_offsets(one.port, FILLER, FILLER, [0])
-        stage.tell("remedy: another group of the same partition commits")
+        stage.report("remedy: another group of the same partition commits")
     last_commit.restart(stage, consumer)
     last_commit.read_more(stage, consumer)
 
@@ -97,13 +97,13 @@ def monitors(broker: Broker) -> Iterator[None]:
     """Ask a broker for the offsets of many groups again and again."""
     is_over = Flag()
 
-    def ask() -> None:
+    def send_request() -> None:
         while not is_over.is_set():
             requests.fetch_all_offsets(broker.port, GROUPS)
 
     with ThreadPoolExecutor(MONITORS) as pool:
         for _ in range(MONITORS):
-            pool.submit(ask)
+            pool.submit(send_request)
         try:
             yield
         finally:

@@ -16,9 +16,9 @@ from logproof.systems.findings import coordinators
 from logproof.systems.findings.stage import CLIENT, NoVerdict, Reproduction, Stage, wait_until
 from logproof.systems.findings.unloadable_offsets import (
     AFTER,
-    ANSWER_SECONDS,
     BEFORE,
     OFFSETS,
+    RESPONSE_SECONDS,
     SETTINGS,
     WAIT_SECONDS,
     compact,
@@ -86,7 +86,7 @@ def play(stage: Stage) -> None:
         raise NoVerdict("the first records were not read")
 
     first = Transaction(stage, "first", group, BEFORE.stop // 2)
-    stage.tell("a producer has written the offset of a group in a transaction; broker 0 follows the coordinator")
+    stage.report("a producer has written the offset of a group in a transaction; broker 0 follows the coordinator")
     if stage.is_control:
         first.commit()
         if not wait_until(lambda: not open_at(stage, 0), WAIT_SECONDS):
@@ -95,9 +95,9 @@ def play(stage: Stage) -> None:
     stage.cluster.wait_for_isr((OFFSETS, 0), 2, two)
     if not stage.is_control:
         first.commit()
-    stage.tell(f"broker 0 crashes, {'after' if stage.is_control else 'and then'} the transaction is committed")
+    stage.report(f"broker 0 crashes, {'after' if stage.is_control else 'and then'} the transaction is committed")
     Transaction(stage, "second", group, BEFORE.stop).commit()
-    stage.tell("another producer commits a later offset")
+    stage.report("another producer commits a later offset")
     remove_marker(stage)
 
     stage.cluster.wait_until_up()
@@ -109,10 +109,10 @@ def play(stage: Stage) -> None:
     producer.send(stage.key, AFTER)
     reader = stage.client(replace(CLIENT, group=group))
     reader.assign(stage.key)
-    came = reader.poll_until(stage.key, AFTER.stop, ANSWER_SECONDS)
+    came = reader.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
     if not came and not open_at(stage, 0):
         raise NoVerdict("the consumer was slow, since broker 0 knows of no open transaction")
-    stage.tell(
+    stage.report(
         f"broker 0 is elected; a consumer of the group starts, and gets {'all' if came else 'none'} of the records"
     )
 

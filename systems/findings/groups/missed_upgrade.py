@@ -24,7 +24,7 @@ def restart_consumer(stage: Stage, members: list[Member], group: str, topic: str
     protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
     members.append(again := Member(stage, group, topic, protocol=protocol))
     again.wait_for_partitions(2)
-    stage.tell(f"the consumer of a group is restarted with group.protocol={protocol}")
+    stage.report(f"the consumer of a group is restarted with group.protocol={protocol}")
     compact(stage)
 
 

@@ -1,4 +1,4 @@
-"""The finding `outdated-offsets`: after an election, the group coordinator answers with an older committed offset.
+"""The finding `outdated-offsets`: after an election, the group coordinator responds with an older committed offset.
 
 A follower pauses, so that the high watermark of the new leader stays where it is.
 
@@ -23,7 +23,7 @@ PAUSE_SECONDS = 3.0
 def play(stage: Stage) -> None:
     """Play one round. In the control, no broker pauses, and the consumer starts when the high watermark has moved.
 
-    The remedy is a consumer that asks for stable offsets. The old one only asks, which shows the wrong answer.
+    The remedy is a consumer that asks for stable offsets. The old one only asks, which shows the wrong response.
     """
     zero, one, two = stage.brokers
     consumer = last_commit.prepare_group(stage, two)
@@ -35,14 +35,14 @@ def play(stage: Stage) -> None:
     coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
     if stage.is_control:
         one.log.wait_for(rf"Partition {OFFSETS}-0 .*High watermark updated", begin, MOVE_SECONDS)
-        stage.tell("another broker is the coordinator now, and both followers have copied its log")
+        stage.report("another broker is the coordinator now, and both followers have copied its log")
     else:
-        stage.tell("a follower pauses; another broker is elected, and is the coordinator now")
+        stage.report("a follower pauses; another broker is elected, and is the coordinator now")
     if stage.has_remedy:
         consumer.reopen()
-        stage.tell(f"a client that doesn't ask for stable offsets is told {consumer.fetch(stage.key)}")
+        stage.report(f"a client that doesn't ask for stable offsets is told {consumer.fetch(stage.key)}")
         Timer(PAUSE_SECONDS, two.resume).start()
-        stage.tell("remedy: the consumer has isolation.level=read_committed")
+        stage.report("remedy: the consumer has isolation.level=read_committed")
     last_commit.restart(stage, consumer, "read_committed" if stage.has_remedy else None)
     two.resume()
     last_commit.read_more(stage, consumer)

@@ -39,22 +39,22 @@ def play(stage: Stage) -> None:
         first.log.wait_for("^first takes ", seconds=WAIT_SECONDS)
         second.add("second", "classic", is_static=True)
         partition = int(second.log.wait_for("^second takes ", seconds=WAIT_SECONDS).split()[-1])
-        stage.tell(f"two static members share {PARTITIONS} partitions; the second one has partition {partition}")
+        stage.report(f"two static members share {PARTITIONS} partitions; the second one has partition {partition}")
         second.kill()
         Event().wait(SECONDS_BEFORE_STOP)
         first.kill()
         expired = rf"Preparing to rebalance group {group_of(stage)} .*on heartbeat expiration"
         if not wait_until(lambda: any(broker.log.lines(expired) for broker in stage.brokers), WAIT_SECONDS):
             raise NoVerdict("the session of the second member did not time out")
-        stage.tell("the second one crashes; its session times out while the first one is being restarted")
+        stage.report("the second one crashes; its session times out while the first one is being restarted")
 
         protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
         again.add("first", protocol, is_static=True)
         again.log.wait_for("^first takes ", seconds=WAIT_SECONDS)
-        stage.tell(f"the first one is back with group.protocol={protocol}")
+        stage.report(f"the first one is back with group.protocol={protocol}")
         stage.enqueue(NEW, partition=partition)
         is_read = wait_until(lambda: bool(again.log.lines(rf" reads {partition} {NEW[-1]}$")), WATCH_SECONDS)
-        stage.tell(
+        stage.report(
             f"ten records come to partition {partition}; "
             + ("it reads them" if is_read else f"nobody reads them for {WATCH_SECONDS:.0f} s")
         )

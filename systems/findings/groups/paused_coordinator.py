@@ -1,4 +1,4 @@
-"""The finding `paused-coordinator`: a coordinator that was replaced during a pause answers from its memory.
+"""The finding `paused-coordinator`: a coordinator that was replaced during a pause responds from its memory.
 
 Two consumers of a group asked the coordinator before the pause, so they ask it again. They have default settings.
 
@@ -24,7 +24,7 @@ SEND_SECONDS = 1.0
 def play(stage: Stage) -> None:
     """Play one round. In the control, the consumers are new, so they look for the coordinator first.
 
-    The remedy is that the one that reads subscribes. The other one only asks, which shows the wrong answer.
+    The remedy is that the one that reads subscribes. The other one only asks, which shows the wrong response.
     """
     zero, one, two = stage.brokers
     group = f"group-of-{stage.topic}"
@@ -44,7 +44,7 @@ def play(stage: Stage) -> None:
     begin = one.log.end()
     zero.pause()
     coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
-    stage.tell("the group's coordinator pauses; its session ends, and another broker takes its place")
+    stage.report("the group's coordinator pauses; its session ends, and another broker takes its place")
     working = stage.client(settings, zero, two)
     read_first(stage, working)
     producer.send(stage.key, range(COMMITTED, END))
@@ -52,15 +52,15 @@ def play(stage: Stage) -> None:
     if stage.is_control:
         asking = stage.client(settings, zero)
         starting = stage.client(settings, zero)
-    answer = stage.in_background(lambda: asking.run(Operation("fetch", keys=(stage.key,))))
+    response = stage.in_background(lambda: asking.run(Operation("fetch", keys=(stage.key,))))
     if stage.has_remedy:
         starting.subscribe(stage.key)
-        stage.tell("remedy: the consumer that takes over subscribes")
+        stage.report("remedy: the consumer that takes over subscribes")
     else:
         starting.assign(stage.key)
     Flag().wait(SEND_SECONDS)
     zero.resume()
-    stage.tell(f"the old coordinator goes on; a consumer that has asked meanwhile is told {answer.result().value}")
+    stage.report(f"the old coordinator goes on; a consumer that has asked meanwhile is told {response.result().value}")
     if not starting.poll_until(stage.key, END, READ_SECONDS):
         raise NoVerdict("the other consumer has not come to the end of the log")
     read_more(stage, starting)

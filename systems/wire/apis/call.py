@@ -53,7 +53,7 @@ TEXTS: Final[Mapping[int, str]] = {
 
 
 class Refusal(Exception):
-    """A part of a request is answered with an error code and a text."""
+    """A part of a request gets a response with an error code and a text."""
 
     def __init__(self, error: int, text: str = "") -> None:
         super().__init__(text or failure(error)["error_message"])
@@ -81,7 +81,7 @@ async def outcome_of(work: Awaitable[Fields | None]) -> Fields:
 
 
 class Disconnect(Exception):
-    """The connection is closed instead of an answer."""
+    """The connection is closed instead of a response."""
 
 
 class Numbering(Generic[T]):
@@ -198,7 +198,7 @@ class Call:
     client_id: str
     body: Fields
     refusal: int = 0
-    """An error code with which the broker answers, whatever it would have said."""
+    """An error code with which the broker responds, whatever it would have said."""
     is_carried_out: bool = True
     """Whether the broker gets the request before it is refused."""
     refused_partitions: dict[tuple[str, int], int] = field(default_factory=dict)
@@ -224,16 +224,16 @@ class Call:
         """The version of transactions that the version of the request stands for."""
         return 2 if self.api in VERSION_2_SINCE and self.version >= VERSION_2_SINCE[self.api] else 1
 
-    async def ask(self, request: Request) -> Any:
+    async def send_request(self, request: Request) -> Any:
         """The response of the broker. A producer that is told that it is fenced is so, and its transaction aborts."""
         if self.refusal in FENCED and (transactional_id := getattr(request, "transactional_id", None)):
             self.endpoints.cluster.abort(transactional_id)
-        response = await self.endpoints.cluster.ask(self.broker, request) if self.is_carried_out else None
+        response = await self.endpoints.cluster.send_request(self.broker, request) if self.is_carried_out else None
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
 
-    async def ask_controller(self, request: TopicsRequest) -> None:
+    async def send_to_controller(self, request: TopicsRequest) -> None:
         """Have one topic created, changed or deleted, or one partition moved. Raises Refusal."""
-        (error,) = (await self.ask(request)).errors
+        (error,) = (await self.send_request(request)).errors
         require(not error, error)
 
     def require_topic(self, name: str) -> None:
@@ -299,8 +299,8 @@ def paired(named: Iterable[RequestedPartition], results: Iterable[Any]) -> Itera
     return ((one, None if one.partition is None else next(left)) for one in named)
 
 
-def by_topic(answers: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:
-    """The topics of a response, each with the answers for its partitions under a key."""
+def by_topic(responses: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:
+    """The topics of a response, each with the responses for its partitions under a key."""
     return [
         topic
         | {
@@ -308,7 +308,7 @@ def by_topic(answers: Iterable[tuple[RequestedPartition, Fields]], key: str = "p
                 {"index": n.number, "partition": n.number, "partition_index": n.number} | fields for n, fields in same
             ]
         }
-        for topic, same in groupby(answers, key=lambda answer: answer[0].topic)
+        for topic, same in groupby(responses, key=lambda response: response[0].topic)
     ]
 
 

@@ -120,17 +120,17 @@ async def elect_leaders(call: Call) -> Fields:
             elections = (cluster.perform(events.ElectUncleanly(partition, broker)) for broker in state.replicas)
             require(any(elections), ErrorCode.eligible_leaders_not_available)
 
-    asked = call.body["topic_partitions"]
+    wanted = call.body["topic_partitions"]
     results = [
         (requested, {"partition_id": requested.number} | await outcome_of(elect(requested.partition)))
-        for requested in call.partitions(asked)
+        for requested in call.partitions(wanted)
     ]
-    told = (
+    reported = (
         result
         for result in results
-        if asked is not None or result[1].get("error_code") != ErrorCode.election_not_needed
+        if wanted is not None or result[1].get("error_code") != ErrorCode.election_not_needed
     )
-    return {"replica_election_results": by_topic(told, "partition_result")}
+    return {"replica_election_results": by_topic(reported, "partition_result")}
 
 
 async def alter_partition_reassignments(call: Call) -> Fields:
@@ -147,7 +147,7 @@ async def alter_partition_reassignments(call: Call) -> Fields:
         is_allowed = may_resize or replicas is None or len(replicas) == len(state.replicas) - len(state.adding)
         require(is_allowed, Error.INVALID_REPLICATION_FACTOR, "The request does not allow another number of replicas.")
         target = None if replicas is None else tuple(replicas)
-        await call.ask_controller(AlterPartitionReassignmentsRequest(((partition, target),)))
+        await call.send_to_controller(AlterPartitionReassignmentsRequest(((partition, target),)))
 
     named = call.partitions(call.body["topics"])
     results = [

@@ -21,7 +21,7 @@ from logproof.systems.wire.settings import (
     OF_TOPICS,
     STRING,
     Setting,
-    complaint_about,
+    config_error,
     topic_of,
     value_in,
     warnings_about,
@@ -140,19 +140,19 @@ async def alter_configs(call: Call) -> Fields:
         own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
         new = defaults | own
         require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
-        if complaint := complaint_about(new):
-            raise Refusal(ErrorCode.invalid_config, complaint)
+        if problem := config_error(new):
+            raise Refusal(ErrorCode.invalid_config, problem)
         call.require_topic(name)
         if not call.body["validate_only"]:
-            await call.ask_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
+            await call.send_to_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
             call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in own.items()}
             call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, defaults | old))
 
-    asked = (
+    requested = (
         (resource, alter(resource["resource_type"], resource["resource_name"], resource["configs"]))
         for resource in resources
     )
-    return {"responses": [resource | await outcome_of(work) for resource, work in asked]}
+    return {"responses": [resource | await outcome_of(work) for resource, work in requested]}
 
 
 def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]) -> None:
@@ -168,8 +168,8 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
     if kind == GROUP:
         for key, value in new.items():
             require(GROUP_SETTING.fullmatch(key), ErrorCode.invalid_config, f"Unknown group config name: {key}")
-            if complaint := key in OF_GROUPS and OF_GROUPS[key].complaint(key, value):
-                raise Refusal(ErrorCode.invalid_config, complaint)
+            if problem := key in OF_GROUPS and OF_GROUPS[key].problem(key, value):
+                raise Refusal(ErrorCode.invalid_config, problem)
     if not call.body["validate_only"]:
         call.registry.configs[kind, name] = new
         who = f"group {name}" if kind == GROUP else f"broker {name}" if name else "all brokers"

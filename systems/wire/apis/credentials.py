@@ -37,9 +37,9 @@ async def describe_credentials(call: Call) -> Fields:
 async def alter_credentials(call: Call) -> Fields:
     """Delete or set one credential of each of some users."""
     known = call.registry.credentials
-    asked = defaultdict[str, list[Fields]](list)
+    requested = defaultdict[str, list[Fields]](list)
     for change in (*call.body["deletions"], *call.body["upsertions"]):
-        asked[change["name"]].append(change)
+        requested[change["name"]].append(change)
 
     async def alter(user: str, change: Fields, *others: Fields) -> None:
         require(user, ErrorCode.unacceptable_credential, "The name of a user can't be empty.")
@@ -60,4 +60,6 @@ async def alter_credentials(call: Call) -> Fields:
                 mechanism, change["salt"], change["salted_password"], iterations
             )
 
-    return {"results": [{"user": user} | await outcome_of(alter(user, *changes)) for user, changes in asked.items()]}
+    return {
+        "results": [{"user": user} | await outcome_of(alter(user, *changes)) for user, changes in requested.items()]
+    }

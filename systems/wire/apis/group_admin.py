@@ -135,6 +135,6 @@ async def delete_groups(call: Call) -> Fields:
     """Delete groups without members, with their offsets."""
     results = list[Fields]()
     for group_id in dict.fromkeys(call.body["groups_names"]):
-        error = (await call.ask(DeleteGroupRequest(group_id=group_id))).error
+        error = (await call.send_request(DeleteGroupRequest(group_id=group_id))).error
         results.append({"group_id": group_id, "error_code": error})
     return {"results": results}

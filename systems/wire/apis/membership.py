@@ -56,7 +56,7 @@ async def find_coordinator(call: Call) -> Fields:
         if (kind := call.body.get("key_type", GROUP)) not in (GROUP, TRANSACTION):
             found.append(result | {"error_code": ErrorCode.invalid_request})
             continue
-        response = await call.ask(
+        response = await call.send_request(
             FindCoordinatorRequest(key) if kind == GROUP else FindTransactionCoordinatorRequest(key)
         )
         found.append(result | ({"error_code": response.error} if response.error else call.address(response.node_id)))
@@ -147,9 +147,9 @@ async def join_group(call: Call) -> Fields:
         changes_protocol=changes_protocol(call, instance, offer),
         group_id=group_id,
     )
-    response: JoinGroupResponse = await call.ask(request)
+    response: JoinGroupResponse = await call.send_request(request)
     if response.error == Error.MEMBER_ID_REQUIRED and call.version < 4:
-        response = await call.ask(structs.replace(request, member_id=spare))
+        response = await call.send_request(structs.replace(request, member_id=spare))
     if response.error == Error.MEMBER_ID_REQUIRED:
         refused["member_id"] = registry.member_id(spare)
     return refused | {"error_code": response.error} if response.error else joined(call, offer, response)
@@ -211,7 +211,7 @@ async def sync_group(call: Call) -> Fields:
         for entry in body["assignments"]
     }
     request = SyncGroupRequest(*identity(call, body), body["generation_id"], given, group_id=body["group_id"])
-    response = await call.ask(request)
+    response = await call.send_request(request)
     if response.error == Error.COORDINATOR_LOAD_IN_PROGRESS:  # as in Apache Kafka: the rebalance must start over
         return {"error_code": Error.REBALANCE_IN_PROGRESS}
     if response.error:
@@ -226,7 +226,7 @@ async def heartbeat(call: Call) -> Fields:
     if not call.body["group_id"]:
         return {"error_code": ErrorCode.invalid_group_id}
     request = HeartbeatRequest(*identity(call, call.body), call.body["generation_id"], group_id=call.body["group_id"])
-    error = (await call.ask(request)).error
+    error = (await call.send_request(request)).error
     # Apache Kafka accepts any heartbeat while it loads, and aiokafka never recovers from this error.
     return {"error_code": Error.NONE if error == Error.COORDINATOR_LOAD_IN_PROGRESS else error}
 
@@ -237,16 +237,16 @@ async def leave_group(call: Call) -> Fields:
     results = list[Fields]()
     if not group_id:
         return {"error_code": ErrorCode.invalid_group_id}
-    for asked in call.body.get("members", [call.body]):
-        member, instance = identity(call, asked)
+    for requested in call.body.get("members", [call.body]):
+        member, instance = identity(call, requested)
         group = classic_group(call, group_id)
         if group and member == NO_MEMBER and instance is not None:
             member = found if (found := group.member_of(instance)) is not None else NO_MEMBER
         error = group.identity_error(member, instance, known=member in group.expected) if group else None
         request = LeaveGroupRequest(NO_MEMBER if error else member, group_id=group_id)
-        if refusal := (await call.ask(request)).error:
+        if refusal := (await call.send_request(request)).error:
             return {"error_code": refusal}
-        results.append(asked | {"error_code": (error or Error.NONE) if group else Error.UNKNOWN_MEMBER_ID})
+        results.append(requested | {"error_code": (error or Error.NONE) if group else Error.UNKNOWN_MEMBER_ID})
     return {"members": results} if "members" in call.body else results[0]
 
 
@@ -254,8 +254,8 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     """Let a member of KIP-848 join, live on or leave, and tell it its partitions."""
     body = call.body
     registry = call.registry
-    if complaint := complaint_about_heartbeat(call):
-        return failure(ErrorCode.invalid_request, complaint)
+    if problem := heartbeat_error(call):
+        return failure(ErrorCode.invalid_request, problem)
     if body["server_assignor"] not in (None, *ASSIGNORS):
         return failure(ErrorCode.unsupported_assignor, f"The assignors are: {', '.join(ASSIGNORS)}")
     member = registry.member(body["member_id"])
@@ -276,7 +276,7 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     )
     if is_new:  # it is a member before it has its response
         registry.heard[group_id, member] = said
-    response = await call.ask(request)
+    response = await call.send_request(request)
     if response.error:
         is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
         is_unknown = response.error == Error.UNKNOWN_MEMBER_ID and not call.refusal
@@ -307,7 +307,7 @@ def is_full(heartbeat: Fields) -> bool:
     return has_topics and heartbeat["rebalance_timeout"] != -1 and heartbeat["topic_partitions"] is not None
 
 
-def complaint_about_heartbeat(call: Call) -> str | None:
+def heartbeat_error(call: Call) -> str | None:
     """Why no coordinator would take a heartbeat of KIP-848."""
     body = call.body
     joins = call.body["member_epoch"] == JOINS

@@ -71,7 +71,7 @@ async def offset_commit(call: Call) -> Fields:
     offsets = offsets_in(call, named)
     metadata = metadata_in(call, named)
     request = OffsetCommitRequest(member, instance, generation, offsets, group_id=group_id, metadata=metadata)
-    return committed(call, named, (await call.ask(request)).error)
+    return committed(call, named, (await call.send_request(request)).error)
 
 
 async def offset_fetch(call: Call) -> Fields:
@@ -89,13 +89,13 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     wanted = set_of(one.partition for one in named if one.partition is not None)
     member = call.registry.member(group.get("member_id"))
     epoch = group.get("member_epoch", NO_GENERATION)
-    response = await call.ask(
+    response = await call.send_request(
         OffsetFetchRequest(member, epoch, wanted, call.body.get("require_stable", False), group_id=group_id)
     )
     if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
     found = {offset.partition: offset for offset in response.offsets}
-    answers = list[tuple[RequestedPartition, Fields]]()
+    responses = list[tuple[RequestedPartition, Fields]]()
     texts = dict(zip(found, response.metadata, strict=False))
     for one in named:
         partition, offset, leader_epoch = found.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
@@ -105,8 +105,8 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
             text = texts.get(partition, "")
             fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
             is_unknown_id = call.version >= 10 and not one.topic["name"]
-            answers.append((one, fields | {"error_code": one.unknown if is_unknown_id else error}))
-    return {"group_id": group_id, "topics": by_topic(answers)}
+            responses.append((one, fields | {"error_code": one.unknown if is_unknown_id else error}))
+    return {"group_id": group_id, "topics": by_topic(responses)}
 
 
 async def offset_delete(call: Call) -> Fields:
@@ -120,14 +120,14 @@ async def offset_delete(call: Call) -> Fields:
     errors = dict[str, Error]()
     for name in {one.topic["name"]: None for one in named}:
         wanted = set_of(one.partition for one in named if one.partition is not None and one.topic["name"] == name)
-        error = errors[name] = (await call.ask(OffsetDeleteRequest(wanted, group_id=group_id))).error
+        error = errors[name] = (await call.send_request(OffsetDeleteRequest(wanted, group_id=group_id))).error
         if error and error != Error.GROUP_SUBSCRIBED_TO_TOPIC:
             return {"error_code": error}
-    answers = (
+    responses = (
         (
             requested,
             {"error_code": requested.unknown if requested.partition is None else errors[requested.topic["name"]]},
         )
         for requested in named
     )
-    return {"topics": by_topic(answers)}
+    return {"topics": by_topic(responses)}

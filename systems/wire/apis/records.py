@@ -99,11 +99,11 @@ class Write(NamedTuple):
 
     def response(self, call: Call, results: Iterator[Produced]) -> Fields:
         """The response. It takes the next result for each of its batches."""
-        answers = [
+        responses = [
             (one, produced(call, one, Produced(cast("Error", error)) if error else next(results)))
             for one, error in self.named
         ]
-        return {"responses": by_topic(answers, "partition_responses")}
+        return {"responses": by_topic(responses, "partition_responses")}
 
 
 async def produce(call: Call) -> Fields | None:
@@ -113,7 +113,7 @@ async def produce(call: Call) -> Fields | None:
     if acks and any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in batches):
         return write.response(call, iter([await produce_in_transaction(call, *batch) for batch in batches]))
     request = ProduceRequest(acks or 1, call.body["timeout"], tuple(batches))  # with acks=0, only to learn of refusals
-    results = (await call.ask(request)).partitions
+    results = (await call.send_request(request)).partitions
     if not acks and (call.refusal or any(error for _, error in named) or any(result.error for result in results)):
         raise Disconnect
     return write.response(call, iter(results)) if acks else None
@@ -129,7 +129,9 @@ async def produce_together(calls: Sequence[Call]) -> list[Fields]:
     writes = list(map(Write.of, calls))
     first = calls[0]
     batches = tuple([batch for write in writes for batch in write.batches])
-    results = iter((await first.ask(ProduceRequest(first.body["acks"], first.body["timeout"], batches))).partitions)
+    results = iter(
+        (await first.send_request(ProduceRequest(first.body["acks"], first.body["timeout"], batches))).partitions
+    )
     return [write.response(call, results) for write, call in zip(writes, calls, strict=True)]
 
 
@@ -138,11 +140,11 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
     request = TransactionalProduceRequest(
         call.body["transactional_id"], call.body["timeout"], partition, batch, version=call.transaction_version
     )
-    result: Produced = (await call.ask(request)).partitions[0]
+    result: Produced = (await call.send_request(request)).partitions[0]
     for _ in range(CONCURRENT_RETRIES if call.transaction_version == 2 and not call.refusal else 0):
         if result.error == Error.CONCURRENT_TRANSACTIONS:
             await asyncio.sleep(CONCURRENT_BACKOFF_SECONDS)
-            result = (await call.ask(request)).partitions[0]
+            result = (await call.send_request(request)).partitions[0]
     since, old = OLD_ERRORS.get(result.error, (0, result.error))
     return Produced(old) if call.version < since else result
 
@@ -253,13 +255,13 @@ async def delete_records(call: Call) -> Fields:
         for requested in named
         if requested.partition is not None
     )
-    response = await call.ask(DeleteRecordsRequest(parts, call.body["timeout"]))
+    response = await call.send_request(DeleteRecordsRequest(parts, call.body["timeout"]))
     results = ((one, result or FoundOffset(one.unknown)) for one, result in paired(named, response.partitions))
-    answers = (
+    responses = (
         (one, {"error_code": result.error, "low_watermark": NO_OFFSET if result.error else result.offset})
         for one, result in results
     )
-    return {"topics": by_topic(answers)}
+    return {"topics": by_topic(responses)}
 
 
 async def fetch(call: Call) -> Fields:
@@ -289,7 +291,7 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
     cluster = call.endpoints.cluster
     end_ms = cluster.now + request.max_wait_ms
     parts = request.partitions
-    found = news = list((await call.ask(request)).partitions)
+    found = news = list((await call.send_request(request)).partitions)
     while sum(len(result.records) for result in found) < bytes_min and cluster.now < end_ms:
         if any(result.error for result in news) or not any(result.records for result in news):
             break
@@ -297,7 +299,9 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
         parts = tuple(
             structs.replace(p, fetch_offset=max(p.fetch_offset, at)) for p, at in zip(parts, ends, strict=True)
         )
-        news = (await call.ask(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))).partitions
+        news = (
+            await call.send_request(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))
+        ).partitions
         found = [new if new.error else continued(old, new) for old, new in zip(found, news, strict=True)]
     return found
 
@@ -356,15 +360,15 @@ async def list_offsets(call: Call) -> Fields:
     """Find offsets by time."""
     named = call.partitions(call.body["topics"])
     counts = Counter((one.topic["name"], one.number) for one in named)
-    answers = list[tuple[RequestedPartition, Fields]]()
+    responses = list[tuple[RequestedPartition, Fields]]()
     for place, one in {(one.topic["name"], one.number): one for one in named}.items():
         if counts[place] > 1:
-            answers.append((one, {"error_code": ErrorCode.invalid_request}))
+            responses.append((one, {"error_code": ErrorCode.invalid_request}))
         elif (time := one.fields["timestamp"]) < 0 and call.version < SINCE_VERSION.get(time, 1 << 15):
-            answers.append((one, {"error_code": ErrorCode.unsupported_version}))
+            responses.append((one, {"error_code": ErrorCode.unsupported_version}))
         else:
-            answers.append((one, await offset_of(call, one)))
-    return {"topics": by_topic(answers)}
+            responses.append((one, await offset_of(call, one)))
+    return {"topics": by_topic(responses)}
 
 
 async def offset_of(call: Call, one: RequestedPartition) -> Fields:
@@ -372,7 +376,7 @@ async def offset_of(call: Call, one: RequestedPartition) -> Fields:
     if one.partition is None:
         return {"error_code": one.unknown}
     query = OffsetQuery(one.partition, time_of(call, one), one.fields.get("current_leader_epoch", NO_EPOCH))
-    found: FoundOffset = (await call.ask(ListOffsetsRequest((query,)))).partitions[0]
+    found: FoundOffset = (await call.send_request(ListOffsetsRequest((query,)))).partitions[0]
     if found.offset == NO_OFFSET or (replica := call.replica(one.partition)) is None:
         return {"error_code": found.error}
     end = replica.last_stable_offset if call.body.get("isolation_level") == READ_COMMITTED else replica.high_watermark
@@ -410,7 +414,7 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
         for one in named
         if one.partition is not None
     )
-    results = paired(named, (await call.ask(OffsetForLeaderEpochRequest(queries))).partitions)
+    results = paired(named, (await call.send_request(OffsetForLeaderEpochRequest(queries))).partitions)
     return {
         "topics": by_topic(
             (one, end_of_epoch(call, one, result or FoundOffset(one.unknown))) for one, result in results
@@ -420,9 +424,9 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
 
 def end_of_epoch(call: Call, one: RequestedPartition, found: FoundOffset) -> Fields:
     """The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader."""
-    asked = one.fields["leader_epoch"]
+    requested = one.fields["leader_epoch"]
     replica = call.replica(one.partition)
-    if found.error or replica is None or not 0 <= asked <= replica.state.leader_epoch:
+    if found.error or replica is None or not 0 <= requested <= replica.state.leader_epoch:
         return {"error_code": found.error}
-    is_own = asked == replica.state.leader_epoch or found.leader_epoch == NO_EPOCH
-    return {"leader_epoch": asked if is_own else found.leader_epoch, "end_offset": found.offset}
+    is_own = requested == replica.state.leader_epoch or found.leader_epoch == NO_EPOCH
+    return {"leader_epoch": requested if is_own else found.leader_epoch, "end_offset": found.offset}

@@ -27,11 +27,11 @@ REFUSABLE: Final = (
     *("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat"),
     *("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"),
 )
-"""The requests that a fault can answer with any error."""
+"""The requests that a fault can fail with any error."""
 
 
 class Api(NamedTuple):
-    """Its name, its lowest and highest version, and who answers it."""
+    """Its name, its lowest and highest version, and who responds to it."""
 
     name: str
     lowest: int

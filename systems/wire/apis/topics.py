@@ -26,7 +26,7 @@ from logproof.model.protocol import (
 from logproof.systems.wire.apis.call import CLUSTER_ID, TOPIC, Call, Refusal, outcome_of, require, topic_id_of
 from logproof.systems.wire.apis.configs import entries_of_topic
 from logproof.systems.wire.codec import ErrorCode, Fields
-from logproof.systems.wire.settings import complaint_about, topic_of, warnings_about
+from logproof.systems.wire.settings import config_error, topic_of, warnings_about
 
 PARTITIONS_MAX: Final = 20_000
 """So many partitions the cluster may have."""
@@ -44,13 +44,13 @@ def is_internal(name: str) -> bool:
 async def metadata(call: Call) -> Fields:
     """Tell of brokers and topics. Topics that are missing are then created, if client and brokers allow that."""
     body = call.body
-    asked = call.body["topics"]
-    if asked is None or (not asked and call.version == 0):
-        asked = [{"name": name} for name in call.metadata.topics]
-    if call.version < 12 and any(topic.get("topic_id") or topic["name"] is None for topic in asked):
-        return {"topics": [topic | {"error_code": ErrorCode.invalid_request} for topic in asked]}
-    brokers = (await call.ask(MetadataRequest())).brokers
-    topics = {call.topic_name(topic) or topic.get("topic_id"): described(call, topic) for topic in asked}.values()
+    requested = call.body["topics"]
+    if requested is None or (not requested and call.version == 0):
+        requested = [{"name": name} for name in call.metadata.topics]
+    if call.version < 12 and any(topic.get("topic_id") or topic["name"] is None for topic in requested):
+        return {"topics": [topic | {"error_code": ErrorCode.invalid_request} for topic in requested]}
+    brokers = (await call.send_request(MetadataRequest())).brokers
+    topics = {call.topic_name(topic) or topic.get("topic_id"): described(call, topic) for topic in requested}.values()
     if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
         for name in [topic["name"] for topic in topics if topic.get("error_code") == Error.UNKNOWN_TOPIC_OR_PARTITION]:
             await outcome_of(create(call, name))
@@ -127,8 +127,8 @@ async def create(
         for other in call.metadata.topics:
             is_distinct = other.replace(".", "_") != name.replace(".", "_")
             require(is_distinct, Error.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
-    if complaint := complaint_about(whole := {**call.settings.of_topics, **config}):
-        raise Refusal(ErrorCode.invalid_config, complaint)
+    if problem := config_error(whole := {**call.settings.of_topics, **config}):
+        raise Refusal(ErrorCode.invalid_config, problem)
     brokers = placement(size, placed) if placed else ()
     size = (len(placed), len(brokers[0])) if placed else size
     partitions = call.settings.number("num.partitions") if size[0] == -1 else size[0]
@@ -168,7 +168,7 @@ def require_room(call: Call, partitions: int) -> None:
 async def carry_out(call: Call, request: TopicsRequest, dry_run: Records | Error | None) -> None:
     """Ask the controller, unless the client only wants to know what it would decide. Raises Refusal."""
     if dry_run is None:
-        await call.ask_controller(request)
+        await call.send_to_controller(request)
     elif isinstance(dry_run, Error):
         raise Refusal(dry_run)
 
@@ -177,12 +177,12 @@ async def create_topics(call: Call) -> Fields:
     """Create topics."""
     counts = Counter(topic["name"] for topic in call.body["topics"])
 
-    async def create_one(asked: Fields) -> Fields:
-        size = (asked["num_partitions"], asked["replication_factor"])
-        config = asked["configs"]
-        require(counts[asked["name"]] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
+    async def create_one(requested: Fields) -> Fields:
+        size = (requested["num_partitions"], requested["replication_factor"])
+        config = requested["configs"]
+        require(counts[requested["name"]] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
         return await create(
-            call, asked["name"], size, {entry["name"]: entry["value"] for entry in config}, asked["assignments"]
+            call, requested["name"], size, {entry["name"]: entry["value"] for entry in config}, requested["assignments"]
         )
 
     topics = {topic["name"]: topic for topic in call.body["topics"]}
@@ -214,8 +214,8 @@ async def create_partitions(call: Call) -> Fields:
 
 async def delete_topics(call: Call) -> Fields:
     """Delete topics."""
-    asked = call.body.get("topics") or [{"name": name} for name in call.body.get("topic_names", ())]
-    counts = Counter((topic["name"], topic.get("topic_id")) for topic in asked)
+    requested = call.body.get("topics") or [{"name": name} for name in call.body.get("topic_names", ())]
+    counts = Counter((topic["name"], topic.get("topic_id")) for topic in requested)
 
     async def delete(topic: Fields) -> Fields:
         disabled = ErrorCode.topic_deletion_disabled if call.version >= 3 else ErrorCode.invalid_request
@@ -224,7 +224,7 @@ async def delete_topics(call: Call) -> Fields:
         require(is_clear, ErrorCode.invalid_request, "Name each topic once, by its name or by its id.")
         ids = call.metadata.topics.get(name := call.topic_name(topic), ())
         require(ids, Error.UNKNOWN_TOPIC_ID if topic["topic_id"] else Error.UNKNOWN_TOPIC_OR_PARTITION)
-        await call.ask_controller(DeleteTopicsRequest((name,)))
+        await call.send_to_controller(DeleteTopicsRequest((name,)))
         return {"name": name, "topic_id": topic_id_of(ids)}
 
     topics = ({"name": name, "topic_id": topic_id} for name, topic_id in counts)

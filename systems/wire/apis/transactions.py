@@ -56,7 +56,7 @@ async def init_producer_id(call: Call) -> Fields:
                 "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
             }
         call.endpoints.transactional_ids.add(name)
-    response = await call.ask(
+    response = await call.send_request(
         InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
     )
     if response.error:
@@ -74,9 +74,9 @@ async def add_partitions_to_txn(call: Call) -> Fields:
         named = list({(one.topic["name"], one.number): one for one in named}.values())
     for partition in (one.partition for one in named if one.partition is not None):
         request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
-        error = error or known_error(call, (await call.ask(request)).error)
-    answers = ((one, {"partition_error_code": one.unknown if one.partition is None else error}) for one in named)
-    return {"results_by_topic_v3_and_below": by_topic(answers, "results_by_partition")}
+        error = error or known_error(call, (await call.send_request(request)).error)
+    responses = ((one, {"partition_error_code": one.unknown if one.partition is None else error}) for one in named)
+    return {"results_by_topic_v3_and_below": by_topic(responses, "results_by_partition")}
 
 
 async def add_offsets_to_txn(call: Call) -> Fields:
@@ -84,7 +84,7 @@ async def add_offsets_to_txn(call: Call) -> Fields:
     request = AddOffsetsToTxnRequest(
         call.body["transactional_id"], producer_in(call.body), call.body["group_id"], version=1
     )
-    return {"error_code": known_error(call, (await call.ask(request)).error)}
+    return {"error_code": known_error(call, (await call.send_request(request)).error)}
 
 
 async def txn_offset_commit(call: Call) -> Fields:
@@ -103,7 +103,7 @@ async def txn_offset_commit(call: Call) -> Fields:
         group_id=body["group_id"],
         metadata=metadata_in(call, named),
     )
-    error = (await call.ask(request)).error
+    error = (await call.send_request(request)).error
     error = Error.INVALID_TXN_STATE if error == Error.TRANSACTION_ABORTABLE and call.version < 4 else error
     return committed(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
 
@@ -112,7 +112,7 @@ async def end_txn(call: Call) -> Fields:
     """Commit or abort."""
     body = call.body
     version = call.transaction_version
-    response = await call.ask(
+    response = await call.send_request(
         EndTxnRequest(body["transactional_id"], producer_in(body), body["committed"], version=version)
     )
     if response.error:

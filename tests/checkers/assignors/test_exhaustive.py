@@ -17,13 +17,13 @@ from logproof.checkers.assignors.groups import (
     members_of,
 )
 from logproof.checkers.evidence.assignors import try_assignor
-from logproof.checkers.prove.proofs.assignor_mutants import MUTANTS, Mutant
+from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
 from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from logproof.model.group.assignors.sticky import assign_sticky
 from tests.checkers.assignors.first_broken import try_all
+from tests.checkers.assignors.injected_bugs import breaks
 from tests.checkers.assignors.more_groups import groups_without_owners
-from tests.checkers.assignors.mutants import breaks
 
 SMALL = Sizes(members=2, topics=2, partitions=3)
 
@@ -72,7 +72,7 @@ def test_cooperative_gives_a_partition_before_its_owner_gives_it_up() -> None:
 @pytest.mark.slow
 def test_a_check_says_which_groups_were_tried() -> None:
     outcome = try_assignor("cooperative-sticky")
-    assert (outcome.verdict, outcome.complaint) == ("holds", None)
+    assert (outcome.verdict, outcome.problem) == ("holds", None)
     assert (
         "holds for any owners of up to 2 members, 2 topics, 4 partitions (2,064 groups); "
         "any static members of up to 3 members, 1 topic, 4 partitions (56 groups); "
@@ -105,16 +105,16 @@ def test_any_group_keeps_every_promise(assignor: str, group: Group) -> None:
     assert tried.broken is None, str(tried.broken)
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
-def test_a_broken_assignor_is_caught_by_some_small_group(mutant: Mutant) -> None:
-    assert any(breaks(mutant, group) for group in every_group(Sizes(members=3, topics=2, partitions=4)))
+@pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
+def test_a_broken_assignor_is_caught_by_some_small_group(bug: InjectedBug) -> None:
+    assert any(breaks(bug, group) for group in every_group(Sizes(members=3, topics=2, partitions=4)))
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+@pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
 @pytest.mark.one_by_default("roundrobin-first_come")
-def test_a_broken_assignor_is_caught_by_hypothesis(mutant: Mutant) -> None:
+def test_a_broken_assignor_is_caught_by_hypothesis(bug: InjectedBug) -> None:
     quick = settings(max_examples=500, derandomize=True, database=None, deadline=None, phases=[Phase.generate])
-    find(groups(), lambda group: breaks(mutant, group), settings=quick)
+    find(groups(), lambda group: breaks(bug, group), settings=quick)
 
 
 def test_uniform_moves_an_odd_partition_to_the_first_member() -> None:

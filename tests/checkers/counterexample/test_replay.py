@@ -208,7 +208,7 @@ class Claim:
     instance: Instance
     broken: str
     trace: Trace
-    complaint: str = ""
+    problem: str = ""
 
 
 CLAIMS = {
@@ -283,7 +283,7 @@ CLAIMS = {
 def test_each_sort_of_property_fails_as_claimed_or_it_is_said(name: str) -> None:
     claim = CLAIMS[name]
     result = replay_violation(claim.instance, Violated(claim.broken, claim.trace))
-    assert claim.complaint == ("" if isinstance(result, Replayed) else str(result))
+    assert claim.problem == ("" if isinstance(result, Replayed) else str(result))
 
 
 def test_a_fault_must_leave_the_state_as_it_was() -> None:

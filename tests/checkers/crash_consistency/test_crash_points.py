@@ -1,4 +1,4 @@
-"""Crash points: LOG-4 holds for the log, and not for logs with a bug planted in them."""
+"""Crash points: LOG-4 holds for the log, and not for logs with a bug injected in them."""
 
 from __future__ import annotations
 
@@ -44,13 +44,13 @@ ROLL, TRUNCATE, COMPACT = Operation.ROLL, Operation.TRUNCATE, Operation.COMPACT
 DELETE_RECORDS, DELETE_ALL = Operation.DELETE_RECORDS, Operation.DELETE_ALL
 TRUNCATE_FULLY = Operation.TRUNCATE_FULLY
 RETENTION, RESTART = Operation.RETENTION, Operation.RESTART
-Plant = Callable[[pytest.MonkeyPatch], None]
+Injection = Callable[[pytest.MonkeyPatch], None]
 
 
-def careless(owner: object, function: str, *skipped: str) -> Plant:
+def careless(owner: object, function: str, *skipped: str) -> Injection:
     """Have some operations of the disk do nothing while a function runs."""
 
-    def plant(patch: pytest.MonkeyPatch) -> None:
+    def inject(patch: pytest.MonkeyPatch) -> None:
         careful = getattr(owner, function)
 
         def runs(first: object, *arguments: object) -> object:
@@ -66,17 +66,17 @@ def careless(owner: object, function: str, *skipped: str) -> Plant:
 
         patch.setattr(owner, function, runs)
 
-    return plant
+    return inject
 
 
-def forgotten(function: str, *owners: object) -> Plant:
+def forgotten(function: str, *owners: object) -> Injection:
     """Have a function do nothing."""
 
-    def plant(patch: pytest.MonkeyPatch) -> None:
+    def inject(patch: pytest.MonkeyPatch) -> None:
         for owner in owners:
             patch.setattr(owner, function, lambda *_arguments: None)
 
-    return plant
+    return inject
 
 
 def epochs_written_in_place(patch: pytest.MonkeyPatch) -> None:
@@ -184,9 +184,9 @@ class Bug:
     """What is wrong, the shortest program that shows it, and a part of what is said of it."""
 
     name: str
-    plant: Plant
+    inject: Injection
     program: Program
-    complaint: str
+    problem: str
     prepared: Program = ()
     """What the program begins with, in which power need not fail."""
     afterwards: Program | None = None
@@ -275,26 +275,26 @@ def caught(bug: Bug, patch: pytest.MonkeyPatch) -> None:
     after = bug.afterwards
     second = None if after is None else CrashBounds(len(after), after)
     bounds = CrashBounds(len(varied), tuple(dict.fromkeys(varied)), bug.medium, bug.prepared, second)
-    with patch.context() as planted:
-        bug.plant(planted)
+    with patch.context() as injected:
+        bug.inject(injected)
         finding = crash_points(bounds).finding
         assert finding is not None
         assert [bug.program, *([] if after is None else [after])] == [life.program for life in finding.runs]
-        assert bug.complaint in finding.complaint
-        assert finding.complaint == replay_crash(finding, bounds.medium)
+        assert bug.problem in finding.problem
+        assert finding.problem == replay_crash(finding, bounds.medium)
     with suppress(ChoicesDiffer):
         assert None is replay_crash(finding, bounds.medium)
 
 
 @pytest.mark.parametrize("bug", [bug for bug in BUGS if bug.name in QUICK], ids=lambda bug: bug.name)
 @pytest.mark.one_by_default("start")
-def test_a_planted_bug_is_found(bug: Bug, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_injected_bug_is_found(bug: Bug, monkeypatch: pytest.MonkeyPatch) -> None:
     caught(bug, monkeypatch)
 
 
 @pytest.mark.deep
 @pytest.mark.parametrize("bug", [bug for bug in BUGS if bug.name not in QUICK], ids=lambda bug: bug.name)
-def test_each_planted_bug_is_found(bug: Bug, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_injected_bug_is_found(bug: Bug, monkeypatch: pytest.MonkeyPatch) -> None:
     caught(bug, monkeypatch)
 
 
@@ -312,7 +312,7 @@ def shows(bug: Bug, bounds: CrashBounds) -> bool:
     return covers(bug.program, bounds) and second is not None and covers(bug.afterwards, second)
 
 
-def test_the_check_runs_the_programs_that_show_each_planted_bug() -> None:
+def test_the_check_runs_the_programs_that_show_each_injected_bug() -> None:
     assert [] == [bug.name for bug in BUGS if not any(map(partial(shows, bug), CRASHES))]
 
 

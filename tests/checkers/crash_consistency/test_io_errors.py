@@ -17,7 +17,7 @@ Counts = tuple[int, int, int]
 
 
 errors_of = cache(error_points)
-"""The same for the tests that plant nothing, also those of the evidence."""
+"""The same for the tests that inject nothing, also those of the evidence."""
 
 
 def counts(bounds: ErrorBounds) -> Counts:

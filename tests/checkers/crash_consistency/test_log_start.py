@@ -1,4 +1,4 @@
-"""The start of a log: it holds for the log, and what is planted is found."""
+"""The start of a log: it holds for the log, and what is injected is found."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from logproof.model.log.recovery import interrupted_operations as leftovers
 from logproof.model.log.recovery import recovery
 from logproof.model.log.recovery.recovery import LogLoader
 
-Plant = Callable[[pytest.MonkeyPatch], None]
+Injection = Callable[[pytest.MonkeyPatch], None]
 
 
 @pytest.mark.slow
@@ -55,7 +55,7 @@ def repaired_before_it_is_refused(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(partition_log, "StagedDisk", real)
 
 
-PLANTED = [
+INJECTED = [
     (all_is_cut, "are lost"),
     (no_end_is_known, "are others now"),
     (missing_segments_are_not_missed, "are lost"),
@@ -63,9 +63,9 @@ PLANTED = [
 ]
 
 
-@pytest.mark.parametrize(("plant", "finding"), PLANTED, ids=lambda value: getattr(value, "__name__", None))
+@pytest.mark.parametrize(("inject", "finding"), INJECTED, ids=lambda value: getattr(value, "__name__", None))
 def test_a_recovery_that_loses_or_changes_too_much_is_found(
-    plant: Plant, finding: str, monkeypatch: pytest.MonkeyPatch
+    inject: Injection, finding: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    plant(monkeypatch)
+    inject(monkeypatch)
     assert finding in try_damage(range(60), 10).finding

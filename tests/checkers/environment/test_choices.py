@@ -66,16 +66,16 @@ def test_all_subsets_are_enumerated_the_empty_one_first() -> None:
     assert len(found) == len({tuple(subset) for subset in found})
 
 
-def complains_of(result: str) -> PathsResult:
+def fails_with(result: str) -> PathsResult:
     return check_every_path(lambda choices: "seen" if walk(choices) == result else None, 4)
 
 
-def test_the_first_complaint_ends_an_enumeration_with_its_choices() -> None:
-    assert PathsResult("violated", 4, "seen", LEFT_B) == complains_of("leftb")
+def test_the_first_warning_ends_an_enumeration_with_its_choices() -> None:
+    assert PathsResult("violated", 4, "seen", LEFT_B) == fails_with("leftb")
 
 
 def test_an_enumeration_that_is_cut_short_is_unknown() -> None:
-    assert "unknown" == complains_of("leftc").verdict
+    assert "unknown" == fails_with("leftc").verdict
     assert "holds" == check_every_path(lambda _: None, 1).verdict
 
 

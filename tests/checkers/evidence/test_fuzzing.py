@@ -84,7 +84,7 @@ def test_a_few_runs_with_nothing_to_examine_are_a_skip_and_many_are_unknown(monk
     add_fuzzer(monkeypatch, lambda *_: Outcome())
     few = fuzzing.fuzz("toy", range(2))
     assert (few.verdict, few.figures, few.examined) == ("unknown", {"is_skipped": True}, ())
-    assert fuzzing.fuzz("toy", range(9)).complaint == "9 of 9 runs had nothing to examine"
+    assert fuzzing.fuzz("toy", range(9)).problem == "9 of 9 runs had nothing to examine"
 
 
 def test_more_seeds_run_only_for_the_goals_that_all_checks_have_missed(monkeypatch):
@@ -95,8 +95,8 @@ def test_more_seeds_run_only_for_the_goals_that_all_checks_have_missed(monkeypat
 
 def test_a_bug_counts_only_for_the_property_that_it_violates():
     bug = next(bug for bug in all_bugs() if bug.name == "former_leader_keeps_leading")
-    assert (bug.guarantee, fuzzing.catch_bug(bug).complaint) == ("REP-7", None)
-    assert "must violate REP-6" in fuzzing.catch_bug(replace(bug, guarantee="REP-6")).complaint
+    assert (bug.guarantee, fuzzing.catch_bug(bug).problem) == ("REP-7", None)
+    assert "must violate REP-6" in fuzzing.catch_bug(replace(bug, guarantee="REP-6")).problem
 
 
 def test_every_switch_has_a_saved_run_or_a_trial():
@@ -139,7 +139,7 @@ def test_a_missed_pair_of_the_fault_table_gets_a_run_of_its_own():
     ],
 )
 def test_a_rare_run_raises_no_false_alarm(fuzzer, seed):
-    assert fuzzing.fuzz(fuzzer, range(seed, seed + 1)).complaint is None
+    assert fuzzing.fuzz(fuzzer, range(seed, seed + 1)).problem is None
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ import zstandard
 
 from logproof.checkers.evidence import history_rules as rules
 from logproof.checkers.evidence.histories import FOLDER
-from logproof.checkers.evidence.stated_rules import RECORDINGS, judge
+from logproof.checkers.evidence.stated_rules import RECORDINGS, check_rule
 from logproof.checkers.history.detect import read_history
 
 RULES = {kept: rule for rule, kept, _ in RECORDINGS}
@@ -35,4 +35,4 @@ def test_a_wrong_last_scan_is_found(tmp_path, name, change, problem):
 
 
 def test_a_history_that_a_rule_does_not_apply_to_is_no_evidence():
-    assert judge(rules.nothing_commits_below_min_isr, "keys", is_control=False).verdict == "unknown"
+    assert check_rule(rules.nothing_commits_below_min_isr, "keys", is_control=False).verdict == "unknown"

@@ -18,7 +18,7 @@ from logproof.checkers.evidence.trial import TrialResult, run_injected_bug, run_
 )
 def test_a_trial_passes_only_if_nothing_is_wrong(result: TrialResult, verdict: str, code: int) -> None:
     outcome = run_trial(lambda: result)
-    assert (verdict, code, result.problem or None) == (outcome.verdict, outcome.exit_code, outcome.complaint)
+    assert (verdict, code, result.problem or None) == (outcome.verdict, outcome.exit_code, outcome.problem)
     assert "holds for 7 keys" == outcome.summary
 
 
@@ -37,12 +37,12 @@ def forgetful() -> TrialResult:
     return TrialResult("7 keys", "one is lost")
 
 
-def test_a_planted_bug_must_be_found() -> None:
-    check, planted = trial_checks("S", "toy", keys_are_kept, forgetful)
-    assert (("forgetful",), check.evidence) == (check.evidence[0].catches, planted.evidence)
-    caught, missed = planted.run(), run_injected_bug(keys_are_kept)
+def test_an_injected_bug_must_be_found() -> None:
+    check, injected = trial_checks("S", "toy", keys_are_kept, forgetful)
+    assert (("forgetful",), check.evidence) == (check.evidence[0].catches, injected.evidence)
+    caught, missed = injected.run(), run_injected_bug(keys_are_kept)
     assert ("forgetful", 0) == (caught.caught, caught.exit_code)
-    assert ("keys_are_kept must be found, but the verdict is holds", 1) == (missed.complaint, missed.exit_code)
+    assert ("keys_are_kept must be found, but the verdict is holds", 1) == (missed.problem, missed.exit_code)
 
 
 def test_a_trial_supports_only_the_guarantee_that_it_names():

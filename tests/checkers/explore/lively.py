@@ -1,4 +1,4 @@
-"""Small specs with planted liveness properties: what holds only under strong fairness, what a starved action breaks."""
+"""Small specs with known liveness properties: what holds only under strong fairness, what a starved action breaks."""
 
 from __future__ import annotations
 

@@ -20,11 +20,11 @@ from logproof.checkers.explore.search.properties import choose_properties
 from logproof.specs.language import Record, Spec
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import FIXED, Instance, at
-from tests.checkers.explore.planted import CLUB, COUNCIL, GAUGE, POST, TAPE
+from tests.checkers.explore.injected import CLUB, COUNCIL, GAUGE, POST, TAPE
 
 Found = tuple[frozenset[Words], tuple[int, ...]]
 """The other states that a state leads to, and how often each action was taken."""
-PLANTED: dict[str, tuple[Spec, dict[str, int]]] = {
+INJECTED: dict[str, tuple[Spec, dict[str, int]]] = {
     "gauge": (GAUGE, {}),
     "post": (POST, {}),
     "council": (COUNCIL, {}),
@@ -32,7 +32,7 @@ PLANTED: dict[str, tuple[Spec, dict[str, int]]] = {
     "tape of 32 bits": (TAPE, {"scale": 100_000}),
     "tape of 64 bits": (TAPE, {"scale": 1 << 40}),
 }
-"""The planted specs whose whole graph is small enough for plain Python."""
+"""The injected specs whose whole graph is small enough for plain Python."""
 
 
 @dataclass(frozen=True)
@@ -113,16 +113,16 @@ class Graph:
 
 
 @cache
-def planted(name: str) -> Instance:
+def injected(name: str) -> Instance:
     """One of them."""
-    spec, bounds = PLANTED[name]
+    spec, bounds = INJECTED[name]
     return at(spec, FIXED, **bounds)
 
 
 @cache
 def graph(name: str) -> Graph:
     """Breadth first, in plain Python."""
-    return graph_of(planted(name))
+    return graph_of(injected(name))
 
 
 def graph_of(instance: Instance) -> Graph:

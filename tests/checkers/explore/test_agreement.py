@@ -16,11 +16,11 @@ from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import Instance, at, variants
 from tests.checkers import toys
 from tests.checkers.explore.single_states import (
-    PLANTED,
+    INJECTED,
     Outcome,
     SingleStates,
+    injected,
     plain_outcome,
-    planted,
     representative,
 )
 from tests.specs.two_phase_commit import SPEC as TWO_PHASE_COMMIT
@@ -100,21 +100,21 @@ def test_compiled_code_does_what_versions_with_other_actions_say(name: str) -> N
         assert list(disagreements(instance, Options(), 4 * STEPS)) == [], variant
 
 
-@pytest.mark.parametrize("name", PLANTED)
-def test_compiled_code_does_what_planted_specs_say(name: str) -> None:
-    instance = planted(name)
+@pytest.mark.parametrize("name", INJECTED)
+def test_compiled_code_does_what_injected_specs_say(name: str) -> None:
+    instance = injected(name)
     assert list(disagreements(instance, Options(), 4 * STEPS)) == []
 
 
 @pytest.mark.parametrize("name", ["post", "council"])
-def test_compiled_code_does_what_planted_specs_say_under_symmetry(name: str) -> None:
-    instance = planted(name)
+def test_compiled_code_does_what_injected_specs_say_under_symmetry(name: str) -> None:
+    instance = injected(name)
     assert list(disagreements(instance, Options(symmetry_of(instance.struct)), 2 * STEPS)) == []
 
 
-@pytest.mark.parametrize("fault", [a.name for a in planted("gauge").spec.ablations])  # type: ignore[attr-defined]
+@pytest.mark.parametrize("fault", [a.name for a in injected("gauge").spec.ablations])  # type: ignore[attr-defined]
 def test_compiled_code_meets_the_same_faults(fault: str) -> None:
-    assert list(disagreements(at(planted("gauge").spec, fault), Options(), STEPS)) == []
+    assert list(disagreements(at(injected("gauge").spec, fault), Options(), STEPS)) == []
 
 
 @pytest.mark.deep

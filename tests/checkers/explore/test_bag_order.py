@@ -37,7 +37,7 @@ def test_the_explorer_and_random_walks_agree_with_plain_python(tmp_path, seed):
 def test_the_prover_agrees_with_plain_python(tmp_path, seed):
     instance = random_bag_spec(seed, tmp_path)
     expected, spec = shortest_violations(instance), instance.spec
-    asked = {"holds": SafetyProperties(spec.invariants), "steps": SafetyProperties((), spec.step_properties)}
-    for name, properties in asked.items():
+    requested = {"holds": SafetyProperties(spec.invariants), "steps": SafetyProperties((), spec.step_properties)}
+    for name, properties in requested.items():
         numbers = ("integers", "bit-vectors")[seed % 2]
         assert depth_of(k_induction(instance, properties, STEPS, numbers=numbers).verdict) == expected[name], name

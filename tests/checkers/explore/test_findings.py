@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
 from logproof.checkers.host.load_spec import instantiate
 from logproof.checkers.results.verdict import Violated
-from tests.checkers.explore.planted import GAUGE, POST
+from tests.checkers.explore.injected import GAUGE, POST
 from tests.checkers.explore.searches import search
 from tests.checkers.zero_division import DIVIDED, MODULO
 
@@ -53,6 +53,6 @@ def test_a_full_bag_takes_no_more() -> None:
     assert verdict.reason.endswith("post.letters is full at its capacity of 2: declare it with a larger size")
 
 
-def test_every_planted_fault_is_looked_for() -> None:
+def test_every_injected_fault_is_looked_for() -> None:
     names = {a.name for a in GAUGE.ablations}  # type: ignore[attr-defined]
     assert names - {"four", "idle", "low"} == set(FINDINGS)

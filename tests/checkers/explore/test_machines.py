@@ -22,7 +22,7 @@ MEMORY = 1 << 24
 PROPERTIES = ("not_bad", "allowed")
 
 
-def complaints(seed: int, **more: object) -> list[str]:
+def problems(seed: int, **more: object) -> list[str]:
     """What the explorer says of a random machine that is not so."""
     table = drawn(seed)
     refine, deadlock = bool(seed & 1), bool(seed & 2)
@@ -98,14 +98,14 @@ def test_the_explorer_says_of_random_specs_what_is_true(
 ) -> None:
     monkeypatch.setattr(search_module, "CHUNK_SIZE", 1)
     monkeypatch.setattr(search_module, "CHUNKS_PER_ROUND", tasks)
-    assert {seed: wrong for seed in seeds[tasks % 2 :: 2] if (wrong := complaints(seed))} == {}
+    assert {seed: wrong for seed in seeds[tasks % 2 :: 2] if (wrong := problems(seed))} == {}
 
 
 @pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 2_000), marks=pytest.mark.deep)], ids=len)
 @pytest.mark.slow
 def test_thin_levels_in_machine_code_find_the_same(monkeypatch, seeds):
     monkeypatch.setattr(search_module, "THIN_DEPTH_MIN", -1)
-    assert {seed: wrong for seed in seeds if (wrong := complaints(seed))} == {}
+    assert {seed: wrong for seed in seeds if (wrong := problems(seed))} == {}
 
 
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 300), marks=pytest.mark.deep)], ids=len)
@@ -117,13 +117,13 @@ def test_a_search_on_disk_finds_the_same(monkeypatch, tmp_path, seeds):
             raise OutOfMemory
         return right(store, incoming)
 
-    def complaints_on_disk(seed):
+    def problems_on_disk(seed):
         with monkeypatch.context() as patch:
             patch.setattr(Store, "make_room", full_after_the_initial_states)
             patch.setattr(f"{__name__}.wrong_liveness", lambda _: [])
-            return complaints(seed, spill=tmp_path, hash_bits=0)
+            return problems(seed, spill=tmp_path, hash_bits=0)
 
-    assert {seed: wrong for seed in seeds if (wrong := complaints_on_disk(seed))} == {}
+    assert {seed: wrong for seed in seeds if (wrong := problems_on_disk(seed))} == {}
 
 
 CONSTRAINED = replace(SPEC, constraints=(triggered,))
@@ -201,7 +201,7 @@ def test_a_state_outside_a_constraint_gives_neither_a_false_lasso_nor_a_pass(see
 def test_a_deadlock_is_found_before_a_step_that_fails_from_the_same_level(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_module, "CHUNK_SIZE", 1)
     monkeypatch.setattr(search_module, "CHUNKS_PER_ROUND", 1)
-    assert complaints(322) == []
+    assert problems(322) == []
     assert {("deadlock", 0), ("range", 1)} <= drawn(322).violations(refine=False, deadlock=True)
 
 

@@ -50,7 +50,7 @@ def test_states_whose_symmetry_was_not_checked_are_neither_trusted_nor_deleted(t
     assert path.read_bytes() == before
 
 
-def test_a_question_with_a_part_of_a_later_release_is_refused(tmp_path):
+def test_a_cache_key_with_a_part_of_a_later_release_is_refused(tmp_path):
     path = tmp_path / "saved.npz"
     instance = ballot(tmp_path, "s.seen = 1")
     search(instance, checkpoint=path)

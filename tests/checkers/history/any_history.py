@@ -78,12 +78,12 @@ class Chance:
     def history(self, families: Sequence[Sequence[str]] = FAMILIES) -> list[Event]:
         """The events of a history."""
         family, events = self.one_of(families), list[Event]()
-        asked: dict[int, Event] = {}
+        requested: dict[int, Event] = {}
         for number in range(1 + self.number(24)):
             process = self.number(4)
-            event = self._completion(asked.pop(process)) if process in asked else self._event(process, family)
+            event = self._completion(requested.pop(process)) if process in requested else self._event(process, family)
             if event["type"] == "invoke":
-                asked[process] = event
+                requested[process] = event
             if self.happens(0.6):
                 event["time"] = self.one_of([number, number * 1000, -5, 2**63 - 1])
             events.append(event)
@@ -121,21 +121,21 @@ class Chance:
                 return ["poll"]
         return ["commit", self.by_key(lambda: self.number(6))]
 
-    def _completion(self, asked: Event) -> Event:
+    def _completion(self, requested: Event) -> Event:
         """A completion that repeats what was asked, but for a slip now and then."""
         kind = self.one_of(["ok", "ok", "ok", "info", "fail"])
-        fields = {name: value for name, value in asked.items() if name == "key" or self.happens(0.3)}
-        told = self._told(asked["f"], asked["value"])
+        fields = {name: value for name, value in requested.items() if name == "key" or self.happens(0.3)}
+        reported = self._reported(requested["f"], requested["value"])
         if self.happens(0.01):
-            told = self._told(asked["f"], self._asked(asked["f"]))
-        return {**fields, **asked, "type": kind, "value": None if kind != "ok" and self.happens(0.3) else told}
+            reported = self._reported(requested["f"], self._asked(requested["f"]))
+        return {**fields, **requested, "type": kind, "value": None if kind != "ok" and self.happens(0.3) else reported}
 
-    def _told(self, function: str, asked: Any) -> Any:
+    def _reported(self, function: str, requested: Any) -> Any:
         match function:
             case "send" | "poll" | "txn":
-                return [self._done(operation) for operation in asked]
+                return [self._done(operation) for operation in requested]
             case "fetch" | "end_offset":
-                return {str(key): self.offset() for key in asked}
+                return {str(key): self.offset() for key in requested}
             case "read" | "dequeue":
                 return self.value()
             case "get":
@@ -143,7 +143,7 @@ class Chance:
             case "drain":
                 return self.several(self.value)
             case _:
-                return asked
+                return requested
 
     def _done(self, operation: list[Any]) -> list[Any]:
         match operation:

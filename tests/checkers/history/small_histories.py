@@ -44,7 +44,7 @@ class Kind:
     steps: Callable[[State, Operation], Iterator[tuple[State, Any]]]
     draw: Callable[[np.random.Generator, int], tuple[str, Any]]
     results: Mapping[str, tuple[Any, ...]]
-    """Results to plant, by function: wrong ones, or none for what did not happen."""
+    """Results to inject, by function: wrong ones, or none for what did not happen."""
 
 
 def register(state: State, operation: Operation) -> Iterator[tuple[State, Any]]:
@@ -155,14 +155,14 @@ def log(state: State, operation: Operation) -> Iterator[tuple[State, Any]]:
     if operation.f == "send":
         for offset in range(end, 6):
             after = ((*records, (offset, operation.value)), offset + 1)
-            yield from ((after, told) for told in (offset, None))
+            yield from ((after, reported) for reported in (offset, None))
         yield ((*records, (None, operation.value)), end), None
     elif operation.f == "poll":
         yield from ((state, record) for record in records)
         yield from ((state, (None, value)) for _, value in records)
         yield state, None
     else:
-        yield from (((records, told), told) for told in range(end, 6))
+        yield from (((records, reported), reported) for reported in range(end, 6))
 
 
 def is_linearizable(kind: Kind, operations: tuple[Operation, ...]) -> bool:
@@ -193,7 +193,7 @@ def is_linearizable(kind: Kind, operations: tuple[Operation, ...]) -> bool:
 
 
 def draw_operations(kind: Kind, rng: np.random.Generator, most: int) -> tuple[Operation, ...]:
-    """Up to so many operations of three processes on a real object; in half of the histories some result is planted."""
+    """Up to so many operations of three processes on a real object; in half of the histories a result is injected."""
     clients: dict[int, list[Any]] = {}
     operations: list[Operation] = []
     state, clock, begun = kind.initial, 0, 0
@@ -225,10 +225,10 @@ def draw_operations(kind: Kind, rng: np.random.Generator, most: int) -> tuple[Op
 def finish_operation(kind: Kind, operation: Operation, clock: int, rng: np.random.Generator) -> Operation:
     """The operation as its client sees it end."""
     values = vars(operation) | {"complete": clock}
-    planted = kind.results.get(operation.f)
-    if planted and rng.random() < 0.15:
+    injected = kind.results.get(operation.f)
+    if injected and rng.random() < 0.15:
         return Operation(
-            **values | {"outcome": "ok", "result": operation.value if operation.f == "cas" else pick(rng, *planted)}
+            **values | {"outcome": "ok", "result": operation.value if operation.f == "cas" else pick(rng, *injected)}
         )
     if operation.result == UNKNOWN:
         return Operation(**values | {"outcome": "fail" if rng.random() < 0.7 else "info"})

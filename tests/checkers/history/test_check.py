@@ -174,7 +174,7 @@ def test_completions_without_invocations_are_operations(tmp_path: Path) -> None:
     assert (code, found["verdict"], found["operations"]) == (1, "violated", 2)
 
 
-def test_a_model_with_nothing_to_judge_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_model_with_nothing_to_check_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = write_events(tmp_path / "stale.jsonl", *STALE, (5, "invoke", "wriet"))
     said = "covers none of the operations of this history: write (register), read (register), wriet (of no model)"
     own = f"{Path(__file__).with_name('own_specs.py')}:COUNTER"
@@ -227,10 +227,10 @@ def test_explaining_is_bounded_and_claims_no_more_than_it_knows(steps: int, tmp_
     pending = [(p, "invoke", "write", p % 5) for p in range(8)]
     values = [(9, kind, "write", value) for value in (6, 7, 8, 7, 8) for kind in ("invoke", "ok")]
     path = write_events(tmp_path / "stale.jsonl", *pending, *values, (9, "invoke", "read"), (9, "ok", "read", 6))
-    code, told = as_json(path, "--max-steps", steps)
+    code, reported = as_json(path, "--max-steps", steps)
     assert code == 1
     cut_short = steps == 1
-    failure = told["linearizability"]["failure"]
+    failure = reported["linearizability"]["failure"]
     assert (not cut_short, not cut_short) == (failure["prefix_is_longest"], failure["core_is_minimal"])
     lines = "\n".join(check(path, "--max-steps", steps)[1])
     assert cut_short == ("at most the first" in lines)
@@ -320,9 +320,9 @@ def test_recordings_speak_for_guarantees_that_there_are() -> None:
     assert {"REP-1", "LOG-1", "TXN-3"} <= {e.guarantee for e in evidence}
 
 
-def test_a_recording_that_no_longer_shows_what_it_must_is_a_complaint() -> None:
+def test_a_recording_that_no_longer_shows_what_it_must_is_a_warning() -> None:
     recording = next(one for one in load_recordings() if one.name == "minimal_lost_write")
-    assert check_recording(recording).complaint is None
-    complaint = check_recording(replace(recording, anomalies=("duplicate",))).complaint
-    assert complaint is not None
-    assert "anomalies duplicate" in complaint
+    assert check_recording(recording).problem is None
+    problem = check_recording(replace(recording, anomalies=("duplicate",))).problem
+    assert problem is not None
+    assert "anomalies duplicate" in problem

@@ -1,4 +1,4 @@
-"""Operations that no model covers: a history is judged up to the first that may have changed what others find."""
+"""Operations that no model covers: a history is checked up to the first that may have changed what others find."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ from tests.checkers.history.small_histories import (
 Spoken = tuple[Any, ...]
 
 
-def call(f: str, asked: Any = None, told: Any = None, *, process: Any = 0, type: str = "ok") -> list[Spoken]:  # noqa: A002 - JSON
+def call(f: str, requested: Any = None, reported: Any = None, *, process: Any = 0, type: str = "ok") -> list[Spoken]:  # noqa: A002 - JSON
     """An operation that completes before anything else happens."""
-    return [(process, "invoke", f, asked), (process, type, f, asked if told is None else told)]
+    return [(process, "invoke", f, requested), (process, type, f, requested if reported is None else reported)]
 
 
 def check_events(*spoken: Spoken, question: CheckOptions | None = None) -> CheckResult:
-    """The judgement on events."""
+    """The assessment on events."""
     return check_history(history_from(*events(*spoken)), question or CheckOptions())
 
 
@@ -52,8 +52,8 @@ LOG = [
         ("unknown", [*ODD, *STALE]),
         ("violated", [*STALE, *ODD]),
         ("unknown", [*FINE, (9, "invoke", "swap"), *STALE[4:]]),
-        ("unknown", [*call("read", told=7), *ODD]),
-        ("violated", [*call("read", told=7), *call("read", told=8), *ODD]),
+        ("unknown", [*call("read", reported=7), *ODD]),
+        ("violated", [*call("read", reported=7), *call("read", reported=8), *ODD]),
         ("unknown", [*FINE, *call("swap", type="info")]),
         ("holds", [*FINE, *call("swap", type="fail")]),
         ("holds", [*FINE, *call("swap", process="nemesis")]),
@@ -64,7 +64,7 @@ LOG = [
         ("holds", [*LOG, *call("crash"), *call("close")]),
         ("unknown", [*LOG, *call("delete")]),
         ("holds", [*LOG, *FINE, *call("delete")]),
-        ("unknown", [*FINE, *call("delete"), *call("get", told="a")[1:]]),
+        ("unknown", [*FINE, *call("delete"), *call("get", reported="a")[1:]]),
     ],
 )
 def test_nothing_is_checked_after_an_operation_of_no_model(verdict: str, spoken: list[Spoken]) -> None:

@@ -1,4 +1,4 @@
-"""Whatever a history says, judging and telling it ends with a verdict or with UserError."""
+"""Whatever a history says, checking and telling it ends with a verdict or with UserError."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
-from logproof.checkers.history.findings.failure_rule import FailureRule, judge
+from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.history import History
 from logproof.checkers.history.settings import settings_of
@@ -45,16 +45,16 @@ def text_of(chance: Chance, families: Any) -> bytes:
 
 
 def check_and_print(history: History, level: str | None, *, draws: bool) -> str:
-    """Judge a history and tell all of it, if asked also as a page; returns the verdict."""
+    """Check a history and tell all of it, if asked also as a page; returns the verdict."""
     found = check_history(
         history, CheckOptions(None, settings_of(history), level, STEPS_MAX, cores_max=3 if draws else 1)
     )
-    judgement, losses = judge(found, STRICT), losses_in(found)
-    printed = as_json(history, found, judgement, losses, ALL)
+    assessment, losses = apply_failure_rule(found, STRICT), losses_in(found)
+    printed = as_json(history, found, assessment, losses, ALL)
     json.dumps(printed, allow_nan=False)
-    "\n".join(report(history, found, judgement, everything=True)).encode()
+    "\n".join(report(history, found, assessment, everything=True)).encode()
     if draws:
-        check.page_of(history, found, judgement, losses).encode()
+        check.page_of(history, found, assessment, losses).encode()
     assert found.verdict == printed["verdict"]
     for result in found.linearizabilities:
         if result.violation is not None:

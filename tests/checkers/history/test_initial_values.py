@@ -33,10 +33,10 @@ def agree(name: str, seed: int, count: int) -> Counter[str]:
     start = STARTS[name]
     kind = replace(KINDS[name], initial=frozenset(start) if isinstance(start, list) else start)
     histories = many(kind, seed, count, 6) + many(KINDS[name], seed, count // 4, 6)
-    told = [event for key, operations in enumerate(histories) for event in events_of(operations, key)]
+    reported = [event for key, operations in enumerate(histories) for event in events_of(operations, key)]
     found = {
         p.key: p.verdict
-        for p in check_linearizability(replace(history_from(*told), initial=start), kind.model).partitions
+        for p in check_linearizability(replace(history_from(*reported), initial=start), kind.model).partitions
     }
     for key, operations in enumerate(histories):
         assert (key, found.get(key, "holds")) == (key, VERDICTS[is_linearizable(kind, operations)])

@@ -14,62 +14,62 @@ from tests.checkers.history.histories import events, history_from
 
 
 @dataclass(frozen=True)
-class AnsweredOperation:
+class CompletedOperation:
     """An operation that succeeded: its function, the values of its invocation and its completion, and more fields."""
 
     function: str
-    asked: Any
-    answer: Any
+    invoked: Any
+    returned: Any
     fields: dict[str, Any] = field(default_factory=dict)
 
 
-ANSWERED = {
-    "send x 7 -> @3": AnsweredOperation("send", [["send", "x", 7]], [["send", "x", [3, 7]]]),
-    "send x 7": AnsweredOperation("send", [["send", "x", 7]], [["send", "x", [None, 7]]]),
-    'send 3 "a b"': AnsweredOperation("send", [["send", 3, "a b"]], [["send", 3, "a b"]]),
-    "poll (0 records)": AnsweredOperation("poll", [["poll"]], [["poll", {}]]),
-    "poll x @4 (1 record)": AnsweredOperation("poll", [["poll"]], [["poll", {"x": [[4, 1]]}]]),
-    "poll x @0..@4 (3 records), y (1 record)": AnsweredOperation(
+COMPLETED = {
+    "send x 7 -> @3": CompletedOperation("send", [["send", "x", 7]], [["send", "x", [3, 7]]]),
+    "send x 7": CompletedOperation("send", [["send", "x", 7]], [["send", "x", [None, 7]]]),
+    'send 3 "a b"': CompletedOperation("send", [["send", 3, "a b"]], [["send", 3, "a b"]]),
+    "poll (0 records)": CompletedOperation("poll", [["poll"]], [["poll", {}]]),
+    "poll x @4 (1 record)": CompletedOperation("poll", [["poll"]], [["poll", {"x": [[4, 1]]}]]),
+    "poll x @0..@4 (3 records), y (1 record)": CompletedOperation(
         "poll", [["poll"]], [["poll", {"x": [[0, 1], [2, 2], [4, 3]], "y": [[None, 1]]}]]
     ),
-    "txn [send x 7 -> @3, poll x @3 (1 record), send y 8 -> @0]": AnsweredOperation(
+    "txn [send x 7 -> @3, poll x @3 (1 record), send y 8 -> @0]": CompletedOperation(
         "txn",
         [["send", "x", 7], ["poll"], ["send", "y", 8]],
         [["send", "x", [3, 7]], ["poll", {"x": [[3, 7]]}], ["send", "y", [0, 8]]],
     ),
-    "txn [send x 0 -> @0, send x 1 -> @1, send x 2 -> @2, 3 more]": AnsweredOperation(
+    "txn [send x 0 -> @0, send x 1 -> @1, send x 2 -> @2, 3 more]": CompletedOperation(
         "txn", [["send", "x", n] for n in range(6)], [["send", "x", [n, n]] for n in range(6)]
     ),
-    "txn": AnsweredOperation("txn", [], []),
-    "assign x, y": AnsweredOperation("assign", ["x", "y"], ["x", "y"]),
-    "subscribe a, b, c, 2 more": AnsweredOperation("subscribe", list("abcde"), list("abcde")),
-    "commit x @5": AnsweredOperation("commit", {"x": 5}, {"x": 5}),
-    "committed x -> @5": AnsweredOperation("fetch", ["x"], {"x": 5}),
-    "committed x -> none": AnsweredOperation("fetch", ["x"], {"x": None}),
-    "end x -> @9": AnsweredOperation("end_offset", ["x"], {"x": 9}),
-    "read -> 3": AnsweredOperation("read", None, 3),
-    "read k -> nil": AnsweredOperation("read", None, None, {"key": "k"}),
-    "read k @2 -> 3": AnsweredOperation("read", None, 3, {"key": "k", "version": 2}),
-    "write k 3": AnsweredOperation("write", 3, 3, {"key": "k"}),
-    "write nil": AnsweredOperation("write", None, None),
-    "cas 1->2": AnsweredOperation("cas", [1, 2], [1, 2]),
-    "cas k 1->2": AnsweredOperation("cas", [1, 2], [1, 2], {"key": "k"}),
-    'get k -> "ab"': AnsweredOperation("get", None, "ab", {"key": "k"}),
-    'put k "ab"': AnsweredOperation("put", "ab", "ab", {"key": "k"}),
-    'append k "ab"': AnsweredOperation("append", "ab", "ab", {"key": "k"}),
-    "acquire": AnsweredOperation("acquire", None, None),
-    "release lock": AnsweredOperation("release", None, None, {"key": "lock"}),
-    "enqueue q [1, null]": AnsweredOperation("enqueue", [1, None], [1, None], {"key": "q"}),
-    "dequeue q -> 1": AnsweredOperation("dequeue", None, 1, {"key": "q"}),
-    "dequeue q -> nothing": AnsweredOperation("dequeue", None, None, {"key": "q"}),
+    "txn": CompletedOperation("txn", [], []),
+    "assign x, y": CompletedOperation("assign", ["x", "y"], ["x", "y"]),
+    "subscribe a, b, c, 2 more": CompletedOperation("subscribe", list("abcde"), list("abcde")),
+    "commit x @5": CompletedOperation("commit", {"x": 5}, {"x": 5}),
+    "committed x -> @5": CompletedOperation("fetch", ["x"], {"x": 5}),
+    "committed x -> none": CompletedOperation("fetch", ["x"], {"x": None}),
+    "end x -> @9": CompletedOperation("end_offset", ["x"], {"x": 9}),
+    "read -> 3": CompletedOperation("read", None, 3),
+    "read k -> nil": CompletedOperation("read", None, None, {"key": "k"}),
+    "read k @2 -> 3": CompletedOperation("read", None, 3, {"key": "k", "version": 2}),
+    "write k 3": CompletedOperation("write", 3, 3, {"key": "k"}),
+    "write nil": CompletedOperation("write", None, None),
+    "cas 1->2": CompletedOperation("cas", [1, 2], [1, 2]),
+    "cas k 1->2": CompletedOperation("cas", [1, 2], [1, 2], {"key": "k"}),
+    'get k -> "ab"': CompletedOperation("get", None, "ab", {"key": "k"}),
+    'put k "ab"': CompletedOperation("put", "ab", "ab", {"key": "k"}),
+    'append k "ab"': CompletedOperation("append", "ab", "ab", {"key": "k"}),
+    "acquire": CompletedOperation("acquire", None, None),
+    "release lock": CompletedOperation("release", None, None, {"key": "lock"}),
+    "enqueue q [1, null]": CompletedOperation("enqueue", [1, None], [1, None], {"key": "q"}),
+    "dequeue q -> 1": CompletedOperation("dequeue", None, 1, {"key": "q"}),
+    "dequeue q -> nothing": CompletedOperation("dequeue", None, None, {"key": "q"}),
 }
 
 
-@pytest.mark.parametrize("expected", ANSWERED)
+@pytest.mark.parametrize("expected", COMPLETED)
 def test_what_was_asked_and_what_came_back(expected: str) -> None:
-    case = ANSWERED[expected]
-    asked = (0, "invoke", case.function, case.asked, case.fields)
-    history = history_from(*events(asked, (0, "ok", case.function, case.answer, case.fields)))
+    case = COMPLETED[expected]
+    requested = (0, "invoke", case.function, case.invoked, case.fields)
+    history = history_from(*events(requested, (0, "ok", case.function, case.returned, case.fields)))
     assert expected == label(history, 0)
 
 
@@ -89,7 +89,7 @@ def test_how_it_ended_if_not_well(expected: str, completions: list[tuple[Any, ..
 
 
 @pytest.mark.parametrize("function", ["read", "poll", "dequeue"])
-def test_a_question_without_an_answer_claims_none(function: str) -> None:
+def test_a_request_without_a_response_claims_none(function: str) -> None:
     history = history_from(*events((0, "invoke", function, [["poll"]] if function == "poll" else None)))
     assert f"{function} (open)" == label(history, 0)
 

@@ -65,14 +65,14 @@ def with_tuples(events: Events) -> Events:
 def text(events: Events, start: str = "") -> str:
     """A `history.txt`, or what a log has of it."""
     processes: dict[Any, int] = {}
-    told = []
+    reported = []
     for number, event in enumerate(with_tuples(events)):
         process = processes.setdefault(event["process"], len(processes))
         error = f"\t{ERRORS[number % len(ERRORS)]}" if event["type"] in ("info", "fail") else ""
-        told.append(f"{start}{process}\t:{event['type']}\t:{event['f']}\t{edn(event['value'])}{error}\n")
+        reported.append(f"{start}{process}\t:{event['type']}\t:{event['f']}\t{edn(event['value'])}{error}\n")
         if error and not number % 3:
-            told.append("  at some.Class.method(Class.java:7)\n")
-    return "".join(told)
+            reported.append("  at some.Class.method(Class.java:7)\n")
+    return "".join(reported)
 
 
 WRITERS: dict[str, tuple[str, Callable[[Events], str]]] = {
@@ -92,18 +92,19 @@ WRITERS: dict[str, tuple[str, Callable[[Events], str]]] = {
 
 def porcupine(operations: tuple[Operation, ...], key: int) -> str:
     """Operations as porcupine has them."""
-    told = []
+    reported = []
     for number, operation in enumerate(operations):
-        asked = {"op": operation.f, "key": key, "value": operation.value}
+        requested = {"op": operation.f, "key": key, "value": operation.value}
         if operation.f == "cas":
-            asked = {"op": "cas", "key": key, "old": operation.value[0], "new": operation.value[1]}
+            requested = {"op": "cas", "key": key, "old": operation.value[0], "new": operation.value[1]}
         finds = operation.f in ("read", "get", "dequeue") and operation.outcome == "ok"
         output = {"ok": {"value": operation.result} if finds else {}, "fail": {"ok": False}, "info": {"unknown": True}}
         client, end = f"{key}.{number}", {} if operation.complete == NEVER else {"Return": operation.complete}
-        told.append(
-            {"ClientId": client, "Input": asked, "Call": operation.invoke, "Output": output[operation.outcome]} | end
+        reported.append(
+            {"ClientId": client, "Input": requested, "Call": operation.invoke, "Output": output[operation.outcome]}
+            | end
         )
-    return lines(told)
+    return lines(reported)
 
 
 def verdicts(data: str, format: str, name: str) -> dict[Any, str]:  # noqa: A002

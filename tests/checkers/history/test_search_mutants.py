@@ -149,7 +149,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
         "linearizability/fifo_order.py",
         (("(first, last, base)) > self._count_open_takes(last, base)", "(first, last, base)) > len(self.calls)"),),
     ),
-    "dequeues without an answer take nothing": (
+    "dequeues without a response take nothing": (
         "linearizability/fifo_order.py",
         (("still_open & (calls.value == NIL)", "still_open & (calls.value == 0)"),),
     ),

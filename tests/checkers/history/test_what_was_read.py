@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import logproof
-from logproof.checkers.history.findings.failure_rule import FailureRule, judge
+from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.history_verdict.json_form import losses_in
 from tests.checkers.history.accounting.renderings import FORMS, record
@@ -60,9 +60,9 @@ def test_any_change_of_a_record_changes_the_verdict_or_is_named(tmp_path, name, 
 
 def findings(files, **options):
     found = logproof.check_history(files, **options)
-    judgement, losses = judge(found, FailureRule()), losses_in(found)
-    counts = {each.name: each.count for each in (*judgement.failures, *judgement.tolerated)}
-    return judgement.verdict, counts, losses.gone if losses else 0
+    assessment, losses = apply_failure_rule(found, FailureRule()), losses_in(found)
+    counts = {each.name: each.count for each in (*assessment.failures, *assessment.tolerated)}
+    return assessment.verdict, counts, losses.gone if losses else 0
 
 
 def assert_unchanged(files, folder, **options):

@@ -1,4 +1,4 @@
-"""The answer of a Dask worker counts only if it was asked the same question."""
+"""The result of a Dask worker counts only if it has the same cache key."""
 
 import json
 import os
@@ -24,12 +24,12 @@ def test_an_address_that_is_none_is_refused(address):
         open_executor(address, 1)
 
 
-def executor_of(monkeypatch, answer, workers=("one",)):
-    """An executor whose cluster is a stand-in: `answer(future, result, code)` completes a task, or does not."""
+def executor_of(monkeypatch, respond, workers=("one",)):
+    """An executor whose cluster is a stand-in: `respond(future, result, code)` completes a task, or does not."""
 
     def submit(function, task):
         future = Future()
-        answer(future, *function(task))
+        respond(future, *function(task))
         return future
 
     tasks = SimpleNamespace(submit=submit)
@@ -39,10 +39,10 @@ def executor_of(monkeypatch, answer, workers=("one",)):
 
 
 def test_a_result_of_the_same_code_is_accepted_and_one_of_other_code_is_not(monkeypatch):
-    def answer(future, result, code):
+    def respond(future, result, code):
         future.set_result((result, code | ({"logproof.checkers.results.verdict": "other"} if result else {})))
 
-    with executor_of(monkeypatch, answer) as executor:
+    with executor_of(monkeypatch, respond) as executor:
         assert executor.submit(int, "0").result() == 0
         with pytest.raises(
             UserError, match=r"a worker has another version of logproof\.checkers\.results\.verdict than"
@@ -51,7 +51,7 @@ def test_a_result_of_the_same_code_is_accepted_and_one_of_other_code_is_not(monk
 
 
 def test_a_task_does_not_run_among_the_threads_of_the_worker(monkeypatch):
-    with executor_of(monkeypatch, lambda future, *answer: future.set_result(answer)) as executor:
+    with executor_of(monkeypatch, lambda future, *response: future.set_result(response)) as executor:
         assert executor.submit(os.getpid).result() != os.getpid()
 
 
@@ -102,7 +102,7 @@ def test_dask_runs_tasks_that_start_processes_themselves():
         assert [task.result() for task in tasks] == [2, 2, 2]
         assert isinstance(executor.submit(int, "x").exception(), ValueError)
         assert isinstance(executor.submit(os.abort).exception(), ProcessDied)
-    with pytest.raises(UserError, match=r"no Dask scheduler answers there$"):
+    with pytest.raises(UserError, match=r"no Dask scheduler responds there$"):
         open_executor(address, 1)
 
 

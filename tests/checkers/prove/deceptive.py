@@ -29,7 +29,7 @@ TOP = bound("top", 3, low=1, high=9, doc="the last number")
 
 def spec(state: type[Record], *actions: Callable[..., bool], initial: Callable[..., object] | None = None) -> Spec:
     """A spec of a state and actions; at first every field has its default."""
-    return Spec("deceptive", "Planted.", state, initial or at_default, actions)
+    return Spec("deceptive", "Injected.", state, initial or at_default, actions)
 
 
 def at_default(s: Record) -> None:

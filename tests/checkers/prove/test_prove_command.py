@@ -26,7 +26,7 @@ def proof_of(verdict: VerdictName, *, control_fails: bool) -> Proof:
     def run(*, deep: bool) -> ProofResult:
         return ProofResult(verdict, 3, 2, 0.5, controls, "deep" if deep else "")
 
-    return Proof(f"planted_{verdict}", ("REP-3",), "It is planted.", {"replicas": 3}, run)
+    return Proof(f"planted_{verdict}", ("REP-3",), "It is injected.", {"replicas": 3}, run)
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_an_error_of_the_engine_is_unknown_and_ends_no_other_proof(
 def test_a_proof_that_could_not_be_carried_out_is_no_evidence() -> None:
     outcome = run_proof(failing(TypeError("no such operation")))
     assert "unknown" == outcome.verdict
-    assert (outcome.complaint or "").startswith("unknown: the proof has failed with an error: TypeError")
+    assert (outcome.problem or "").startswith("unknown: the proof has failed with an error: TypeError")
 
 
 def test_a_proof_is_one_line_with_all_of_it(
@@ -95,7 +95,7 @@ def test_a_proof_is_one_line_with_all_of_it(
     assert 1 == main(["prove", "--deep"])
     figures = "replicas=3; 3 obligations, 2 paths, 0.5 s; negative control"
     assert [
-        f"holds    planted_holds (REP-3): It is planted; {figures}: fails for a guard",
+        f"holds    planted_holds (REP-3): It is injected; {figures}: fails for a guard",
         "  deep",
         f"violated planted_violated (REP-3): It falls; {figures}: DOES NOT FAIL for a guard",
         "  deep",

@@ -1,4 +1,4 @@
-"""Cleaners with one guard switched off: the published bugs of compaction, planted in the implementation."""
+"""Cleaners with one guard switched off: the published bugs of compaction, injected in the implementation."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from logproof.model.log.records.batch import Batch, BatchHeader
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.segment import StoredBatch
 
-Plant = Callable[[pytest.MonkeyPatch], None]
+Injection = Callable[[pytest.MonkeyPatch], None]
 
 
-def plant(owner: object, name: str, value: object) -> Plant:
+def inject(owner: object, name: str, value: object) -> Injection:
     """Put something in the place of what has that name."""
     return lambda patch: patch.setattr(owner, name, value)
 
@@ -94,7 +94,7 @@ class MarkersByKey(Compaction):
 
 
 class AbortsUpToTheEnd(Compaction):
-    """Of aborted transactions only those are known whose marker is cleaned; markers are judged in all segments."""
+    """Of aborted transactions only those are known whose marker is cleaned; markers are checked in all segments."""
 
     def __init__(self, cleaning: CleaningRound, transactions: CleanedTransactions) -> None:
         entries = transactions._by_marker.values()
@@ -135,38 +135,38 @@ def no_index(_self: TransactionIndex, _entry: AbortedTransaction) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Broken:
-    """The spec that a cleaner leaves, a seed whose walk shows it, and how it is planted."""
+    """The spec that a cleaner leaves, a seed whose walk shows it, and how it is injected."""
 
     spec: str
     seed: int
-    plant: Plant
+    inject: Injection
 
 
 REPLICATED, TRANSACTIONAL = "compaction", "compaction_transactions"
 
 BROKEN: Mapping[str, Broken] = {
-    "C01 tombstones go alone": Broken(REPLICATED, 25, plant(LogCleaner, "clean", clean_alone)),
+    "C01 tombstones go alone": Broken(REPLICATED, 25, inject(LogCleaner, "clean", clean_alone)),
     "C08 uncommitted records supersede": Broken(
-        REPLICATED, 8, plant(LogCleaner, "first_uncleanable", up_to_the_last_segment)
+        REPLICATED, 8, inject(LogCleaner, "first_uncleanable", up_to_the_last_segment)
     ),
-    "C09 the horizon counts from the append": Broken(REPLICATED, 20, plant(Compaction, "horizon_of", from_the_append)),
-    "C09 each cleaning sets the horizon": Broken(REPLICATED, 25, plant(Compaction, "horizon_of", anew)),
-    "the leader's horizon counts": Broken(REPLICATED, 47, plant(Compaction, "local_horizon", horizon_of_the_batch)),
-    "C11 the last batch goes": Broken(REPLICATED, 5, plant(Compaction, "is_last", never)),
-    "nothing is cleaned": Broken(REPLICATED, 0, plant(LogCleaner, "clean", lambda *_: None)),
-    "headers are lost": Broken(REPLICATED, 0, plant(compaction, "encode_cleaned", without_headers)),
-    "timestamps are changed": Broken(REPLICATED, 0, plant(compaction, "encode_cleaned", seven_ms_later)),
-    "C02 markers go alone": Broken(TRANSACTIONAL, 8, plant(LogCleaner, "clean", clean_alone)),
-    "C05 markers go by their key": Broken(TRANSACTIONAL, 0, plant(cleaner, "Compaction", MarkersByKey)),
-    "C06 aborts of a cut segment are lost": Broken(TRANSACTIONAL, 4, plant(cleaner, "Compaction", AbortsUpToTheEnd)),
+    "C09 the horizon counts from the append": Broken(REPLICATED, 20, inject(Compaction, "horizon_of", from_the_append)),
+    "C09 each cleaning sets the horizon": Broken(REPLICATED, 25, inject(Compaction, "horizon_of", anew)),
+    "the leader's horizon counts": Broken(REPLICATED, 47, inject(Compaction, "local_horizon", horizon_of_the_batch)),
+    "C11 the last batch goes": Broken(REPLICATED, 5, inject(Compaction, "is_last", never)),
+    "nothing is cleaned": Broken(REPLICATED, 0, inject(LogCleaner, "clean", lambda *_: None)),
+    "headers are lost": Broken(REPLICATED, 0, inject(compaction, "encode_cleaned", without_headers)),
+    "timestamps are changed": Broken(REPLICATED, 0, inject(compaction, "encode_cleaned", seven_ms_later)),
+    "C02 markers go alone": Broken(TRANSACTIONAL, 8, inject(LogCleaner, "clean", clean_alone)),
+    "C05 markers go by their key": Broken(TRANSACTIONAL, 0, inject(cleaner, "Compaction", MarkersByKey)),
+    "C06 aborts of a cut segment are lost": Broken(TRANSACTIONAL, 4, inject(cleaner, "Compaction", AbortsUpToTheEnd)),
     "C07 open transactions are forgotten": Broken(
-        TRANSACTIONAL, 1, plant(cleaner, "Compaction", ForgetsBetweenSegments)
+        TRANSACTIONAL, 1, inject(cleaner, "Compaction", ForgetsBetweenSegments)
     ),
-    "C10 the last sequence goes": Broken(TRANSACTIONAL, 0, plant(Compaction, "is_last_of_producer", never)),
+    "C10 the last sequence goes": Broken(TRANSACTIONAL, 0, inject(Compaction, "is_last_of_producer", never)),
     "open transactions are cleaned": Broken(TRANSACTIONAL, 2, high_watermark_for_last_stable_offset),
-    "aborted records supersede": Broken(TRANSACTIONAL, 1, plant(OffsetMap, "fill", fill_with_aborted)),
-    "aborted records stay": Broken(TRANSACTIONAL, 1, plant(Compaction, "is_aborted", never)),
-    "no transaction is cleaned": Broken(TRANSACTIONAL, 0, plant(LogCleaner, "clean", lambda *_: None)),
-    "markers are given another time": Broken(TRANSACTIONAL, 1, plant(compaction, "encode_cleaned", seven_ms_later)),
-    "the index of aborts is lost": Broken(TRANSACTIONAL, 1, plant(TransactionIndex, "append", no_index)),
+    "aborted records supersede": Broken(TRANSACTIONAL, 1, inject(OffsetMap, "fill", fill_with_aborted)),
+    "aborted records stay": Broken(TRANSACTIONAL, 1, inject(Compaction, "is_aborted", never)),
+    "no transaction is cleaned": Broken(TRANSACTIONAL, 0, inject(LogCleaner, "clean", lambda *_: None)),
+    "markers are given another time": Broken(TRANSACTIONAL, 1, inject(compaction, "encode_cleaned", seven_ms_later)),
+    "the index of aborts is lost": Broken(TRANSACTIONAL, 1, inject(TransactionIndex, "append", no_index)),
 }

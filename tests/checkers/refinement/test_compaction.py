@@ -33,14 +33,14 @@ def test_every_step_of_many_walks_is_a_step_of_the_spec(spec: str) -> None:
 @pytest.mark.parametrize("broken", BROKEN.values(), ids=BROKEN)
 @pytest.mark.slow
 def test_a_cleaner_without_one_of_its_guards_leaves_the_spec(broken: Broken, monkeypatch: pytest.MonkeyPatch) -> None:
-    broken.plant(monkeypatch)
+    broken.inject(monkeypatch)
     difference = walked(broken.spec, broken.seed).difference
     assert difference is not None
     assert difference.operations[-1].split("(")[0] in {"clean", "end_transaction", "restart"}
 
 
 def test_a_difference_says_what_was_done_and_what_would_be_right(monkeypatch: pytest.MonkeyPatch) -> None:
-    BROKEN["C11 the last batch goes"].plant(monkeypatch)
+    BROKEN["C11 the last batch goes"].inject(monkeypatch)
     difference = walked("compaction", 5).difference
     assert difference is not None
     assert str(difference).splitlines()[-2:] == [
@@ -58,6 +58,6 @@ def test_a_seed_decides_the_walk(spec: str) -> None:
 
 
 def test_walks_end_at_the_first_difference_and_name_its_seed(monkeypatch: pytest.MonkeyPatch) -> None:
-    BROKEN["C07 open transactions are forgotten"].plant(monkeypatch)
+    BROKEN["C07 open transactions are forgotten"].inject(monkeypatch)
     result = run_walks("compaction_transactions", range(5))
     assert (result.count, result.seed) == (2, 1)

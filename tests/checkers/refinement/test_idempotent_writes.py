@@ -16,7 +16,7 @@ def test_every_step_is_one_of_the_spec(seeds: range) -> None:
 
 
 @pytest.mark.parametrize(
-    ("mutant", "seed", "last", "complaint"),
+    ("bug", "seed", "last", "problem"),
     [
         ("last_batch_only", 0, "restart(replica=1)", "replicas[1].remembered is 2, where 3 would be right"),
         ("any_first_sequence", 1, "handle_produce(record=1, epoch=0)", "log.count is 1, where 0 would be right"),
@@ -29,8 +29,8 @@ def test_every_step_is_one_of_the_spec(seeds: range) -> None:
         ),
     ],
 )
-def test_a_replica_with_a_bug_leaves_the_spec(mutant: str, seed: int, last: str, complaint: str) -> None:
-    difference = walk_in_step(seed, ProducerStateSwitches(**{mutant: True})).difference
+def test_a_replica_with_a_bug_leaves_the_spec(bug: str, seed: int, last: str, problem: str) -> None:
+    difference = walk_in_step(seed, ProducerStateSwitches(**{bug: True})).difference
     assert difference is not None
     assert difference.operations[-1] == last
-    assert difference.complaint.split("; ")[0] == complaint
+    assert difference.problem.split("; ")[0] == problem

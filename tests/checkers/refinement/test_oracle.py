@@ -32,7 +32,7 @@ def up(s):
         return False
     s.x += 1
     return True
-SPEC = Spec("judged", "Judged.", State, initial, (up,))
+SPEC = Spec("judged", "Checked.", State, initial, (up,))
 """
 
 
@@ -51,7 +51,7 @@ def test_the_first_row_has_each_field_of_the_initial_state_in_its_column(tmp_pat
     assert {path: oracle.initial[oracle.places[path]] for path in fields} == fields
 
 
-def test_a_changed_spec_is_not_judged_by_the_cached_text_of_the_old_one(tmp_path):
+def test_a_changed_spec_is_not_checked_by_the_cached_text_of_the_old_one(tmp_path):
     for limit, is_allowed in (4, 1), (3, 0):
         oracle, allowed = own_oracle(tmp_path, limit), np.zeros(1, np.int64)
         state, room = (oracle.initial.copy().view(oracle.dtype) for _ in range(2))

@@ -4,12 +4,12 @@ from logproof.checkers.refinement.services.topics import Change, TopicRules
 
 
 def test_a_change_that_two_requests_explain_leaves_the_one_that_a_later_change_needs():
-    complaints = []
-    rules = TopicRules(None, lambda rule, _text: complaints.append(rule.name))
+    problems = []
+    rules = TopicRules(None, lambda rule, _text: problems.append(rule.name))
     move, take_back = Change(0, replicas=((1, 2, 0),)), Change(0, replicas=(None,))
-    rules.asked.update((move, take_back))
+    rules.requested.update((move, take_back))
     rules.happen(move, take_back)
     rules.happen(move)
-    assert complaints == []
+    assert problems == []
     rules.happen(move, take_back)
-    assert complaints == ["nothing_else_changes"]
+    assert problems == ["nothing_else_changes"]

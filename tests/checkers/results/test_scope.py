@@ -7,7 +7,7 @@ from logproof.reports.pages.page import environment
 
 READ = (Examined(2, "file"),)
 GAP = NotExamined("a.log", "it can't be read")
-EXCUSED = NotExamined(".lock", "it is empty", "Kafka keeps no data in it")
+NOT_EXAMINED = NotExamined(".lock", "it is empty", "Kafka keeps no data in it")
 
 
 @pytest.mark.parametrize(
@@ -15,9 +15,9 @@ EXCUSED = NotExamined(".lock", "it is empty", "Kafka keeps no data in it")
     [
         (Scope(), "unknown"),
         (Scope((Examined(0, "file"),)), "unknown"),
-        (Scope((), (EXCUSED,)), "unknown"),
-        (Scope(READ, (EXCUSED, GAP)), "unknown"),
-        (Scope(READ, (EXCUSED,)), "holds"),
+        (Scope((), (NOT_EXAMINED,)), "unknown"),
+        (Scope(READ, (NOT_EXAMINED, GAP)), "unknown"),
+        (Scope(READ, (NOT_EXAMINED,)), "holds"),
         (Scope(READ), "holds"),
     ],
 )
@@ -27,14 +27,14 @@ def test_holds_needs_something_examined_and_no_gap(scope, verdict):
 
 
 def test_scopes_add_up():
-    assert Scope(READ, (GAP,)) + Scope((*READ, Examined(1, "batch")), (GAP, EXCUSED)) == Scope(
-        (Examined(4, "file"), Examined(1, "batch")), (GAP, EXCUSED)
+    assert Scope(READ, (GAP,)) + Scope((*READ, Examined(1, "batch")), (GAP, NOT_EXAMINED)) == Scope(
+        (Examined(4, "file"), Examined(1, "batch")), (GAP, NOT_EXAMINED)
     )
 
 
 def test_the_text_has_gaps_first_and_stays_short():
     many = [NotExamined(f"{number}\n.log", "it can't be read") for number in range(5)]
-    assert Scope(READ, (EXCUSED, *many)).lines() == [
+    assert Scope(READ, (NOT_EXAMINED, *many)).lines() == [
         "Examined: 2 files.",
         r"Not examined: 0\n.log, 1\n.log, 2\n.log and 2 more: it can't be read.",
         "Not examined: .lock: it is empty. This does not affect the verdict: Kafka keeps no data in it.",

@@ -1,4 +1,4 @@
-"""Runs of the reference cluster with real clients, judged by the spec and by the history checkers."""
+"""Runs of the reference cluster with real clients, checked by the spec and by the history checkers."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.checkers.simulator.driving import shrunk
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 2000), marks=pytest.mark.deep)], ids=str)
 @pytest.mark.slow
-def test_nobody_complains_of_a_cluster_without_bugs(seeds: range) -> None:
+def test_nobody_warns_of_a_cluster_without_bugs(seeds: range) -> None:
     wrong, records = {}, 0
     for seed in seeds:
         simulation = simulate(seed)
@@ -38,9 +38,9 @@ def test_nobody_complains_of_a_cluster_without_bugs(seeds: range) -> None:
 @pytest.mark.slow
 def test_groups_read_what_producers_wrote_to_several_topics() -> None:
     simulation = simulate(1, RunOptions(recipe="none", size=Size(topics=2, partitions=2, groups=2)))
-    assert (simulation.verdict, simulation.state.excuses) == ("holds", {})
+    assert (simulation.verdict, simulation.state.expected_stalls) == ("holds", {})
     assert all(group.history.processed for group in simulation.check(Groups).groups.values())
-    assert {str(judge.place) for judge in simulation.judges} >= {"t-0", "t2-1", "group g", "group g2"}
+    assert {str(check.place) for check in simulation.spec_checkers} >= {"t-0", "t2-1", "group g", "group g2"}
 
 
 @pytest.mark.slow

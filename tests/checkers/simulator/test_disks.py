@@ -1,4 +1,4 @@
-"""Clusters whose logs are on simulated disks: the same runs as in memory, and what a disk loses is judged."""
+"""Clusters whose logs are on simulated disks: the same runs as in memory, and what a disk loses is checked."""
 
 from __future__ import annotations
 
@@ -58,16 +58,16 @@ def on_disk_and_in_memory(plan: Plan, monkeypatch: pytest.MonkeyPatch) -> tuple[
     return one, other, sum(after < before for before, after in ends)
 
 
-def on_disks(seed: int, mutant: str | None = None) -> Scenario:
-    scenario = draw_scenario(seed, RunOptions("replication", bugs_of(mutant), size=Size(brokers=3)))
+def on_disks(seed: int, bug: str | None = None) -> Scenario:
+    scenario = draw_scenario(seed, RunOptions("replication", bugs_of(bug), size=Size(brokers=3)))
     cluster = replace(scenario.system.cluster, disk=draw_disk(choices_from_seed(seed)), quorum=None)
     faults = [fault for fault in scenario.faults if not isinstance(fault, FailDisk) and "controller" not in str(fault)]
     return replace(scenario, system=System(cluster), faults=faults)
 
 
-def random_plan(seed: int, mutant: str | None = None, events: int = 500) -> Plan:
+def random_plan(seed: int, bug: str | None = None, events: int = 500) -> Plan:
     """Events of a cluster with logs on disks, which don't fail."""
-    scenario, crashes = on_disks(seed, mutant), Kill(AnyOf(Role.BROKERS), range(1, 300), "unflushed", when=Every(100))
+    scenario, crashes = on_disks(seed, bug), Kill(AnyOf(Role.BROKERS), range(1, 300), "unflushed", when=Every(100))
     simulation = Simulation(replace(scenario, faults=[*scenario.faults, crashes], checks=()), seed)
     simulation.run_events(events)
     return simulation.plan
@@ -81,17 +81,17 @@ def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     lost = 0
     for seed in seeds:
         disk, memory, losses = on_disk_and_in_memory(random_plan(seed), monkeypatch)
-        assert disk.judges[0].states.journal == memory.judges[0].states.journal
+        assert disk.spec_checkers[0].states.journal == memory.spec_checkers[0].states.journal
         assert (None, None) == (disk.violation, memory.violation)
         lost += losses
     assert lost
 
 
 @pytest.mark.slow
-def test_a_mutant_is_judged_in_the_same_way_on_both_storages(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_injected_bug_is_checked_in_the_same_way_on_both_storages(monkeypatch: pytest.MonkeyPatch) -> None:
     found = list[object]()
-    for mutant in bug_names("replication"):
-        disk, memory, _ = on_disk_and_in_memory(random_plan(1, mutant, events=300), monkeypatch)
+    for bug in bug_names("replication"):
+        disk, memory, _ = on_disk_and_in_memory(random_plan(1, bug, events=300), monkeypatch)
         found.append(disk.violation)
         assert found[-1] == memory.violation
     assert any(found)
@@ -100,7 +100,7 @@ def test_a_mutant_is_judged_in_the_same_way_on_both_storages(monkeypatch: pytest
 def test_a_follower_stores_the_batch_of_the_producer_with_the_offset_and_epoch_of_the_leader() -> None:
     run = by_hand(Settings(disk=SMALL))
     events = [e.Elect(0, 0), e.ReadMetadata(0, 1), e.ReadMetadata(1, 1), e.Produce(0, 0), e.Produce(0, 0)]
-    assert all(map(run.perform, [*events, *2 * [e.Fetch(0, 1), e.AnswerFetch(0, 1), e.TakeResponse(0, 1)]]))
+    assert all(map(run.perform, [*events, *2 * [e.Fetch(0, 1), e.ServeFetch(0, 1), e.TakeResponse(0, 1)]]))
     files = (run.cluster.partitions[0].replicas[number].log.files for number in (0, 1))
     assert [it and it.log.read(0, 1 << 20) for it in files] == 2 * [[batch_of(at).at(at, 0).data for at in (0, 1)]]
 

@@ -1,4 +1,4 @@
-"""Simulated consumer groups are judged by a spec and by what applications see, and what is planted is found."""
+"""Simulated consumer groups are checked by a spec and by what applications see, and what is injected is found."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_thousands_of_groups_survive_faults() -> None:
 
 @pytest.mark.parametrize("bug", ["high_watermark_is_furthest", "stale_fetch_response"])
 @pytest.mark.slow
-def test_the_log_of_a_group_has_its_own_judge(bug: str) -> None:
+def test_the_log_of_a_group_has_its_own_check(bug: str) -> None:
     """The brokers have a known bug of replication, and do what the brokers of a right run have done."""
     runs = (simulate(seed, replace(GROUPS, bugs=bugs_of(bug))).violation for seed in range(30))
     assert next(filter(None, runs)).guarantee.startswith("REP")

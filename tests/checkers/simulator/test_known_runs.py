@@ -1,4 +1,4 @@
-"""The run that is kept of each known bug shows it, by the judge that should, and only because of the bug."""
+"""The run that is kept of each known bug shows it, by the checker that should, and only because of the bug."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.reproduce import Search
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.saved.settings import read_quorum, read_system
-from logproof.checkers.simulator.story import tell_story
+from logproof.checkers.simulator.story import build_story
 from logproof.reports.run_story import story_lines
 
 WITHOUT_A_RUN = {"truncation_below_high_watermark"}
@@ -56,23 +56,23 @@ WITH_A_RUN = [name for name in PROFILES if name not in WITHOUT_A_RUN]
 
 
 def test_nine_of_ten_runs_have_at_most_40_events() -> None:
-    lengths = [len(known_run(mutant).fields["events"].value) for mutant in WITH_A_RUN]
+    lengths = [len(known_run(bug).fields["events"].value) for bug in WITH_A_RUN]
     assert sum(length <= 40 for length in lengths) >= 0.9 * len(lengths)
 
 
-@pytest.mark.parametrize("mutant", WITH_A_RUN)
+@pytest.mark.parametrize("bug", WITH_A_RUN)
 @pytest.mark.slow
-def test_a_known_bug_is_found_in_its_run_and_told(mutant: str) -> None:
-    failure = known_run(mutant).replay()
-    assert SHOWN_BY.get(mutant, "") in failure.violation.property
-    assert max(map(len, story_lines(tell_story(failure)))) <= 120
+def test_a_known_bug_is_found_in_its_run_and_told(bug: str) -> None:
+    failure = known_run(bug).replay()
+    assert SHOWN_BY.get(bug, "") in failure.violation.property
+    assert max(map(len, story_lines(build_story(failure)))) <= 120
 
 
-@pytest.mark.parametrize("mutant", WITH_A_RUN)
+@pytest.mark.parametrize("bug", WITH_A_RUN)
 @pytest.mark.slow
-def test_the_same_events_are_right_without_the_bug(mutant: str) -> None:
-    text = (KNOWN_RUNS / f"{mutant}.json").read_text().replace(f'"{mutant}": true', f'"{mutant}": false')
-    saved, fields = known_run(mutant), parse_json(text.encode(), mutant).mapping()
+def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
+    text = (KNOWN_RUNS / f"{bug}.json").read_text().replace(f'"{bug}": true', f'"{bug}": false')
+    saved, fields = known_run(bug), parse_json(text.encode(), bug).mapping()
     plan = saved.read_plan()
     system = (read_system if "cluster" in fields["settings"].mapping() else read_quorum)(fields["settings"])
     assert system != plan.system
@@ -80,6 +80,6 @@ def test_the_same_events_are_right_without_the_bug(mutant: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("mutant", [name for name in WITH_A_RUN if name not in WRITTEN])
-def test_random_runs_find_every_known_bug(mutant: str) -> None:
-    assert any(simulate(seed, RunOptions(PROFILES[mutant], bugs_of(mutant))).violations for seed in range(1000))
+@pytest.mark.parametrize("bug", [name for name in WITH_A_RUN if name not in WRITTEN])
+def test_random_runs_find_every_known_bug(bug: str) -> None:
+    assert any(simulate(seed, RunOptions(PROFILES[bug], bugs_of(bug))).violations for seed in range(1000))

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.refinement.oracle import WRONG_RESULT, JournalStep, Judgement, WrongStep
+from logproof.checkers.refinement.oracle import WRONG_RESULT, JournalStep, TraceCheck, WrongStep
 from logproof.checkers.refinement.quorum_oracle import oracle_for
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.options import RunOptions
@@ -32,7 +32,7 @@ def test_the_spec_allows_every_step_and_takes_every_action_somewhere() -> None:
     for seed in range(40):
         result = simulate(seed, CONTROLLERS)
         assert result.violation is None
-        one = result.judges[0]
+        one = result.spec_checkers[0]
         left -= {step.action.name for step in one.oracle.steps(one.states.journal)}
         if not left:
             break
@@ -56,7 +56,7 @@ def test_a_bug_is_shown_by_a_few_events_of_which_none_can_be_left_out() -> None:
 
 
 def test_every_damaged_write_is_found_at_its_step() -> None:
-    one = simulate(3, replace(CONTROLLERS, events=600)).judges[0]
+    one = simulate(3, replace(CONTROLLERS, events=600)).spec_checkers[0]
     journal, choices, damaged = one.states.journal, choices_from_seed(2), 0
     for step in one.oracle.steps(journal):
         values = places_of_values(journal, step)
@@ -64,8 +64,8 @@ def test_every_damaged_write_is_found_at_its_step() -> None:
             continue
         at = choices.pick(values, "value")
         wrong = int(journal[at]) + choices.between(1, 1 << 10, "difference")
-        judgement = Judgement(one.oracle)
-        found = judgement.judge([*journal[:at], wrong, *journal[at + 1 :]], 0)
+        trace_check = TraceCheck(one.oracle)
+        found = trace_check.check([*journal[:at], wrong, *journal[at + 1 :]], 0)
         assert found == WrongStep(step.position, WRONG_RESULT)
         damaged += 1
     assert damaged > 50
@@ -101,7 +101,7 @@ ANOTHER_PROCESS = """
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
 run = simulate(7, RunOptions("controllers", events=300))
-print(run.events, list(map(int, run.judges[0].states.journal)))
+print(run.events, list(map(int, run.spec_checkers[0].states.journal)))
 """
 
 

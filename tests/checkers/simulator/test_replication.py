@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.refinement.oracle import WRONG_RESULT, JournalStep, Judgement, WrongStep
+from logproof.checkers.refinement.oracle import WRONG_RESULT, JournalStep, TraceCheck, WrongStep
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import simulate
@@ -83,21 +83,19 @@ def test_a_broker_that_must_read_the_whole_metadata_log_is_never_unfenced() -> N
     assert known_run("unfenced_only_at_log_end").replay().violation.guarantee == "REP-8"
 
 
-@pytest.mark.parametrize("mutant", ACTION_THAT_SHOWS)
+@pytest.mark.parametrize("bug", ACTION_THAT_SHOWS)
 @pytest.mark.slow
-def test_a_known_bug_is_found_at_the_step_that_shows_it(mutant: str) -> None:
-    assert known_run(mutant).replay().violation.property == ACTION_THAT_SHOWS[mutant]
+def test_a_known_bug_is_found_at_the_step_that_shows_it(bug: str) -> None:
+    assert known_run(bug).replay().violation.property == ACTION_THAT_SHOWS[bug]
 
 
-@pytest.mark.parametrize(
-    "mutant", ["high_watermark_below_min_isr", "fenced_replica_rejoins_isr", "stale_fetch_response"]
-)
+@pytest.mark.parametrize("bug", ["high_watermark_below_min_isr", "fenced_replica_rejoins_isr", "stale_fetch_response"])
 @pytest.mark.slow
-def test_a_failing_run_is_shrunk_until_none_of_its_events_can_be_left_out(mutant: str) -> None:
-    options = RunOptions("replication", bugs_of(mutant), 1000)
+def test_a_failing_run_is_shrunk_until_none_of_its_events_can_be_left_out(bug: str) -> None:
+    options = RunOptions("replication", bugs_of(bug), 1000)
     small = shrunk(first_failure(options, range(100), lambda result: result.plan.system.cluster.quorum is None))
     assert small.violation is not None
-    assert small.violation.property == ACTION_THAT_SHOWS[mutant]
+    assert small.violation.property == ACTION_THAT_SHOWS[bug]
     assert len(small.plan) <= 20
     for left_out in range(len(small.plan)):
         events = (*small.plan.steps[:left_out], *small.plan.steps[left_out + 1 :])
@@ -123,7 +121,7 @@ def test_a_returning_leader_acknowledges_what_only_it_has() -> None:
     """Finding `returning-leader`, as a schedule: broker 0 reads both elections as one change."""
     events = [
         e.Elect(0, 0), e.ReadMetadata(0, 1), e.ReadMetadata(2, 1), e.Produce(0, 0),
-        e.Fetch(0, 2), e.AnswerFetch(0, 2), e.TakeResponse(0, 2), e.Fetch(0, 2), e.AnswerFetch(0, 2),
+        e.Fetch(0, 2), e.ServeFetch(0, 2), e.TakeResponse(0, 2), e.Fetch(0, 2), e.ServeFetch(0, 2),
         e.Elect(0, 1), e.Elect(0, 0), e.ReadMetadata(0, 2),
     ]  # fmt: skip
     right, wrong = (
@@ -138,7 +136,7 @@ def test_a_returning_leader_acknowledges_what_only_it_has() -> None:
 
 
 def test_every_damaged_write_is_found_at_its_step() -> None:
-    one = simulate(2, RunOptions("replication", events=600)).judges[0]
+    one = simulate(2, RunOptions("replication", events=600)).spec_checkers[0]
     journal, choices = one.states.journal, choices_from_seed(2)
     damaged = 0
     for step in one.oracle.steps(journal):
@@ -147,7 +145,7 @@ def test_every_damaged_write_is_found_at_its_step() -> None:
             continue
         at = choices.pick(values, "value")
         wrong = journal[at] + choices.between(1, 1 << 16, "difference")
-        found = Judgement(one.oracle).judge([*journal[:at], wrong, *journal[at + 1 :]], 0)
+        found = TraceCheck(one.oracle).check([*journal[:at], wrong, *journal[at + 1 :]], 0)
         assert found == WrongStep(step.position, WRONG_RESULT)
         damaged += 1
     assert damaged > 50
@@ -169,7 +167,7 @@ def test_the_coverage_names_steps_that_never_occur_and_events_that_lead_to_none(
     assert one.violation is None
     coverage = one.result.coverage
     assert coverage.steps["controller_elect_leader"] == 1
-    assert len(coverage.steps_never_taken) == len(one.judges[0].oracle.expected) - 1
+    assert len(coverage.steps_never_taken) == len(one.spec_checkers[0].oracle.expected) - 1
     assert coverage.events_without_steps == ["send_heartbeat"]
 
 
@@ -189,7 +187,7 @@ ANOTHER_PROCESS = """
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import simulate
 plan = simulate(7, RunOptions(events=300, size=Size(2, 2, 1, 3, 2, 1)))
-print(plan.events, [judge.states.journal for judge in plan.judges])
+print(plan.events, [checker.states.journal for checker in plan.spec_checkers])
 """
 
 
@@ -204,4 +202,4 @@ def test_a_seed_gives_the_same_run_in_another_process() -> None:
         for seed in ("1", "2")
     }  # fmt: skip
     plan = simulate(7, RunOptions(events=300, size=Size(2, 2, 1, 3, 2, 1)))
-    assert outputs == {f"{plan.events} {[judge.states.journal for judge in plan.judges]}\n"}
+    assert outputs == {f"{plan.events} {[check.states.journal for check in plan.spec_checkers]}\n"}

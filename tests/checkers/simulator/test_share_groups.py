@@ -1,4 +1,4 @@
-"""Runs with share groups hold and do enough to mean something, and their judge finds what members must not see."""
+"""Runs with share groups hold and do enough to mean something, and their checker finds what members must not see."""
 
 import pytest
 from msgspec.structs import replace
@@ -22,31 +22,31 @@ def test_each_record_is_delivered_until_it_is_acknowledged():
     assert [seed for seed in range(500) if simulate(seed, RunOptions("share_groups")).violation] == []
 
 
-def complaints(run, told):
-    return {violation.property for violation in find_violations(told, run.state.ledger, is_drained=True)}
+def problems(run, reported):
+    return {violation.property for violation in find_violations(reported, run.state.ledger, is_drained=True)}
 
 
 def test_a_record_may_come_again_only_before_it_is_confirmed_or_from_a_replaced_leader(run):
-    told = run.deployment.shared
-    confirmed = next(item for item in told if item.what == "confirmed" and item.records)
-    again, leader = confirmed._replace(what="acquired", since=len(told)), confirmed.response.current_leader
+    reported = run.deployment.shared
+    confirmed = next(item for item in reported if item.what == "confirmed" and item.records)
+    again, leader = confirmed._replace(what="acquired", since=len(reported)), confirmed.response.current_leader
     response = replace(again.response, start_offset=confirmed.records[0].offset)
     of_replaced = replace(response, current_leader=leader._replace(epoch=leader.epoch - 1))
-    assert complaints(run, [*told, again._replace(response=of_replaced)]) == set()
-    assert complaints(run, [*told, again._replace(response=response, since=told.index(confirmed))]) == set()
-    assert complaints(run, [*told, again._replace(response=response)]) == {"acknowledgements_are_final"}
+    assert problems(run, [*reported, again._replace(response=of_replaced)]) == set()
+    assert problems(run, [*reported, again._replace(response=response, since=reported.index(confirmed))]) == set()
+    assert problems(run, [*reported, again._replace(response=response)]) == {"acknowledgements_are_final"}
 
 
 def test_a_record_that_nobody_has_accepted_is_missed(run):
     last = next(item.records[-1] for item in reversed(run.deployment.shared) if item.records)
-    told = [item._replace(records=tuple(it for it in item.records if it != last)) for item in run.deployment.shared]
-    assert complaints(run, told) == {"no_record_is_skipped"}
+    reported = [item._replace(records=tuple(it for it in item.records if it != last)) for item in run.deployment.shared]
+    assert problems(run, reported) == {"no_record_is_skipped"}
 
 
 def test_a_record_that_is_not_committed_is_noticed(run):
     got = next(item for item in run.deployment.shared if item.what == "acquired" and item.records)
-    told = [*run.deployment.shared, got._replace(records=(got.records[0]._replace(value=b"other"),))]
-    assert complaints(run, told) == {"acquired_records_are_committed"}
+    reported = [*run.deployment.shared, got._replace(records=(got.records[0]._replace(value=b"other"),))]
+    assert problems(run, reported) == {"acquired_records_are_committed"}
 
 
 def test_the_command_names_the_groups_and_refuses_what_they_can_not_have(capsys):

@@ -25,13 +25,13 @@ def test_reads_of_metadata_are_merged():
     )
     events = (
         e.Elect(0, 0), e.Fence(0), e.ReadMetadata(0, 1), e.ReadMetadata(1, 1), e.ReadMetadata(0, 1),
-        e.Produce(0, 1), e.Fetch(0, 0), e.ReadMetadata(1, 1), e.AnswerFetch(0, 0), e.ExpandIsr(0, 1, 0),
+        e.Produce(0, 1), e.Fetch(0, 0), e.ReadMetadata(1, 1), e.ServeFetch(0, 0), e.ExpandIsr(0, 1, 0),
         e.AlterPartition(0, 1),
     )  # fmt: skip
     failing = Search().reproduce(Plan(system, tuple(map(Step, events))))
     small = shrink(failing.plan, failing.violation)
     assert tuple(step.event for step in small.plan.steps) == (
-        e.Elect(0, 0), e.Fence(0), e.ReadMetadata(0, 2), e.ReadMetadata(1, 2), e.Fetch(0, 0), e.AnswerFetch(0, 0),
+        e.Elect(0, 0), e.Fence(0), e.ReadMetadata(0, 2), e.ReadMetadata(1, 2), e.Fetch(0, 0), e.ServeFetch(0, 0),
         e.ExpandIsr(0, 1, 0), e.AlterPartition(0, 1),
     )  # fmt: skip
     assert (small.explain().step, small.violation.event) == (failing.explain().step, 8)
@@ -63,12 +63,12 @@ def test_a_step_finds_its_request_although_that_was_sent_at_another_time():
 
 @pytest.mark.slow
 def test_shrinking_tells_its_progress_and_keeps_to_its_budget():
-    result, told = first_failure(RunOptions("groups", bugs_of("revocation_forgotten")), range(30)), []
+    result, reported = first_failure(RunOptions("groups", bugs_of("revocation_forgotten")), range(30)), []
     unshrunk, partly, small = (
-        shrink(result.plan, result.violation, it, lambda *news: told.append(news)) for it in (0, 20_000, 10**6)
+        shrink(result.plan, result.violation, it, lambda *news: reported.append(news)) for it in (0, 20_000, 10**6)
     )
     assert len(result.plan) == len(unshrunk.plan) > len(partly.plan) > 25 >= len(small.plan)
-    assert (told[-1][0], any(share == 1 for _, share in told)) == (len(small.plan), True)
+    assert (reported[-1][0], any(share == 1 for _, share in reported)) == (len(small.plan), True)
     for left_out in range(len(small.plan)):
         steps = *small.plan.steps[:left_out], *small.plan.steps[left_out + 1 :]
         assert (

@@ -1,4 +1,4 @@
-"""A simulation says "holds" only of what it has checked, and excuses only what the injected faults explain."""
+"""A simulation says "holds" only of what it has checked, and tolerates only what the injected faults explain."""
 
 from dataclasses import replace
 
@@ -92,7 +92,7 @@ def stall_one_partition(fault):
 def test_a_partition_may_stay_offline_if_its_complete_replicas_were_killed():
     simulation = stall_one_partition(Kill((0, 1)))
     simulation.heal()
-    assert (simulation.violation, list(simulation.state.excuses)) == (None, ["the convergence of orders-0"])
+    assert (simulation.violation, list(simulation.state.expected_stalls)) == (None, ["the convergence of orders-0"])
     assert simulation.verdict == "unknown"
 
 
@@ -108,7 +108,7 @@ def test_a_partition_that_began_with_one_replica_in_sync_may_stay_offline_if_tha
     simulation.apply(Kill(2))
     simulation.run_for(1000)
     simulation.heal()
-    assert (simulation.violation, list(simulation.state.excuses)) == (None, stalls)
+    assert (simulation.violation, list(simulation.state.expected_stalls)) == (None, stalls)
 
 
 @pytest.mark.parametrize(("adjust", "found"), [(replace, "it does not reach the end"), (without_starvation, None)])
@@ -131,7 +131,7 @@ def test_the_other_partitions_must_converge_all_the_same(monkeypatch):
     assert str(simulation.violation) == "REP-8 (isr_grows_back) at other-0: the ISR stays [2]"
 
 
-def test_a_controller_that_takes_clean_restarts_for_unclean_has_no_excuse(monkeypatch):
+def test_a_controller_that_takes_clean_restarts_for_unclean_is_not_tolerated(monkeypatch):
     register = Controller.register
     monkeypatch.setattr(Controller, "register", lambda self, broker, **_: register(self, broker, is_clean=False))
     simulation = stall_one_partition(Stop(Role.BROKERS))

@@ -1,4 +1,4 @@
-"""The spec judges static members of KIP-848 groups: what goes wrong with them is found and named."""
+"""The spec checks static members of KIP-848 groups: what goes wrong with them is found and named."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def return_without_partitions(group: ConsumerGroup, old: int, new: int) -> None:
 
 @pytest.mark.parametrize(("method", "bug"), [("admit", admit_second_process), ("replace", return_without_partitions)])
 @pytest.mark.slow
-def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, method: str, bug: Callable[..., object]) -> None:
+def test_an_injected_bug_is_found(monkeypatch: pytest.MonkeyPatch, method: str, bug: Callable[..., object]) -> None:
     monkeypatch.setattr(ConsumerGroup, method, bug)
     found = (wrong for seed in range(50) if (wrong := simulate(seed, RunOptions("groups")).violation))
     assert ("spec", "coordinator_replace_member") in ((wrong.check, wrong.property) for wrong in found)

@@ -32,13 +32,13 @@ def test_each_input_is_processed_once(version, seeds):
 
 
 def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
-    """Its producer has no answer yet, and all replicas lose it."""
+    """Its producer has no response yet, and all replicas lose it."""
     run = Simulation(Scenario(cluster_with(consumers=0, transactions=2), [Send(when=Every(20, times=10))])).run()
     system = run.deployment
     first = next(
         attempt for attempt in system.supervisor.attempts if attempt.transaction.outcome is SendOutcome.ACKNOWLEDGED
     )
-    system.supervisor.told[:] = [told for told in system.supervisor.told if told.item is first]
+    system.supervisor.reported[:] = [reported for reported in system.supervisor.reported if reported.item is first]
     values = {int(record.value) for _, records in first.inputs for record in records}
     system.seen[:] = [next(it for it in system.seen if isinstance(it, Sent))._replace(tickets=range(max(values) + 1))]
     for partition in system.cluster.partitions.values():

@@ -62,7 +62,7 @@ def test_numbers_have_a_range(command: str, problem: str, capsys: pytest.Capture
         "latency --network 0.000000000000000001B --rtt 30000000000y",
     ],
 )
-def test_extreme_numbers_give_finite_answers(command: str) -> None:
+def test_extreme_numbers_give_finite_results(command: str) -> None:
     code, tables = logproof_json("model", *command.split())
     assert (code, "Infinity" in json.dumps(tables)) == (0, False)
 

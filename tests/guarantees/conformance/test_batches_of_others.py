@@ -23,7 +23,7 @@ from logproof.model.log.records.batch import (
 from logproof.model.log.records.record import Record
 from logproof.systems.brokers import kafka_install
 from tests.model.log.batches import MadeByOthers, describe, made_by_others
-from tests.model.log.batches.make import ask_broker, join_descriptions, mock_broker
+from tests.model.log.batches.make import join_descriptions, mock_broker, send_to_broker
 
 pytestmark = pytest.mark.guarantees("LOG-8")
 DATA = Path(__file__).parents[2] / "model/log"
@@ -119,10 +119,10 @@ def test_librdkafka_reads_what_is_written_here(name: str) -> None:
     producer = kafka.Producer({"test.mock.num.brokers": 1, "bootstrap.servers": "ignored"})
     host, port = address = mock_broker(producer)
     data = encode(replace(OURS[name], producer=None, is_transactional=False))
-    answer = ask_broker(
+    response = send_to_broker(
         address, 0, 3, struct.pack(f">hhiih1siii{len(data)}s", -1, 1, 1000, 1, 1, b"t", 1, 0, len(data), data)
     )
-    assert answer[:17] == struct.pack(">ih1sii", 1, 1, b"t", 1, 0) + bytes(2)
+    assert response[:17] == struct.pack(">ih1sii", 1, 1, b"t", 1, 0) + bytes(2)
     consumer = kafka.Consumer({"bootstrap.servers": f"{host}:{port}", "group.id": "g", "check.crcs": True})
     consumer.assign([kafka.TopicPartition("t", 0, 0)])
     found = consumer.consume(len(RECORDS), timeout=20)

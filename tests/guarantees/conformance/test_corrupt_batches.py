@@ -238,14 +238,14 @@ def test_as_many_records_and_headers_are_read_as_the_reader_takes() -> None:
     headers = (("a", None), ("b", None))
     data = encode(Batch(3, [Record(3, TIME, None, b""), *(Record(at, TIME, None, b"", headers) for at in (4, 5))]))
     assert 3 == len(records(data, items_max=7))
-    for most, complaint in (
+    for most, problem in (
         (6, "byte 87: the number of headers is 2; it should be 0..1"),
         (4, "byte 74: the number of headers is 2; it should be 0..1"),
         (2, "byte 61: the number of records is 3; it should be at most 2, for which there is room"),
     ):
         with pytest.raises(CorruptBatch) as found:
             records(data, items_max=most)
-        assert complaint == str(found.value)
+        assert problem == str(found.value)
 
 
 def test_two_records_at_one_offset_are_refused() -> None:

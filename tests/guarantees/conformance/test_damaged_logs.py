@@ -92,8 +92,8 @@ def test_an_offset_that_is_not_right_is_seen_in_the_last_batch_too() -> None:
     log.flush()
     data = bytearray(dict(disk.image)[SECOND] or b"")
     data[SIZE + 7] = 9
-    complaint = f"byte {SIZE} of {SECOND}: the base offset is 9; it should be 4, or the 5 at which the log ended once"
-    assert refusal_of(change_file(disk.image, SECOND, bytes(data))).startswith(complaint)
+    problem = f"byte {SIZE} of {SECOND}: the base offset is 9; it should be 4, or the 5 at which the log ended once"
+    assert refusal_of(change_file(disk.image, SECOND, bytes(data))).startswith(problem)
 
 
 def test_a_segment_that_others_follow_is_never_cut() -> None:

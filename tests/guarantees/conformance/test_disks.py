@@ -71,14 +71,14 @@ def everything(disk: Disk, path: str = "") -> Iterator[tuple[str, bytes | None]]
 @example([("make_directory", ("a/x",)), ("make_directory", ("b",)), ("rename", ("b", "a")), ("rename", ("a", "b"))])
 @example([("create", ("a",)), ("write", ("a", 0, b"12")), ("create", ("b",)), ("rename", ("b", "a")), ("size", ("a",))])
 @example([("make_directory", ("a",)), ("create", ("a/x",)), ("rename", ("a", "b")), ("read", ("a/x", 0, 1))])
-def test_both_disks_answer_alike(made: list[Call]) -> None:
+def test_both_disks_respond_alike(made: list[Call]) -> None:
     agree(made)
 
 
 @given(st.lists(calls, max_size=120))
 @settings(max_examples=3000, deadline=None)
 @pytest.mark.deep
-def test_both_disks_answer_alike_for_long(made: list[Call]) -> None:
+def test_both_disks_respond_alike_for_long(made: list[Call]) -> None:
     agree(made)
 
 

@@ -32,8 +32,8 @@ pytestmark = pytest.mark.guarantees("GRP-4")
 DATA = Path(__file__).parents[2] / "model/group/coordinator"
 
 FOLDER = DATA / "__consumer_offsets-0"
-TOLD: dict[str, Any] = json.loads((DATA / "kafka_admin.json").read_text("utf-8"))
-TOPIC_IDS = {UUID(bytes=urlsafe_b64decode(f"{text}==")): topic for topic, text in TOLD["topics"].items()}
+REPORTED: dict[str, Any] = json.loads((DATA / "kafka_admin.json").read_text("utf-8"))
+TOPIC_IDS = {UUID(bytes=urlsafe_b64decode(f"{text}==")): topic for topic, text in REPORTED["topics"].items()}
 
 
 def records_of(group: str, names: GroupNames) -> list[Record]:
@@ -48,9 +48,9 @@ def records_of(group: str, names: GroupNames) -> list[Record]:
     return found
 
 
-@pytest.mark.parametrize("name", TOLD["groups"])
+@pytest.mark.parametrize("name", REPORTED["groups"])
 def test_the_log_of_a_real_broker_is_understood(name: str) -> None:
-    told, names = TOLD["groups"][name], GroupNames(name, TOPIC_IDS, [], [], [])
+    reported, names = REPORTED["groups"][name], GroupNames(name, TOPIC_IDS, [], [], [])
     classic = ClassicGroup(Settings(), Outbox(), GroupObserver())
     modern = ConsumerGroup(Settings(), Outbox(), GroupObserver())
     offsets = Offsets()
@@ -75,9 +75,11 @@ def test_the_log_of_a_real_broker_is_understood(name: str) -> None:
             *((number, member, member.assigned) for number, member in modern.members.items()),
         )
     }
-    assert found == told["members"]
+    assert found == reported["members"]
     assert (bool(classic.members), bool(modern.members)) == (
-        told["type"] == "CLASSIC" and name != "simple",
-        told["type"] == "CONSUMER",
+        reported["type"] == "CLASSIC" and name != "simple",
+        reported["type"] == "CONSUMER",
     )
-    assert {named(1 << partition)[0]: value.offset for partition, value in offsets.latest.items()} == told["offsets"]
+    assert {named(1 << partition)[0]: value.offset for partition, value in offsets.latest.items()} == reported[
+        "offsets"
+    ]

@@ -21,9 +21,9 @@ SPARSE = LogConfig(index_interval_bytes=100)
 """About every second batch has index entries."""
 TIMES = (10, 15, 10, 10, 20, 20, 19, 20, 21, 30, 5, 30)
 """Of twelve batches with a record each."""
-ASKED = (4, 10, 11, 15, 16, 20, 21, 25, 30, 31)
+REQUESTED = (4, 10, 11, 15, 16, 20, 21, 25, 30, 31)
 AGAIN = encode(Batch(0, [Record(0, 25, b"again", b"")]))
-Answers = tuple[int, list[int], list[tuple[int, int] | None]]
+Responses = tuple[int, list[int], list[tuple[int, int] | None]]
 
 
 @cache
@@ -58,10 +58,10 @@ def rotten(image: Image, ending: str) -> Iterator[tuple[tuple[int, int], Simulat
             yield (at, bit), SimulatedDisk.from_image(tuple(files.items()))
 
 
-def answers(log: PartitionLog) -> Answers:
+def responses(log: PartitionLog) -> Responses:
     """The log end, where reads of all offsets begin, and the first record of all times."""
     reads = [log.read(offset, 1) for offset in range(log.log_end_offset)]
-    times = [log.offset_for_time(timestamp) for timestamp in ASKED]
+    times = [log.offset_for_time(timestamp) for timestamp in REQUESTED]
     return (
         log.log_end_offset,
         [peek_header(found[0]).base_offset if found else -1 for found in reads],
@@ -69,27 +69,27 @@ def answers(log: PartitionLog) -> Answers:
     )
 
 
-def answers_while_cut(log: PartitionLog, offset: int) -> list[Answers]:
-    """The answers of a log at first, after a cut at an offset, and after appends and a roll."""
-    found = [answers(log)]
+def responses_while_cut(log: PartitionLog, offset: int) -> list[Responses]:
+    """The results of a log at first, after a cut at an offset, and after appends and a roll."""
+    found = [responses(log)]
     log.truncate_to(offset, 0)
-    found.append(answers(log))
+    found.append(responses(log))
     for _ in range(3):
         log.append_as_leader(AGAIN, 0, 0)
     log.roll(0)
-    return [*found, answers(log)]
+    return [*found, responses(log)]
 
 
 @pytest.mark.parametrize(("ending", "found"), [(".index", 448), (".timeindex", 372)])
 @pytest.mark.one_by_default(".timeindex")
-def test_a_flipped_bit_changes_no_answer(ending: str, found: int) -> None:
+def test_a_flipped_bit_changes_no_result(ending: str, found: int) -> None:
     image = write_disk(was_clean=False)
-    expected = answers(open_log(SimulatedDisk.from_image(image), SPARSE))
+    expected = responses(open_log(SimulatedDisk.from_image(image), SPARSE))
     assert (19, (10, 0), (15, 1), (20, 4)) == (expected[0], expected[2][0], expected[2][2], expected[2][4])
     rebuilt = 0
     for where, disk in rotten(image, ending):
         log = open_log(disk, SPARSE)
-        assert (where, expected) == (where, answers(log))
+        assert (where, expected) == (where, responses(log))
         rebuilt += 0 in log.repairs.rebuilt_indexes
     assert found == rebuilt
 
@@ -97,12 +97,12 @@ def test_a_flipped_bit_changes_no_answer(ending: str, found: int) -> None:
 @pytest.mark.deep
 @pytest.mark.parametrize("offset", range(2, 16))
 @pytest.mark.parametrize("ending", [".index", ".timeindex"])
-def test_a_flipped_bit_changes_no_answer_after_a_cut(ending: str, offset: int) -> None:
+def test_a_flipped_bit_changes_no_result_after_a_cut(ending: str, offset: int) -> None:
     image = write_disk(was_clean=True)
-    expected = answers_while_cut(open_log(SimulatedDisk.from_image(image), SPARSE), offset)
+    expected = responses_while_cut(open_log(SimulatedDisk.from_image(image), SPARSE), offset)
     for where, disk in rotten(image, ending):
         log = open_log(disk, SPARSE, was_clean=True)
-        assert (where, expected) == (where, answers_while_cut(log, offset))
+        assert (where, expected) == (where, responses_while_cut(log, offset))
 
 
 def test_flipped_bits_of_a_transaction_index_are_found_unless_nothing_else_has_the_data() -> None:

@@ -66,7 +66,7 @@ class Partition:
         self.leader, self.epoch, self.now, self.tickets = 0, 0, 0, 0
         self.requests: list[Sending] = []
         self.waiting: list[tuple[int, int, int, int]] = []
-        """Requests that are answered once their batch is replicated: leader epoch, request, base offset, batches."""
+        """Requests that are served once their batch is replicated: leader epoch, request, base offset, batches."""
         self.responses: list[tuple[int, Produced]] = []
 
     def step(self) -> None:
@@ -111,10 +111,10 @@ class Partition:
             leader.append(header._replace(base_offset=offset, leader_epoch=self.epoch), request.batch)
         end = next((n for n, (h, _) in enumerate(leader.log, 1) if h.base_offset == offset), len(leader.log))
         self.waiting.append((self.epoch, request.number, offset, end))
-        self.answer()
+        self.respond()
 
-    def answer(self) -> None:
-        """The leader answers the requests whose batches are replicated."""
+    def respond(self) -> None:
+        """The leader responds to the requests whose batches are replicated."""
         replicated = min(len(replica.log) for replica in self.replicas)
         for item in [item for item in self.waiting if item[3] <= replicated]:
             self.waiting.remove(item)
@@ -125,7 +125,7 @@ class Partition:
         follower, leader = self.choices.pick(self.replicas, "follower"), self.replicas[self.leader]
         if len(follower.log) < len(leader.log):
             follower.append(*leader.log[len(follower.log)])
-            self.answer()
+            self.respond()
 
     def response(self) -> None:
         """The oldest response arrives."""
@@ -170,7 +170,7 @@ class Partition:
         for replica in self.replicas:
             while len(replica.log) < len(log):
                 replica.append(*log[len(replica.log)])
-        self.answer()
+        self.respond()
 
     # -- the end
 
@@ -188,7 +188,7 @@ class Partition:
                 self.now = self.producer.next_poll_ms(self.now)
         raise AssertionError("some records have no outcome")
 
-    def complaint(self) -> str | None:
+    def problem(self) -> str | None:
         """What is wrong with the log or with what the producer told the application; None if nothing is."""
         log = self.replicas[self.leader].log
         there = [(int(r.value or b""), h.base_offset + r.offset) for h, b in log for r in records(b.data)]

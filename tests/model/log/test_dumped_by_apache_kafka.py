@@ -52,7 +52,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Partitio
 
 
 def dump_files(folder: Path, kinds: tuple[str, ...], *options: str) -> str:
-    """What the tool prints of all files of these kinds; what it complains about comes last."""
+    """What the tool prints of all files of these kinds; what it warns about comes last."""
     files = ",".join(str(path) for path in sorted(folder.iterdir()) if path.suffix in kinds)
     command = [*TOOL, "kafka.tools.DumpLogSegments", "--files", files, *options]
     done = subprocess.run(  # noqa: S603 - fixed but for folders

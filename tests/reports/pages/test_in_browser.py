@@ -67,14 +67,14 @@ def show(
 ) -> tuple[Page, list[str]]:
     """Open a page. The list receives its errors and all that it asks for besides itself."""
     context = browser.new_context(viewport={"width": size[0], "height": size[1]}, color_scheme=scheme)
-    page, complaints = context.new_page(), list[str]()
+    page, problems = context.new_page(), list[str]()
     page.set_default_timeout(TIMEOUT_MS)
-    page.on("console", lambda message: complaints.append(message.text))
-    page.on("pageerror", lambda error: complaints.append(str(error)))
-    page.on("dialog", lambda dialog: (complaints.append(dialog.message), dialog.dismiss()))
-    page.on("request", lambda request: complaints.append(request.url) if request.url != path.as_uri() else None)
+    page.on("console", lambda message: problems.append(message.text))
+    page.on("pageerror", lambda error: problems.append(str(error)))
+    page.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
+    page.on("request", lambda request: problems.append(request.url) if request.url != path.as_uri() else None)
     page.goto(path.as_uri())
-    return page, complaints
+    return page, problems
 
 
 def overlaps(page: Page) -> list[str]:
@@ -87,14 +87,14 @@ def overlaps(page: Page) -> list[str]:
 def test_nothing_overlaps_or_leaves_the_page(
     browser: Browser, recorded: Path, size: tuple[int, int], scheme: str
 ) -> None:
-    page, complaints = show(browser, recorded, size, scheme)
+    page, problems = show(browser, recorded, size, scheme)
     assert page.evaluate("document.documentElement.scrollWidth") == size[0]
     assert overlaps(page) == []
     page.evaluate("document.querySelectorAll('details').forEach(each => { each.open = true; })")
     for button in page.get_by_title("Show everything (key 0)").all():
         button.click()
     assert overlaps(page) == []
-    assert complaints == []
+    assert problems == []
 
 
 def test_texts_over_each_other_would_be_seen(browser: Browser, recorded: Path) -> None:
@@ -164,13 +164,13 @@ def test_a_script_in_a_history_does_not_run(browser: Browser, tmp_path: Path) ->
     path = tmp_path / "history.jsonl"
     path.write_text("".join(f"{json.dumps(line)}\n" for line in lines), encoding="utf-8")
     assert logproof("check", path, "--html", tmp_path / "page.html")[0] == 1
-    page, complaints = show(browser, tmp_path / "page.html")
+    page, problems = show(browser, tmp_path / "page.html")
     page.locator("figure.operations .zoom .operation").first.click()
     assert "alert(1)" in page.locator("figure.operations .details").first.inner_text()
     page.locator("figure.run .zoom").focus()
     page.keyboard.press("ArrowRight")
     assert page.locator("img").count() == 0
-    assert complaints == []
+    assert problems == []
 
 
 def test_paper_has_what_is_folded_on_the_screen(browser: Browser, recorded: Path) -> None:
@@ -191,7 +191,7 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_the_arrow_keys_go_from_step_to_step(browser: Browser, steps: Path) -> None:
-    page, complaints = show(browser, steps)
+    page, problems = show(browser, steps)
     state, current = page.locator(".state"), page.locator("tr[aria-current]")
     assert not state.is_visible()
     for _ in range(3):
@@ -204,7 +204,7 @@ def test_the_arrow_keys_go_from_step_to_step(browser: Browser, steps: Path) -> N
     assert current.inner_text().startswith("9")
     page.locator(".space-time tbody tr").nth(7).click()
     assert "log=[|0@e2]" in state.locator("dd.changed").inner_text()
-    assert complaints == []
+    assert problems == []
 
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
@@ -213,12 +213,12 @@ def test_diagrams_fit_the_page(
     browser: Browser, tmp_path: Path, size: tuple[int, int], command: tuple[str, str]
 ) -> None:
     logproof(*command, "--html", tmp_path / "page.html")
-    page, complaints = show(browser, tmp_path / "page.html", size)
+    page, problems = show(browser, tmp_path / "page.html", size)
     assert page.evaluate("document.documentElement.scrollWidth") == size[0]
     assert page.evaluate(OVERLAPS, ".space-time .nodes span") == []
     page.keyboard.press("ArrowDown")
     assert page.evaluate("document.documentElement.scrollWidth") == size[0]
-    assert complaints == []
+    assert problems == []
 
 
 @pytest.fixture(scope="module")
@@ -232,14 +232,14 @@ def rebalance(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 def test_a_rebalance_fits_the_page(browser: Browser, rebalance: Path, size: tuple[int, int], scheme: str) -> None:
-    page, complaints = show(browser, rebalance, size, scheme)
+    page, problems = show(browser, rebalance, size, scheme)
     assert page.evaluate("document.documentElement.scrollWidth") == size[0]
     assert overlaps(page) == []
     colours = page.evaluate(
         "[...document.querySelectorAll('.legend .read')].map(each => getComputedStyle(each).backgroundColor)"
     )
     assert len(set(colours)) == 3, "each consumer has a colour of its own"
-    assert complaints == []
+    assert problems == []
 
 
 def test_the_keys_go_through_what_happens_to_a_partition(browser: Browser, rebalance: Path) -> None:

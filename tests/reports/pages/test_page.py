@@ -42,5 +42,5 @@ def test_what_is_no_character_can_be_written_all_the_same() -> None:
 
 
 def test_a_missing_value_is_an_error() -> None:
-    with pytest.raises(UndefinedError, match="'judgement' is undefined"):
+    with pytest.raises(UndefinedError, match="'assessment' is undefined"):
         render_page("history.html", "a title")

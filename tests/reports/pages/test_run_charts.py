@@ -15,7 +15,7 @@ NOTHING_LOST = np.empty(0, np.int64)
 
 
 def run(seconds: int, every_ms: int) -> list[dict[str, Any]]:
-    """Reads that take 1 to 50 ms, of which each ninth fails and each eleventh is never answered."""
+    """Reads that take 1 to 50 ms, of which each ninth fails and each eleventh never gets a response."""
     events = []
     for number in range(seconds * 1000 // every_ms):
         begin, end = number * every_ms * MS, (number * every_ms + 1 + number * 7 % 50) * MS

@@ -53,7 +53,7 @@ def test_a_commit_of_a_fenced_generation_changes_nothing() -> None:
     assert (state.log.committed, state.members[0].phase, state.members[0].request) == (0, OUT, NONE)
 
 
-def test_a_commit_whose_answer_is_lost_has_counted() -> None:
+def test_a_commit_whose_response_is_lost_has_counted() -> None:
     state = taken(at(SPEC), (*PROCESSED, "take_commit 0 1"))
     assert (state.log.committed, state.members[0].phase, state.members[0].request) == (1, OWNER, NONE)
 
@@ -87,9 +87,9 @@ def test_the_last_commit_ends_processing() -> None:
 
 def test_at_most_once_waits_for_its_commit() -> None:
     instance = at(SPEC)
-    asked = taken(instance, (*OWNED, "send_commit 0"), at_most_once=True)
-    assert asked.members[0].request == 1
-    assert "process" not in enabled(instance, asked)
+    requested = taken(instance, (*OWNED, "send_commit 0"), at_most_once=True)
+    assert requested.members[0].request == 1
+    assert "process" not in enabled(instance, requested)
     state = taken(instance, (*OWNED, "send_commit 0", "take_commit 0 0", "process 0"), at_most_once=True)
     assert (state.members[0].position, state.consumed[0].times) == (1, 1)
 

@@ -122,10 +122,10 @@ def test_a_replica_tells_outcomes_by_the_markers_that_it_has() -> None:
     instance = at(compaction_transactions.SPEC, "abort_marker_removed_alone")
     steps = ("write 0 0", "fall_behind 1", "end_transaction 0 0", "write 0 0", "end_transaction 0 1")
     lost = (*steps, "clean 0 3", "clean 0 3", "clean 0 3", "fetch 1 0")
-    told = instance.rebind(outcome_at)
-    assert [told(taken(instance, steps), r, 0) for r in (0, 1)] == [ABORT, OPEN]
+    reported = instance.rebind(outcome_at)
+    assert [reported(taken(instance, steps), r, 0) for r in (0, 1)] == [ABORT, OPEN]
     assert instance.rebind(last_stable_offset_at)(taken(instance, lost), 1) == 0
-    assert told(taken(instance, (*lost, "fetch 1 0")), 1, 0) == COMMIT
+    assert reported(taken(instance, (*lost, "fetch 1 0")), 1, 0) == COMMIT
 
 
 # --------------------------------------------------------------------------------------------------------- all of them

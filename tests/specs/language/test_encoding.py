@@ -292,7 +292,7 @@ def test_a_message_must_fit_a_word() -> None:
 
 
 @pytest.mark.parametrize(
-    ("path", "value", "complaint"),
+    ("path", "value", "message"),
     [
         (("logs", 1, "entries", 2, "id"), 7, "logs[1].entries[2].id = 7 leaves its range -1..6"),
         (("logs", 0, "entries", 0, "epoch"), -4, "logs[0].entries[0].epoch = -4 leaves its range -3..4"),
@@ -301,7 +301,7 @@ def test_a_message_must_fit_a_word() -> None:
     ],
 )
 def test_a_value_out_of_range_is_named_with_its_place_and_range(
-    path: tuple[str | int, ...], value: int, complaint: str
+    path: tuple[str | int, ...], value: int, message: str
 ) -> None:
     found = packed(Cluster)
     state: Any = found.struct.default()
@@ -311,7 +311,7 @@ def test_a_value_out_of_range_is_named_with_its_place_and_range(
     holder.values[path[-1]] = value
     with pytest.raises(OutOfRange) as error:
         found.encode(state)
-    assert complaint == str(error.value)
+    assert message == str(error.value)
 
 
 def test_a_value_out_of_range_in_a_message_is_named_with_its_bag() -> None:

@@ -104,7 +104,7 @@ class State(Record):
 
 
 @action(code=OneOf(Code))
-def answer(s, code):
+def respond(s, code):
     if s.last == NONE:
         add(s.last)
     s.last.code = code
@@ -112,17 +112,17 @@ def answer(s, code):
     return len(s.seen) < 3 and code == (Code.OK if len(s.seen) == 2 else Code.FENCED)
 
 
-def one_answer(s):
+def one_response(s):
     return len(s.seen) < 2
 
 
-ANSWERS = Spec("answers", "Answers.", State, lambda _: None, (answer,), (one_answer,))
+RESPONSES = Spec("answers", "Responses.", State, lambda _: None, (respond,), (one_response,))
 
 
 def test_reports_show_names_records_and_sets():
-    instance = at(ANSWERS)
+    instance = at(RESPONSES)
     verdict = explore(instance, SearchOptions(**SMALL)).verdict
-    assert [str(entry.step) for entry in verdict.trace.steps] == ["answer(code=FENCED)", "answer(code=OK)"]
+    assert [str(entry.step) for entry in verdict.trace.steps] == ["respond(code=FENCED)", "respond(code=OK)"]
     assert repr(verdict.trace.initial) == "(last=none seen={})"
     assert describe_changes(verdict.trace.states)[1:] == [
         "last=(code=FENCED) seen+(code=FENCED)",
@@ -135,7 +135,7 @@ def test_reports_show_names_records_and_sets():
     assert violation_of(loads(text.encode()), instance) == verdict
     with pytest.raises(language.UserError, match="code = 5: must be one of -1, 0, 47"):
         violation_of(loads(text.replace('"code": 0', '"code": 5').encode()), instance)
-    assert k_induction(instance, SafetyProperties((one_answer,)), 2).verdict.trace.depth == 2
+    assert k_induction(instance, SafetyProperties((one_response,)), 2).verdict.trace.depth == 2
 
 
 class Roles(Record):

@@ -148,14 +148,14 @@ def test_a_spec_may_have_other_defaults_than_its_bounds_declare() -> None:
 
 
 @pytest.mark.parametrize(
-    ("defaults", "complaint"),
+    ("defaults", "message"),
     [
         ({"coins_max": 301}, r"^bound coins_max=301: must be an integer from 1 to 300"),
         ({"coins": 1}, "defaults for coins, which no code of the spec reads$"),
     ],
 )
-def test_wrong_defaults_are_refused(defaults: dict[str, int], complaint: str) -> None:
-    with pytest.raises(SpecError, match=complaint):
+def test_wrong_defaults_are_refused(defaults: dict[str, int], message: str) -> None:
+    with pytest.raises(SpecError, match=message):
         at(replace(SPEC, defaults=defaults))
 
 
@@ -186,7 +186,7 @@ def test_each_ablation_alone_is_a_variant() -> None:
 
 
 @pytest.mark.parametrize(
-    ("domains", "complaint"),
+    ("domains", "message"),
     [
         ({}, "other.grab takes holder but declares none: name each parameter after the state, in order"),
         ({"taker": HOLDER}, "other.grab takes holder but declares taker"),
@@ -194,14 +194,14 @@ def test_each_ablation_alone_is_a_variant() -> None:
         ({"holder": Int(1, 0)}, "other.grab(holder): Int(1, 0) is 1..0 at these bounds, which holds no value"),
     ],
 )
-def test_parameters_that_are_not_as_declared_are_refused(domains: dict[str, Any], complaint: str) -> None:
+def test_parameters_that_are_not_as_declared_are_refused(domains: dict[str, Any], message: str) -> None:
     @action(**domains)
     def grab(_s: State, holder: int) -> bool:
         return holder == 0
 
     with pytest.raises(SpecError) as error:
         first_state(spec_of(grab))[0].actions  # noqa: B018 - resolved when first asked for
-    assert complaint in str(error.value)
+    assert message in str(error.value)
 
 
 def test_a_bound_that_no_code_of_the_spec_reads_has_no_value() -> None:
@@ -295,7 +295,7 @@ def test_steps_are_the_enabled_ones_in_order() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "complaint"),
+    ("wanted", "message"),
     [
         (step("steal", giver=0), r"purses \(fixed\) has no action steal\(giver=0\)"),
         (step("give", giver=0), r"purses \(fixed\) has no action give\(giver=0\)"),
@@ -304,9 +304,9 @@ def test_steps_are_the_enabled_ones_in_order() -> None:
         (step("give", giver=-1, taker=0), r"give\(giver=-1, taker=0\): giver must be from 0 to 1"),
     ],
 )
-def test_a_step_that_there_is_not_is_refused(wanted: Step, complaint: str) -> None:
+def test_a_step_that_there_is_not_is_refused(wanted: Step, message: str) -> None:
     instance, state = first_state()
-    with pytest.raises(SpecError, match=complaint):
+    with pytest.raises(SpecError, match=message):
         instance.take(state, wanted)
 
 

@@ -47,8 +47,8 @@ def worlds_after(world: World, top: int) -> list[World]:
     for p in range(n):
         mine = requests[p]
         if not mine[p]:
-            asked = replaced(requests, p, replaced(mine, p, clocks[p]))
-            after.append((clocks, asked, replaced(acks, p, frozenset({p})), inside, sent(channels, p, clocks[p])))
+            requested = replaced(requests, p, replaced(mine, p, clocks[p]))
+            after.append((clocks, requested, replaced(acks, p, frozenset({p})), inside, sent(channels, p, clocks[p])))
         if len(acks[p]) == n and min((clock, q) for q, clock in enumerate(mine) if clock) == (mine[p], p):
             after.append((clocks, requests, acks, inside | {p}, channels))
         if p in inside:
@@ -65,8 +65,8 @@ def worlds_after(world: World, top: int) -> list[World]:
                 after.append((clocks, replaced(requests, p, replaced(mine, q, 0)), acks, inside, taken))
             elif max(first, clocks[p]) < top:
                 known = replaced(requests, p, replaced(mine, q, first))
-                answered = replaced(taken, p, replaced(taken[p], q, (*taken[p][q], -ACKNOWLEDGE)))
-                after.append((replaced(clocks, p, max(first, clocks[p]) + 1), known, acks, inside, answered))
+                responded = replaced(taken, p, replaced(taken[p], q, (*taken[p][q], -ACKNOWLEDGE)))
+                after.append((replaced(clocks, p, max(first, clocks[p]) + 1), known, acks, inside, responded))
     return after
 
 

@@ -121,7 +121,7 @@ def test_an_undeclared_bound_is_named() -> None:
 
 
 @pytest.mark.parametrize(
-    ("field", "complaint"),
+    ("field", "message"),
     [
         (Int(3, 2), "Int(3, 2) is 3..2 at these bounds, which holds no value"),
         (Int(1, SIZE - 2), "Int(1, (size - 2)) is 1..0 at these bounds, which holds no value"),
@@ -140,13 +140,11 @@ def test_an_undeclared_bound_is_named() -> None:
         (Array(int, 2), "<class 'int'> is not a scalar type"),
     ],
 )
-def test_what_can_not_be_declared_is_refused_with_the_field_and_the_reason(
-    field: FieldType[Any], complaint: str
-) -> None:
+def test_what_can_not_be_declared_is_refused_with_the_field_and_the_reason(field: FieldType[Any], message: str) -> None:
     with pytest.raises(SpecError) as error:
         resolve(holding(field), {"size": 2}, "state")
     assert str(error.value).startswith("state.field: ")
-    assert complaint in str(error.value)
+    assert message in str(error.value)
 
 
 @pytest.mark.parametrize("name", ["fields", "store", "struct", "values"])

@@ -10,7 +10,7 @@ from logproof.checkers.compiler.specs.successors import Options
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
 from logproof.checkers.explore.search.batch import FAULTS
 from logproof.checkers.explore.symmetry.scalarsets import examine
-from logproof.checkers.refinement.oracle import Judgement, Oracle
+from logproof.checkers.refinement.oracle import Oracle, TraceCheck
 from logproof.checkers.results.verdict import Holds, Violated
 from tests.checkers.explore.searches import search
 from tests.checkers.explore.single_states import SingleStates, plain_found
@@ -29,13 +29,13 @@ def random_states(instance, count):
 
 
 def oracle_outcome(oracle, state, action, binding):
-    judgement = Judgement(oracle)
-    judgement.expected.columns[:] = oracle.row_of(state)
+    trace_check = TraceCheck(oracle)
+    trace_check.expected.columns[:] = oracle.row_of(state)
     try:
-        is_taken = judgement.take(action.name, *binding)
+        is_taken = trace_check.take(action.name, *binding)
     except FAULTS:
         return "fault", None
-    return ("fires", oracle.state(judgement.expected.columns)) if is_taken else ("disabled", None)
+    return ("fires", oracle.state(trace_check.expected.columns)) if is_taken else ("disabled", None)
 
 
 @pytest.mark.parametrize("seed", seeds(40, 0, 1))

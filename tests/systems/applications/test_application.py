@@ -79,7 +79,7 @@ def test_only_the_last_value_of_a_key_counts(values, found):
 
 
 @pytest.mark.parametrize(
-    ("letter", "is_excused"),
+    ("letter", "is_tolerated"),
     [
         (b'{"id":1}', True),
         (rb'{"error": "x", "record": "{\"id\": 1}"}', True),
@@ -87,11 +87,11 @@ def test_only_the_last_value_of_a_key_counts(values, found):
         (b"1 failed", False),
     ],
 )
-def test_a_dead_letter_must_have_its_message(letter, is_excused):
+def test_a_dead_letter_must_have_its_message(letter, is_tolerated):
     task, messages = task_with(id_field="id"), [Message("in", None, b'{"id": 1}')]
     ledger = ledger_after(task, [], due_like_input(task, messages))
     ledger.see_dead_letters([letter], messages, ["1"])
-    assert (not ledger.missing) == is_excused
+    assert (not ledger.missing) == is_tolerated
 
 
 @pytest.mark.parametrize(
@@ -151,9 +151,9 @@ def test_a_record_that_was_offered_twice_may_arrive_twice():
     assert ledger.violation().names == ("a", "b")
 
 
-def test_the_input_is_written_once_if_an_answer_is_lost():
+def test_the_input_is_written_once_if_a_response_is_lost():
     async def feed():
-        topics = Topics(task_with(), control := Control(is_judged=False))
+        topics = Topics(task_with(), control := Control(is_checked=False))
         await topics.create()
         write, failures = control.write, [UserError("the leader has changed")]
 

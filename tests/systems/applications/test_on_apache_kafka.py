@@ -74,12 +74,12 @@ class Case:
         assert self.committed() < 0
         coordinator = describe_topic(self.cluster.brokers[0].port, "__consumer_offsets")[1][0].leader
         proxy = self.cluster.proxies[0 if fault.at == WRITE else coordinator]
-        (proxy.lose_answers if fault.action == "lose answer" else proxy.hold_next)(API_KEYS[fault.at.api])
+        (proxy.lose_responses if fault.action == "lose answer" else proxy.hold_next)(API_KEYS[fault.at.api])
         with ExitStack() as stack:
             stack.callback(self.start().kill)
             if fault.action == "lose answer":
                 assert wait_until(self.written, 60)
-                proxy.lose_answers(None)
+                proxy.lose_responses(None)
                 proxy.refuse()
                 proxy.accept()
                 assert wait_until(lambda: self.is_done() and self.written() >= len(VALUES), 90)

@@ -147,8 +147,8 @@ def test_a_fault_that_never_happens_is_no_pass():
 
 
 def test_an_application_that_never_connects_gets_no_verdict_but_its_output():
-    told = r"(?s)unknown: the application never connected, and ends at each start.*no such \\x1b module"
-    with pytest.raises(AssertionError, match=told):
+    reported = r"(?s)unknown: the application never connected, and ends at each start.*no such \\x1b module"
+    with pytest.raises(AssertionError, match=reported):
         assert_app_holds(["sh", "-c", r"printf 'no such \033 module\n'; exit 3"], input="in", output="out")
 
 

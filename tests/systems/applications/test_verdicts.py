@@ -68,7 +68,7 @@ def test_the_search_plans_the_scenarios_of_these_mistakes():
 
 
 @pytest.mark.slow
-def test_a_health_check_excuses_a_closed_consumer_and_the_database_is_named():
+def test_a_health_check_tolerates_a_closed_consumer_and_the_database_is_named():
     text = report(worker("closes_its_consumer", has_health_check=True, effects=lambda _: []), [REFUSAL])
     assert text.startswith("holds: at-least-once in 1 scenario, with 6 messages; the database got no faults")
     assert "it relies on its health check" in text

@@ -35,11 +35,11 @@ def with_bug(settings, bug, group_max_size):
 
 
 def served_cluster(folder, bug=None, group_max_size=100, **security):
-    """It is not judged by the specs, which would see a bug first."""
+    """It is not checked by the specs, which would see a bug first."""
     correct = live_cluster.settings_of_model
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(live_cluster, "settings_of_model", lambda *given: with_bug(correct(*given), bug, group_max_size))
-        patch.setattr(kafka_cluster, "Control", lambda _, given, **_options: Control(2, given, is_judged=False))
+        patch.setattr(kafka_cluster, "Control", lambda _, given, **_options: Control(2, given, is_checked=False))
         cluster = kafka_cluster.KafkaCluster(folder / "history", SETTINGS, **security)
     cluster._listeners.intercept = pass_through
     return cluster
@@ -51,7 +51,7 @@ class ServedNodes:
     A cut holds messages back, as proxies do. But a follower of the model has only one fetch, so isolation loses that.
     """
 
-    nodes, excuses, security = 3, {}, {}
+    nodes, skip_reasons, security = 3, {}, {}
 
     def __init__(self, folder, bug=None, **settings):
         self.cluster = served_cluster(folder, bug, **settings)
@@ -113,7 +113,7 @@ class ServedNodes:
 
 
 async def serve(port):
-    control = Control(settings=SETTINGS, is_judged=False)
+    control = Control(settings=SETTINGS, is_checked=False)
     await control.start()
     await Listeners(control.new_endpoints()).open(port=port)
     await asyncio.Future()

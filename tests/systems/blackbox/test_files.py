@@ -58,7 +58,7 @@ def test_the_scripts_of_findings_are_short_and_name_their_property():
 
 
 @pytest.mark.parametrize(
-    ("change", "complaint"),
+    ("change", "message"),
     [
         ({"start": "rm -r ~"}, "unknown field"),
         ({"steps": ["txn-a fly"]}, 'steps[0] = "txn-a fly": the actions of txn-a are send, '),
@@ -73,15 +73,15 @@ def test_the_scripts_of_findings_are_short_and_name_their_property():
         ({"kind": "cluster"}, "is no script that `verify --start` has saved"),
     ],
 )
-def test_a_wrong_script_is_refused_before_anything_is_started(tmp_path, capsys, change, complaint):
+def test_a_wrong_script_is_refused_before_anything_is_started(tmp_path, capsys, change, message):
     (file := tmp_path / "s.json").write_text(json.dumps({"kind": "broker", "version": 1, "steps": ["kill"]} | change))
     assert logproof("replay", file, "--start", f"touch {tmp_path}/started # {{port}}") == (2, [])
-    assert complaint in capsys.readouterr().err
+    assert message in capsys.readouterr().err
     assert not (tmp_path / "started").exists()
 
 
 @pytest.mark.parametrize(
-    ("options", "complaint"),
+    ("options", "message"),
     [
         (["--start", "broker"], "must have {port}"),
         (["--start", "broker {port} {dir}"], "{dir} is no placeholder for --nodes 1; there are {directory}, {node}"),
@@ -95,9 +95,9 @@ def test_a_wrong_script_is_refused_before_anything_is_started(tmp_path, capsys, 
         (["--seed", "0"], "--seed needs --start COMMAND or --bootstrap HOST:PORT"),
     ],
 )
-def test_wrong_options_are_named(capsys, options, complaint):
+def test_wrong_options_are_named(capsys, options, message):
     assert logproof("verify", *options) == (2, [])
-    assert complaint in capsys.readouterr().err
+    assert message in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
@@ -115,16 +115,16 @@ def test_expected_failures_are_read_as_people_write_them(tmp_path, encoding):
 
 
 @pytest.mark.parametrize(
-    ("line", "complaint"),
+    ("line", "message"),
     [
         ("QUO-1", "'QUO-1' must begin with one of LOG-1, "),
         ("TXN-3 duplicate", "'duplicate': after TXN-3 comes"),
         ("TXN-1 duplicate in kill; fly", "the step 'fly': must be one of"),
     ],
 )
-def test_a_wrong_expected_failure_is_named(tmp_path, line, complaint):
+def test_a_wrong_expected_failure_is_named(tmp_path, line, message):
     (file := tmp_path / "expected").write_text(f"TXN-1\n{line}\n")
-    with pytest.raises(UserError, match=f"expected, line 2: {complaint}"):
+    with pytest.raises(UserError, match=f"expected, line 2: {message}"):
         read_expected(file)
 
 

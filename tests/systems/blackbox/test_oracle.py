@@ -88,7 +88,7 @@ def test_a_transaction_that_readers_went_past_must_not_commit():
 
 
 @pytest.mark.parametrize(
-    ("state", "partition", "told", "expected"),
+    ("state", "partition", "reported", "expected"),
     [
         ("open", 0, None, None),
         ("open", 1, None, None),  # kfake calls all partitions of the group unstable, which does no harm
@@ -104,10 +104,10 @@ def test_a_transaction_that_readers_went_past_must_not_commit():
         ("unknown", 0, 2, None),
     ],
 )
-def test_offsets_after_a_commit_of_1_and_a_transaction_with_2(state, partition, told, expected):
+def test_offsets_after_a_commit_of_1_and_a_transaction_with_2(state, partition, reported, expected):
     oracle = oracle_with("")
     oracle.commit(0, 1, is_certain=True)
     (transaction := oracle.begin()).offsets[0] = 2, 1
     if state != "open":
         oracle.end(transaction, state)
-    assert broken(oracle.check_offset, partition, told, is_stable=True) == expected
+    assert broken(oracle.check_offset, partition, reported, is_stable=True) == expected

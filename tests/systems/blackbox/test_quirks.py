@@ -93,7 +93,7 @@ def test_a_request_that_is_always_refused_costs_only_its_scripts(verdicts_of, co
 def test_a_request_that_fails_only_in_some_scripts_may_be_a_bug(verdicts_of):
     intercept = refusing("EndTxn", 42, lambda request: request["committed"])
     (verdict,) = verdicts_of(intercept, ("TXN-3", "txn send 0; txn abort"), ("TXN-3", "txn send 0; txn commit"))
-    assert (verdict.status, verdict.is_excused) == ("not checked", False)
+    assert (verdict.status, verdict.is_skipped) == ("not checked", False)
     assert verdict.reason == "1 of 2 scripts passed; `txn commit`: EndTxn is refused with INVALID_REQUEST"
 
 
@@ -173,7 +173,7 @@ def test_a_whole_run_on_a_small_broker_has_no_alarm_and_no_stuck_script(tmp_path
 
 
 @pytest.mark.parametrize(
-    ("response", "complaint"),
+    ("response", "message"),
     [
         (b"HTTP/1.1 400", "it begins with b'HTTP'"),
         (bytes.fromhex("00000007 00000007 0000 02"), "it ends too soon"),
@@ -181,11 +181,11 @@ def test_a_whole_run_on_a_small_broker_has_no_alarm_and_no_stuck_script(tmp_path
         (bytes.fromhex("0000000a 00000007 0000 00000000"), "no version of Metadata"),
     ],
 )
-def test_the_first_wrong_response_to_api_versions_is_told(response, complaint):
+def test_the_first_wrong_response_to_api_versions_is_told(response, message):
     ours, theirs = socket.socketpair()
     with ours, theirs:
         theirs.sendall(response)
-        with pytest.raises(WrongApiVersions, match=complaint):
+        with pytest.raises(WrongApiVersions, match=message):
             Client(Cluster([("broker", 1)], lambda *_: ours, 5)).learn()
 
 
@@ -382,8 +382,8 @@ def offset_too_low(_, response):
 
 def test_one_bug_is_reported_once_and_voids_nothing_else(verdicts_of):
     def skip_first_batch(request):
-        asked = partitions_in(request)[0]
-        asked["fetch_offset"] = max(asked["fetch_offset"], 2 * asked["partition"])
+        requested = partitions_in(request)[0]
+        requested["fetch_offset"] = max(requested["fetch_offset"], 2 * requested["partition"])
 
     shown = "plain send 1; plain send 1; reader read"
     verdicts = verdicts_of(

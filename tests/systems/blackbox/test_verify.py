@@ -39,9 +39,9 @@ def serving(bug=None, **security):
 def names_in(cluster):
     with Runner(TargetOptions(bootstrap=cluster.bootstrap_servers).target()) as runner:
         client = Client(runner.cluster)
-        topics = [it["name"] for it in client.ask(ANY, "Metadata", {"topics": None})["topics"]]
+        topics = [it["name"] for it in client.send_request(ANY, "Metadata", {"topics": None})["topics"]]
         route = "leader", "__consumer_offsets", 0
-        groups = [it["group_id"] for it in client.ask(route, "ListGroups", {})["groups"]]
+        groups = [it["group_id"] for it in client.send_request(route, "ListGroups", {})["groups"]]
         client.close()
     return {name for name in topics + groups if not name.startswith("__")}
 
@@ -117,18 +117,18 @@ def test_nothing_holds_for_a_broker_that_only_tells_its_metadata(treat):
 
 
 @pytest.mark.parametrize(
-    ("command", "complaint"),
+    ("command", "message"),
     [
         ("echo no room; exit 1", "does not start, or does not stay in the foreground: node 0 has ended; "),
         ("sleep 60", "has not started in 0 s: ApiVersions"),
     ],
 )
-def test_a_broker_that_does_not_start_gets_no_verdict(capsys, command, complaint):
+def test_a_broker_that_does_not_start_gets_no_verdict(capsys, command, message):
     assert logproof("verify", "--start", f"{command} # {{port}}", "--patience", 0.05 + 2 * ("exit" in command)) == (
         2,
         [],
     )
-    assert complaint in capsys.readouterr().err
+    assert message in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-512"])

@@ -41,7 +41,7 @@ def test_acknowledged_by_a_leader_that_is_cut_off_is_lost(tmp_path: Path) -> Non
     assert len(messages_of(events).lost()) > 0
 
 
-@pytest.mark.parametrize("name", [name for name, recipe in RECIPES.items() if not recipe.mutant])
+@pytest.mark.parametrize("name", [name for name, recipe in RECIPES.items() if not recipe.bug])
 def test_a_recipe_shows_what_it_promises(name: str, tmp_path: Path) -> None:
     code, lines = logproof("record", "kafka", "--recipe", name, "--out", tmp_path / "h")
     assert code == 0, "\n".join(lines)

@@ -20,7 +20,7 @@ PRODUCE, FETCH = 0, 1
 
 
 class Broker:
-    """Answers each request with its API key, and remembers the keys."""
+    """Responds to each request with its API key, and remembers the keys."""
 
     def __init__(self) -> None:
         self.heard: list[int] = []
@@ -139,8 +139,8 @@ def is_closed(connection: socket.socket) -> bool:
         return True
 
 
-def test_answers_are_lost_and_requests_arrive(proxy: Proxy, broker: Broker) -> None:
-    proxy.lose_answers(PRODUCE)
+def test_responses_are_lost_and_requests_arrive(proxy: Proxy, broker: Broker) -> None:
+    proxy.lose_responses(PRODUCE)
     with connect(proxy) as first, connect(proxy) as second:
         first.sendall(request(FETCH))
         assert b"\1" == first.recv(1)
@@ -154,7 +154,7 @@ def test_answers_are_lost_and_requests_arrive(proxy: Proxy, broker: Broker) -> N
         with pytest.raises(TimeoutError):
             first.recv(1)
         assert broker.heard.count(PRODUCE) == 1
-        proxy.lose_answers(None)
+        proxy.lose_responses(None)
         second.sendall(request(PRODUCE))
         assert b"\0" == second.recv(1)
 

@@ -49,7 +49,7 @@ def test_the_remedies_of_all_findings_that_lose_records_were_tried_and_can_be_pl
         (RECORDINGS / "reads_from_the_start_again.jsonl", (False, False, True)),
     ],
 )
-def test_a_remedy_must_leave_the_wrong_answer_and_nothing_else(file, outcome):
+def test_a_remedy_must_leave_the_wrong_response_and_nothing_else(file, outcome):
     found = check_round(REPRODUCTIONS["forgotten-offsets"], file, "remedy")
     assert (found.was_seen, found.is_clean, found.problem is not None) == outcome
 

@@ -46,5 +46,5 @@ def test_a_problem_is_told_in_steps() -> None:
 
 
 def test_each_step_is_told_in_other_words() -> None:
-    told = list(Plan((False,) * 3, (False,) * 3, tuple(STEPS)).describe())
-    assert len(set(told)) == len(STEPS)
+    reported = list(Plan((False,) * 3, (False,) * 3, tuple(STEPS)).describe())
+    assert len(set(reported)) == len(STEPS)

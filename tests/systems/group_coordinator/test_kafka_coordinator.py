@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.group_coordinator.checked_coordinator import LATE_COMMIT, CheckedCoordinator
 from logproof.systems.group_coordinator.compaction import Compaction, compactions, load, problem
 from logproof.systems.group_coordinator.consumers import GROUP, PARTITIONS, TOPIC, Step
-from logproof.systems.group_coordinator.judged_coordinator import LATE_COMMIT, JudgedCoordinator
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, Reply
 from logproof.systems.group_coordinator.search import (
     Plan,
@@ -55,14 +55,14 @@ pytestmark = pytest.mark.real
 
 
 @pytest.fixture(scope="module")
-def coordinator() -> Iterator[JudgedCoordinator]:
+def coordinator() -> Iterator[CheckedCoordinator]:
     """A process with the coordinator."""
     installed_jars(), java()
-    with JudgedCoordinator({TOPIC: PARTITIONS}) as running:
+    with CheckedCoordinator({TOPIC: PARTITIONS}) as running:
         yield running
 
 
-def test_a_new_coordinator_knows_what_the_old_one_wrote(coordinator: JudgedCoordinator) -> None:
+def test_a_new_coordinator_knows_what_the_old_one_wrote(coordinator: CheckedCoordinator) -> None:
     steps = (("heartbeat", 0), ("heartbeat", 1), ("heartbeat", 0), ("commit", 0), ("heartbeat", 1))
     consumers = perform(coordinator, Plan((False, True, False), (True, True, True), steps))
     before = coordinator.state(GROUP)
@@ -72,22 +72,22 @@ def test_a_new_coordinator_knows_what_the_old_one_wrote(coordinator: JudgedCoord
     assert before["offsets"] == {"t-1": "1 at 0"}
 
 
-def test_a_coordinator_that_misses_a_commit_has_another_state(coordinator: JudgedCoordinator) -> None:
+def test_a_coordinator_that_misses_a_commit_has_another_state(coordinator: CheckedCoordinator) -> None:
     log = perform(coordinator, Plan(DYNAMIC, MODERN, (("heartbeat", 0), ("commit", 0)))).log
     whole, nothing = load(coordinator, log, GROUP), Compaction(0, 0, removes_tombstones=False)
     assert problem(coordinator, log, nothing, whole, GROUP) is None
     assert problem(coordinator, log[:-1], nothing, whole, GROUP) == "another state: offsets"
 
 
-def test_the_same_steps_give_the_same_log(coordinator: JudgedCoordinator) -> None:
+def test_the_same_steps_give_the_same_log(coordinator: CheckedCoordinator) -> None:
     """Also the member ids, which the coordinator chooses for classic members."""
     steps = (("heartbeat", 0), ("heartbeat", 0), ("wait", 5_000), ("heartbeat", 0), ("heartbeat", 1))
     plan = Plan((False, False, False), (False, True, True), steps)
-    with JudgedCoordinator({TOPIC: PARTITIONS}) as another:
+    with CheckedCoordinator({TOPIC: PARTITIONS}) as another:
         assert perform(coordinator, plan).log == perform(another, plan).log
 
 
-def test_the_folder_of_a_broker_is_judged(coordinator: JudgedCoordinator) -> None:
+def test_the_folder_of_a_broker_is_checked(coordinator: CheckedCoordinator) -> None:
     contents = load_folder(coordinator, REAL_LOG)
     assert contents.unreadable == ()
     assert [tuple(group.values()) for group in contents.groups] == [
@@ -98,17 +98,17 @@ def test_the_folder_of_a_broker_is_judged(coordinator: JudgedCoordinator) -> Non
     ]
 
 
-def test_records_of_unknown_types_are_ignored(coordinator: JudgedCoordinator) -> None:
+def test_records_of_unknown_types_are_ignored(coordinator: CheckedCoordinator) -> None:
     """As brokers do, which have been upgraded and downgraded again."""
     epoch, unknown = bytes.fromhex("0003000167"), bytes.fromhex("0063000167")
     loaded = coordinator.load([(unknown, b"\0\0"), (epoch, bytes.fromhex("00000000000300"))], GROUP)
     assert (loaded.failed_at, loaded.state["epoch"]) == (None, 3)
 
 
-def findings_of(coordinator: JudgedCoordinator, plan: Plan) -> set[str | None]:
+def findings_of(coordinator: CheckedCoordinator, plan: Plan) -> set[str | None]:
     """The findings that a run shows, whatever is compacted."""
     consumers = perform(coordinator, plan)
-    reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.complaints)
+    reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.problems)
     found = {finding_of(reason) for reason in reasons}
     log = list(consumers.log)
     if (unsettled := settle(coordinator, consumers, plan)) is not None:
@@ -122,7 +122,7 @@ def findings_of(coordinator: JudgedCoordinator, plan: Plan) -> set[str | None]:
 
 
 @pytest.mark.parametrize("finding", SMALLEST)
-def test_no_step_can_be_left_out(coordinator: JudgedCoordinator, finding: str) -> None:
+def test_no_step_can_be_left_out(coordinator: CheckedCoordinator, finding: str) -> None:
     plan = SMALLEST[finding]
     assert finding in findings_of(coordinator, plan)
     for number in range(len(plan.steps)):
@@ -131,7 +131,7 @@ def test_no_step_can_be_left_out(coordinator: JudgedCoordinator, finding: str) -
 
 
 def test_a_group_that_returns_to_the_classic_protocol_needs_no_removed_tombstones(
-    coordinator: JudgedCoordinator,
+    coordinator: CheckedCoordinator,
 ) -> None:
     """`missed-upgrade` happens without a day of downtime."""
     upgrade = (("heartbeat", 2), ("heartbeat", 2), ("upgrade", 2), ("wait", 200_000), ("heartbeat", 0))
@@ -142,7 +142,7 @@ def test_a_group_that_returns_to_the_classic_protocol_needs_no_removed_tombstone
     assert finding_of(str(reason)) == "missed-upgrade"
 
 
-def test_random_runs_show_only_what_is_known(coordinator: JudgedCoordinator) -> None:
+def test_random_runs_show_only_what_is_known(coordinator: CheckedCoordinator) -> None:
     found = [problem for seed in range(SEEDS) for problem in problems_of(coordinator, seed)]
     known = {"early-upgrade", "missed-upgrade", "unloadable-offsets", "G13"}
     assert {problem.finding or problem.kind for problem in found} == known | {NEW_KIND}
@@ -151,21 +151,21 @@ def test_random_runs_show_only_what_is_known(coordinator: JudgedCoordinator) -> 
         assert len(shrink(coordinator, first).plan.steps) == steps
 
 
-Tamper = Callable[[JudgedCoordinator, Mapping[str, Any]], dict[str, Any]]
+Tamper = Callable[[CheckedCoordinator, Mapping[str, Any]], dict[str, Any]]
 
 
-def any_epoch(coordinator: JudgedCoordinator, heartbeat: Mapping[str, Any]) -> dict[str, Any]:
+def any_epoch(coordinator: CheckedCoordinator, heartbeat: Mapping[str, Any]) -> dict[str, Any]:
     """The heartbeat for a coordinator that does not look at epochs."""
     member = coordinator.group.members.get(coordinator.number(heartbeat["memberId"]))
     return {} if member is None or heartbeat["memberEpoch"] <= 0 else {"memberEpoch": member.epoch}
 
 
-def owns_nothing(coordinator: JudgedCoordinator, heartbeat: Mapping[str, Any]) -> dict[str, Any]:  # noqa: ARG001
+def owns_nothing(coordinator: CheckedCoordinator, heartbeat: Mapping[str, Any]) -> dict[str, Any]:  # noqa: ARG001
     """The heartbeat for a coordinator that does not wait until partitions are given up."""
     return {"topicPartitions": []} if heartbeat["memberEpoch"] > 0 else {}
 
 
-def any_commit(coordinator: JudgedCoordinator, commit: Mapping[str, Any]) -> dict[str, Any]:
+def any_commit(coordinator: CheckedCoordinator, commit: Mapping[str, Any]) -> dict[str, Any]:
     """The commit for a coordinator that does not look at epochs."""
     return {"generationIdOrMemberEpoch": coordinator.group.members[coordinator.number(commit["memberId"])].epoch}
 
@@ -183,7 +183,7 @@ STEPS_TO_A_LATE_COMMIT = (
 
 
 @pytest.mark.parametrize(
-    ("steps", "faults", "complaints"),
+    ("steps", "faults", "problems"),
     [
         (STEPS_TO_A_FENCED_EPOCH, {}, []),
         (
@@ -200,20 +200,20 @@ STEPS_TO_A_LATE_COMMIT = (
         (STEPS_TO_A_LATE_COMMIT, {"OffsetCommit": any_commit}, [LATE_COMMIT]),
     ],
 )
-def test_planted_faults_are_found(
-    coordinator: JudgedCoordinator,
+def test_injected_faults_are_found(
+    coordinator: CheckedCoordinator,
     monkeypatch: pytest.MonkeyPatch,
     steps: tuple[Step, ...],
     faults: Mapping[str, Tamper],
-    complaints: list[str],
+    problems: list[str],
 ) -> None:
-    """The faults are planted between the judge and Apache Kafka's coordinator."""
+    """The faults are injected between the checker and Apache Kafka's coordinator."""
     request = KafkaCoordinator.request
 
-    def tampered(self: JudgedCoordinator, api: str, version: int, data: Mapping[str, Any], *sender: str) -> Reply:
+    def tampered(self: CheckedCoordinator, api: str, version: int, data: Mapping[str, Any], *sender: str) -> Reply:
         changes = faults[api](self, data) if api in faults else {}
         return request(self, api, version, {**data, **changes}, *sender)
 
     monkeypatch.setattr(KafkaCoordinator, "request", tampered)
     perform(coordinator, Plan(DYNAMIC, MODERN, steps))
-    assert coordinator.complaints[:1] == complaints
+    assert coordinator.problems[:1] == problems

@@ -85,17 +85,17 @@ def partitions_of(state: Mapping[str, Any]) -> dict[str, list[int]]:
     return found
 
 
-def told_by(cluster: KafkaCluster, groups: list[str]) -> dict[str, tuple[str, dict[str, list[int]]]]:
+def reported_by(cluster: KafkaCluster, groups: list[str]) -> dict[str, tuple[str, dict[str, list[int]]]]:
     """What a broker tells of groups: the type of each, and the partitions of its members."""
-    told, admin = {}, admin_client(cluster.endpoint)
+    reported, admin = {}, admin_client(cluster.endpoint)
     for group, future in admin.describe_consumer_groups(groups, request_timeout=60).items():
-        answer = future.result()
+        response = future.result()
         members = {
             member.member_id: sorted(each.partition for each in member.assignment.topic_partitions)
-            for member in answer.members
+            for member in response.members
         }
-        told[group] = answer.type.name.lower(), members
-    return told
+        reported[group] = response.type.name.lower(), members
+    return reported
 
 
 def write_log(folder: Path, batches: list[list[RawRecord]]) -> None:
@@ -131,4 +131,4 @@ def test_a_broker_agrees() -> None:
         begin = home.log.end()
         cluster.wait_until_up()
         home.log.wait_for(rf"Finished loading of metadata from {OFFSETS}-0 ", begin, 120.0)
-        assert told_by(cluster, list(expected)) == expected
+        assert reported_by(cluster, list(expected)) == expected

@@ -26,7 +26,7 @@ Mock = tuple[Endpoint, Callable[[str], None]]
 
 @pytest.fixture
 def mock() -> Iterator[Mock]:
-    """A mock cluster, and a function that lets it answer one more request to produce with an error."""
+    """A mock cluster, and a function that lets it respond to one more request to produce with an error."""
     c = ctypes.CDLL(kafka.cimpl.__file__)
     c.rd_kafka_new.restype = c.rd_kafka_mock_cluster_new.restype = c.rd_kafka_conf_new.restype = ctypes.c_void_p
     c.rd_kafka_mock_cluster_bootstraps.restype = ctypes.c_char_p
@@ -80,11 +80,11 @@ def test_a_consumer_without_group_metadata_still_tells_of_its_revocation(mock: M
         def consumer_group_metadata(self):
             raise RuntimeError("Consumer closed")
 
-    told = []
+    reported = []
     with (
-        closing(connect(mock[0], replace(PLAIN, on_rebalance=told.append))) as client,
+        closing(connect(mock[0], replace(PLAIN, on_rebalance=reported.append))) as client,
         pytest.MonkeyPatch.context() as patch,
     ):
         patch.setattr(client, "_consumer", Closing())
         client.subscribe(["t"])
-    assert [(it.kind, it.keys, it.generation) for it in told] == [("revoked", (format_key("t", 0),), None)]
+    assert [(it.kind, it.keys, it.generation) for it in reported] == [("revoked", (format_key("t", 0),), None)]

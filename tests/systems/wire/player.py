@@ -51,12 +51,12 @@ class Cluster(ExitStack):
         self.own = f"s{lane:02}"
         self.barrier, self.shared = f"{self.own}-barrier", f"{self.own}-shared"
         self.groups, self.transactions = (self.find_coordinator(kind) for kind in (0, 1))
-        eventually(lambda: not self.ask(self.groups, "OffsetFetch", 3, {"group_id": "g"})["error_code"])
+        eventually(lambda: not self.send_request(self.groups, "OffsetFetch", 3, {"group_id": "g"})["error_code"])
         init = {"transactional_id": "x", "transaction_timeout": 1000}
-        eventually(lambda: not self.ask(self.transactions, "InitProducerId", 1, init)["error_code"])
+        eventually(lambda: not self.send_request(self.transactions, "InitProducerId", 1, init)["error_code"])
         self.shared_id = self.create([self.barrier, self.shared])[self.shared]
 
-    def ask(self, broker, api, version, fields):
+    def send_request(self, broker, api, version, fields):
         if broker not in self.connections:
             self.connections[broker] = self.enter_context(socket.create_connection(self.addresses[broker], SECONDS))
         self.connections[broker].settimeout(JOIN_SECONDS if api == "JoinGroup" else SECONDS)
@@ -68,43 +68,49 @@ class Cluster(ExitStack):
 
     def find_coordinator(self, kind):
         fields = {"key": "k", "key_type": kind}
-        return eventually(lambda: self.ask(0, "FindCoordinator", 2, fields), lambda it: not it["error_code"])["node_id"]
+        return eventually(lambda: self.send_request(0, "FindCoordinator", 2, fields), lambda it: not it["error_code"])[
+            "node_id"
+        ]
 
     def create(self, names):
         """The ids of new topics."""
         topics = [{"name": it, "num_partitions": -1, "replication_factor": -1, "assignments": PLACED} for it in names]
-        created = self.ask(0, "CreateTopics", 7, {"topics": topics})
+        created = self.send_request(0, "CreateTopics", 7, {"topics": topics})
         assert not any(errors_in(created))
         self.wait_for_metadata()
-        asked = [{"name": it, "partitions": [p | {"timestamp": -1} for p in PLACED]} for it in names]
-        eventually(lambda: not any(errors_in(self.ask(0, "ListOffsets", 1, {"replica_id": -1, "topics": asked}))))
+        requested = [{"name": it, "partitions": [p | {"timestamp": -1} for p in PLACED]} for it in names]
+        eventually(
+            lambda: not any(errors_in(self.send_request(0, "ListOffsets", 1, {"replica_id": -1, "topics": requested})))
+        )
         return {it["name"]: it["topic_id"] for it in created["topics"]}
 
     def wait_for_metadata(self):
         """Wait until the brokers that are asked have read a later change."""
         value, resource = str(10**7 + next(self.numbers)), {"resource_type": 2, "resource_name": self.barrier}
         change = resource | {"configs": [{"name": "max.message.bytes", "value": value}]}
-        self.ask(0, "IncrementalAlterConfigs", 1, {"resources": [change]})
-        asked = {"resources": [resource | {"configuration_keys": ["max.message.bytes"]}]}
+        self.send_request(0, "IncrementalAlterConfigs", 1, {"resources": [change]})
+        requested = {"resources": [resource | {"configuration_keys": ["max.message.bytes"]}]}
         for broker in {0, self.groups, self.transactions}:
-            eventually(lambda: value in str(self.ask(broker, "DescribeConfigs", 1, asked)))  # noqa: B023
+            eventually(lambda: value in str(self.send_request(broker, "DescribeConfigs", 1, requested)))  # noqa: B023
 
     def clean_up(self):
         """Remove what earlier sequences have left. Their transactions are aborted, and their ids expire."""
-        ongoing = self.ask(self.transactions, "ListTransactions", 0, {"state_filters": ["Ongoing"]})
+        ongoing = self.send_request(self.transactions, "ListTransactions", 0, {"state_filters": ["Ongoing"]})
         for name in self.own_in(ongoing["transaction_states"], "transactional_id"):
-            self.ask(self.transactions, "InitProducerId", 1, {"transactional_id": name, "transaction_timeout": 1000})
-        ask = partial(self.ask, self.groups)
-        names = self.own_in(ask("ListGroups", 0, {})["groups"], "group_id")
-        for group in (it for it in ask("DescribeGroups", 4, {"groups": names})["groups"] if it["members"]):
-            ask("LeaveGroup", 3, group)
-        for group in ask("ConsumerGroupDescribe", 0, {"group_ids": names})["groups"]:
+            self.send_request(
+                self.transactions, "InitProducerId", 1, {"transactional_id": name, "transaction_timeout": 1000}
+            )
+        send_request = partial(self.send_request, self.groups)
+        names = self.own_in(send_request("ListGroups", 0, {})["groups"], "group_id")
+        for group in (it for it in send_request("DescribeGroups", 4, {"groups": names})["groups"] if it["members"]):
+            send_request("LeaveGroup", 3, group)
+        for group in send_request("ConsumerGroupDescribe", 0, {"group_ids": names})["groups"]:
             for member in group["members"]:
                 leave = {"group_id": group["group_id"], "member_id": member["member_id"], "member_epoch": -1}
-                ask("ConsumerGroupHeartbeat", 0, leave)
-        ask("DeleteGroups", 1, {"groups_names": names})
-        topics = self.ask(0, "ListConfigResources", 1, {"resource_types": [2]})["config_resources"]
-        self.ask(
+                send_request("ConsumerGroupHeartbeat", 0, leave)
+        send_request("DeleteGroups", 1, {"groups_names": names})
+        topics = self.send_request(0, "ListConfigResources", 1, {"resource_types": [2]})["config_resources"]
+        self.send_request(
             0,
             "DeleteTopics",
             5,
@@ -128,24 +134,24 @@ class Cluster(ExitStack):
             topic, topic_id = self.unused.popitem()
             player = Player(topic.removesuffix("t"), topic_id)
 
-        def ask(api, version, fields):
-            response = self.ask_and_wait(player.prefix, api, version, renamed(fields, player.known["$t"], topic))
+        def send_request(api, version, fields):
+            response = self.request_and_wait(player.prefix, api, version, renamed(fields, player.known["$t"], topic))
             return renamed(response, topic, player.known["$t"])
 
         for api, version, template in sequence:
-            responses.append(player.take_step(api, template, partial(ask, api, version)))
+            responses.append(player.take_step(api, template, partial(send_request, api, version)))
             if responses[-1].get("connection") == "silent":
                 break
         return responses
 
-    def ask_and_wait(self, prefix, api, version, fields):
+    def request_and_wait(self, prefix, api, version, fields):
         broker = self.groups if OF_GROUPS.search(api) else self.transactions if OF_TRANSACTIONS.search(api) else 0
-        response = self.ask(broker, api, version, fields)
+        response = self.send_request(broker, api, version, fields)
         if api == "AlterPartitionReassignments":
-            eventually(lambda: not self.ask(0, "ListPartitionReassignments", 0, {"topics": None})["topics"])
+            eventually(lambda: not self.send_request(0, "ListPartitionReassignments", 0, {"topics": None})["topics"])
         if (OF_THE_CONTROLLER.search(api) or re.match("Alter|Elect", api)) and not fields.get("validate_only"):
             self.wait_for_metadata()
         elif api in ("EndTxn", "InitProducerId") and fields["transactional_id"]:
-            asked = {"transactional_ids": [f"{prefix}x", f"{prefix}n"]}
-            eventually(lambda: "Prepare" not in str(self.ask(broker, "DescribeTransactions", 0, asked)))
+            requested = {"transactional_ids": [f"{prefix}x", f"{prefix}n"]}
+            eventually(lambda: "Prepare" not in str(self.send_request(broker, "DescribeTransactions", 0, requested)))
         return response

@@ -93,10 +93,10 @@ class Client:
         """Create a topic, and wait until its leaders serve it."""
         name = name or self.name
         assert outcome(self.admin.create_topics([NewTopic(name, partitions, 3, config=config or {})])) is None
-        asked = [{"name": name, "partitions": [{"partition_index": p, "timestamp": -1} for p in range(partitions)]}]
+        requested = [{"name": name, "partitions": [{"partition_index": p, "timestamp": -1} for p in range(partitions)]}]
         for address in self.addresses():
-            ask = partial(exchange, address, "ListOffsets", 1, replica_id=-1, topics=asked)
-            eventually(ask, lambda it: all(p["error_code"] in (0, 6) for p in it["topics"][0]["partitions"]))
+            send_request = partial(exchange, address, "ListOffsets", 1, replica_id=-1, topics=requested)
+            eventually(send_request, lambda it: all(p["error_code"] in (0, 6) for p in it["topics"][0]["partitions"]))
         for index in range(partitions):
             eventually(lambda: self.offset(-1, name, index)[0] == 0)  # noqa: B023
 
@@ -105,8 +105,10 @@ class Client:
 
     def leader(self, name=None, index=0, place=0):
         """The address of a replica. The first one leads."""
-        ask = partial(exchange, self.addresses()[0], "Metadata", 4, allow_auto_topic_creation=False)
-        found = eventually(lambda: ask(topics=[{"name": name or self.name}]), lambda it: it["topics"][0]["partitions"])
+        send_request = partial(exchange, self.addresses()[0], "Metadata", 4, allow_auto_topic_creation=False)
+        found = eventually(
+            lambda: send_request(topics=[{"name": name or self.name}]), lambda it: it["topics"][0]["partitions"]
+        )
         (partition,) = (it for it in found["topics"][0]["partitions"] if it["partition_index"] == index)
         return next(
             (it["host"], it["port"]) for it in found["brokers"] if it["node_id"] == partition["replica_nodes"][place]
@@ -121,14 +123,14 @@ class Client:
 
     def produce(self, data, acks=-1, index=0, place=0):
         topics = [{"name": self.name, "partition_data": [{"index": index, "records": data}]}]
-        answer = exchange(self.leader(place=place), "Produce", 8, acks=acks, timeout=5000, topic_data=topics)
-        (result,) = answer["responses"][0]["partition_responses"]
+        response = exchange(self.leader(place=place), "Produce", 8, acks=acks, timeout=5000, topic_data=topics)
+        (result,) = response["responses"][0]["partition_responses"]
         return result["error_code"], result["base_offset"]
 
     def to_group(self, api, version, **fields):
         """Ask the coordinator, when it has loaded."""
 
-        def ask():
+        def send_request():
             found = exchange(self.addresses()[0], "FindCoordinator", 2, key=self.name)
             is_ready = (
                 not found["error_code"]
@@ -140,7 +142,7 @@ class Client:
                 (found["host"], found["port"]), api, version, **{"group_id": self.name} | fields
             )
 
-        return eventually(ask)
+        return eventually(send_request)
 
     def join(self, version=3, **fields):
         own = {"session_timeout": 30_000, "rebalance_timeout": 30_000, "protocol_type": "mine"}
@@ -151,8 +153,8 @@ class Client:
     def commit(self, offset=1, index=0, metadata="", generation=-1, member=""):
         partitions = [{"partition_index": index, "committed_offset": offset, "committed_metadata": metadata}]
         fields = {"generation_id_or_member_epoch": generation, "member_id": member}
-        answer = self.to_group("OffsetCommit", 7, **fields, topics=[{"name": self.name, "partitions": partitions}])
-        return answer["topics"][0]["partitions"][0]["error_code"]
+        response = self.to_group("OffsetCommit", 7, **fields, topics=[{"name": self.name, "partitions": partitions}])
+        return response["topics"][0]["partitions"][0]["error_code"]
 
     def send(self, values, settings=None, **fields):
         producer, results = Producer(self.common | (settings or {})), []
@@ -313,8 +315,8 @@ def validate_only(c):
 
 @scripts(missing="missing", invalid="a b")
 def metadata_of(c, case):
-    answer = exchange(c.addresses()[0], "Metadata", 9, topics=[{"name": case}], allow_auto_topic_creation=False)
-    return answer["topics"][0]["error_code"], len(answer["brokers"])
+    response = exchange(c.addresses()[0], "Metadata", 9, topics=[{"name": case}], allow_auto_topic_creation=False)
+    return response["topics"][0]["error_code"], len(response["brokers"])
 
 
 @scripts(more=3, fewer=1, same=2)

@@ -15,7 +15,7 @@ def test_retention_waits_five_minutes_and_names_the_group_that_is_behind():
     warnings, sizes = [], []
 
     async def run():
-        control = Control(is_judged=False)
+        control = Control(is_checked=False)
         control.cluster.warn = warnings.append
         await control.start()
         for topic, config in TOPICS.items():
@@ -23,7 +23,9 @@ def test_retention_waits_five_minutes_and_names_the_group_that_is_behind():
             await control.write(topic, 0, control.batch_of([(b"k", b"v")] * 3))
         for group, topic, offset in (("behind", "old", 1), ("done", "old", 3), ("other", "table", 0)):
             offsets = (PartitionOffset(control.partition(topic, 0), offset),)
-            await control._ask_coordinator(OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group))
+            await control._send_to_coordinator(
+                OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group)
+            )
         for seconds in (31, 268, 2):
             await asyncio.sleep(seconds)
             sizes.append([len(control.read(topic, 0)) for topic in TOPICS])

@@ -1,4 +1,4 @@
-"""A bad frame closes its own connection and disturbs nothing else, and the spec judges what real clients cause."""
+"""A bad frame closes its own connection and disturbs nothing else, and the spec checks what real clients cause."""
 
 import asyncio
 import json
@@ -44,10 +44,10 @@ FIELDS = {
 OF_INDEXES = {"topics": [{"topic": "t", "partitions": [0]}]}
 
 
-async def answers_to(frames):
-    """The beginning of the answer to each frame, each on a connection of its own, and the complaints."""
-    control, complaints, answers = Control(), [], []
-    listeners = Listeners(control.new_endpoints(), Recording(lambda _: None).intercept, complaints.append)
+async def responses_to(frames):
+    """The beginning of the response to each frame, each on a connection of its own, and the warnings."""
+    control, problems, responses = Control(), [], []
+    listeners = Listeners(control.new_endpoints(), Recording(lambda _: None).intercept, problems.append)
     await control.start()
     await control.create_topic("t")
     await control.create_topic("calm")
@@ -57,16 +57,16 @@ async def answers_to(frames):
         writer.write(frame)
         writer.write_eof()
         with suppress(OSError, TimeoutError):
-            answers.append(await asyncio.wait_for(reader.read(), 0.3))
+            responses.append(await asyncio.wait_for(reader.read(), 0.3))
         writer.close()
     assert await control.write("calm", 0, batch()) == 0
     await listeners.close()
     control.cluster.close()
-    return answers, complaints
+    return responses, problems
 
 
 @pytest.mark.parametrize(
-    ("frame", "complaint"),
+    ("frame", "problem"),
     [
         (b"GET / HTTP/1.1\r\n", "begins with b'GET ', which claims 1,195,725,856 bytes"),
         (b"\xff\xff\xff\xff", "the limit is 104,857,600"),
@@ -77,15 +77,15 @@ async def answers_to(frames):
         (b"\0\0\0\x0e\0\3\0\1\0\0\0\0\0\0\x7f\xff\xff\xff", "of MetadataRequest claims 2,147,483,647 elements"),
     ],
 )
-def test_a_malformed_frame_closes_its_connection(frame, complaint):
-    answers, (told,) = asyncio.run(answers_to([frame]))
-    assert not any(answers)
-    assert complaint in told
+def test_a_malformed_frame_closes_its_connection(frame, problem):
+    responses, (reported,) = asyncio.run(responses_to([frame]))
+    assert not any(responses)
+    assert problem in reported
 
 
 def test_a_newer_api_versions_request_is_refused_in_version_0():
-    answers, _ = asyncio.run(answers_to([b"\0\0\0\x08\0\x12\0\x09\0\0\0\x07"]))
-    assert answers == [bytes.fromhex("00000010 00000007 0023 00000001 0012 0000 0004")]
+    responses, _ = asyncio.run(responses_to([b"\0\0\0\x08\0\x12\0\x09\0\0\0\x07"]))
+    assert responses == [bytes.fromhex("00000010 00000007 0023 00000001 0012 0000 0004")]
 
 
 @pytest.mark.parametrize("rounds", [1, pytest.param(40, marks=pytest.mark.deep)])
@@ -100,9 +100,9 @@ def test_no_damaged_request_causes_an_internal_error(rounds):
                     damaged[at] = random.choice([0, 1, 2, 127, 128, 255, random.integers(256)])
                 frames.append(bytes(damaged))
             frames.append(frame)
-    answers, complaints = asyncio.run(answers_to(frames))
-    assert complaints
-    assert any(answers)
+    responses, problems = asyncio.run(responses_to(frames))
+    assert problems
+    assert any(responses)
 
 
 def test_the_spec_refuses_a_broker_that_commits_too_early():
@@ -136,8 +136,10 @@ def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
             assert client.read(1)[0].value() == b"a"
         finally:
             server.send_signal(number)
-        told = server.stdout.read()
-        assert ("4 events are in" in told, "holds: the specs allow" in told, "Examined: " in told) == (True,) * 3
+        reported = server.stdout.read()
+        assert ("4 events are in" in reported, "holds: the specs allow" in reported, "Examined: " in reported) == (
+            True,
+        ) * 3
     assert server.returncode == 128 + number
     assert main(["check", str(out), "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["verdict"] == "holds"
@@ -153,33 +155,33 @@ def test_a_history_that_is_not_whole_does_not_get_its_name(tmp_path):
             resource.prlimit(server.pid, resource.RLIMIT_FSIZE, (500, 500))
             with pytest.raises(ConnectionError):
                 client.produce(batch(50))
-            printed, told = server.communicate(timeout=60)
+            printed, reported = server.communicate(timeout=60)
         finally:
             server.kill()
-    assert (server.returncode, printed, "the recording ends after event" in told) == (2, "", True)
+    assert (server.returncode, printed, "the recording ends after event" in reported) == (2, "", True)
     assert [path.name for path in tmp_path.iterdir()] == ["h.jsonl.partial"]
 
 
 def test_unfinished_frames_share_one_limit():
     async def run():
-        control, complaints = Control(1, {"queued.max.request.bytes": 300_000}, is_judged=False), []
-        listeners = Listeners(control.new_endpoints(), complain=complaints.append)
+        control, problems = Control(1, {"queued.max.request.bytes": 300_000}, is_checked=False), []
+        listeners = Listeners(control.new_endpoints(), warn=problems.append)
         await listeners.open()
         frame = frame_of("Produce", 8, {"acks": 1, "topic_data": [{"partition_data": [{"records": bytes(250_000)}]}]})
         streams = [await asyncio.open_connection(*listeners.endpoints.addresses[0]) for _ in range(2)]
         for _, writer in streams:
             writer.write(frame[:-1])
-        await until(lambda: complaints, "a complaint")
+        await until(lambda: problems, "a warning")
         for _, writer in streams:
             writer.write(frame[-1:] + frame)
-        answers = await asyncio.gather(*(reader.readexactly(80) for reader, _ in streams), return_exceptions=True)
+        responses = await asyncio.gather(*(reader.readexactly(80) for reader, _ in streams), return_exceptions=True)
         for _, writer in streams:
             writer.close()
         await listeners.close()
-        return sorted(isinstance(it, bytes) for it in answers), complaints
+        return sorted(isinstance(it, bytes) for it in responses), problems
 
-    served, (told,) = asyncio.run(run())
-    assert (served, "exceed queued.max.request.bytes" in told) == ([False, True], True)
+    served, (reported,) = asyncio.run(run())
+    assert (served, "exceed queued.max.request.bytes" in reported) == ([False, True], True)
 
 
 def test_one_consumer_is_one_group_in_the_history_that_is_kept():
@@ -211,8 +213,8 @@ def test_serve_refuses_bad_arguments(arguments, message, capsys):
 
 def test_an_array_that_is_null_against_the_protocol_is_malformed():
     frame = frame_of("ListOffsets", 1, {"topics": [{"name": "t", "partitions": []}]})
-    _, complaints = asyncio.run(answers_to([frame[:-4] + b"\xff" * 4]))
-    assert "partitions of ListOffsetsTopic is null" in complaints[0]
+    _, problems = asyncio.run(responses_to([frame[:-4] + b"\xff" * 4]))
+    assert "partitions of ListOffsetsTopic is null" in problems[0]
 
 
 def test_no_connection_leaks_that_comes_while_the_listeners_close():
@@ -233,10 +235,10 @@ def test_no_connection_leaks_that_comes_while_the_listeners_close():
         asyncio.run(close_after(turns))
 
 
-def test_writes_that_arrive_together_are_answered_in_order_up_to_a_bad_one():
+def test_writes_that_arrive_together_get_responses_in_order_up_to_a_bad_one():
     async def run():
-        control, complaints = Control(), []
-        listeners = Listeners(control.new_endpoints(), complain=complaints.append)
+        control, problems = Control(), []
+        listeners = Listeners(control.new_endpoints(), warn=problems.append)
         await control.start()
         await control.create_topic("t")
         await listeners.open()
@@ -258,6 +260,6 @@ def test_writes_that_arrive_together_are_answered_in_order_up_to_a_bad_one():
         writer.close()
         await listeners.close()
         control.cluster.close()
-        return found, len(control.read("t", 0)), len(complaints)
+        return found, len(control.read("t", 0)), len(problems)
 
     assert asyncio.run(run()) == ([*enumerate([*range(21), -1]), (23, 22)], 23, 1)

@@ -24,7 +24,7 @@ def test_a_partition_rests_when_all_replicas_know_all(fault, broker):
         await control.write("t", 0, control.batch_of([(None, b"v")]))
         partition, journal = (
             control.cluster.model.partitions[control.partition("t", 0)],
-            control.cluster.judges.partitions[control.partition("t", 0)].states.journal,
+            control.cluster.checkers.partitions[control.partition("t", 0)].states.journal,
         )
         await until(lambda: {it.high_watermark for it in partition.replicas.values()} == {count}, "the followers")
         await until(lambda: len(partition.state.isr) == 3, "the ISR")
@@ -61,7 +61,7 @@ def test_operators_elect_leaders():
         return response["replica_election_results"][0]["partition_result"][0].get("error_code", 0)
 
     async def run():
-        control = Control(is_judged=False)
+        control = Control(is_checked=False)
         cluster = control.cluster
         await control.create_topic("t", config={"min.insync.replicas": "1"})
         first, second, third = cluster.model.metadata.partitions[0].replicas

@@ -19,7 +19,7 @@ from logproof.systems.wire.control import Control
 )
 @pytest.mark.slow
 async def test_the_response_of_a_new_coordinator(handle, error):
-    control = Control(is_judged=False)
+    control = Control(is_checked=False)
     await control.start()
     leader = control.cluster.move_leader(control.partition(OFFSETS_TOPIC, 0))
     body = {"group_id": "g", "generation_id": 1, "member_id": "m", "assignments": []}

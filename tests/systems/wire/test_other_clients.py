@@ -22,7 +22,7 @@ def serve(*commands, version=1):
 
     async def run():
         control = Control(version)
-        listeners = Listeners(control.new_endpoints(), complain=pytest.fail)
+        listeners = Listeners(control.new_endpoints(), warn=pytest.fail)
         await control.start()
         await control.create_topic("in")
         await control.write("in", 0, control.batch_of([(None, b"a"), (None, b"b")]))

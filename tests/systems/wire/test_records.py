@@ -15,7 +15,7 @@ def with_topic(script, partitions=1, **config):
     """Run a script on a cluster whose topic t is led by broker 0."""
 
     async def run():
-        control = Control(is_judged=False)
+        control = Control(is_checked=False)
         await control.start()
         await control.create_topic("t", partitions, config={k.replace("_", "."): str(it) for k, it in config.items()})
         for index in range(partitions):

@@ -22,9 +22,9 @@ TOPIC = {"resource_type": 2, "resource_name": "t"}
 
 
 def responses(given, *requests, config=None):
-    """Those of brokers with some settings and a topic t, and their warnings. Each request goes to who can answer it."""
+    """Those of brokers with some settings and a topic t, and their warnings. Each request goes to who can serve it."""
 
-    async def ask(control, api, version, fields):
+    async def send_request(control, api, version, fields):
         header = Header(API_KEYS[api], version, 0)
         body = decode_request(header, encode_request(header, "", fields)[4:])[1]
         topic = (
@@ -35,11 +35,11 @@ def responses(given, *requests, config=None):
         return await APIS[header.api_key].handle(Call(endpoints, control.leader(topic, 0), api, version, "", body))
 
     async def run():
-        control, warnings = Control(1, given, is_judged=False), []
+        control, warnings = Control(1, given, is_checked=False), []
         control.cluster.warn = warnings.append
         await control.start()
         await control.create_topic("t", config=config)
-        found = [await ask(control, *request) for request in requests]
+        found = [await send_request(control, *request) for request in requests]
         control.cluster.close()
         return found, warnings
 
@@ -61,7 +61,7 @@ FUTURE = encode(Batch(0, [Record(0, 1 << 42, None, b"")]))
 
 
 @pytest.mark.parametrize(
-    ("name", "value", "asked", "errors"),
+    ("name", "value", "requested", "errors"),
     [
         ("auto.create.topics.enable", False, ("Metadata", 9, {"topics": [{"name": "u"}]}), (0, 3)),
         ("delete.topic.enable", "FALSE", ("DeleteTopics", 4, {"topic_names": ["t"]}), (0, 73)),
@@ -86,8 +86,10 @@ FUTURE = encode(Batch(0, [Record(0, 1 << 42, None, b"")]))
         ),
     ],
 )
-def test_a_setting_of_brokers_has_its_effect(name, value, asked, errors):
-    found = (responses(given, *[asked] * (1 + (asked[0] == "Metadata")))[0][-1] for given in ({}, {name: value}))
+def test_a_setting_of_brokers_has_its_effect(name, value, requested, errors):
+    found = (
+        responses(given, *[requested] * (1 + (requested[0] == "Metadata")))[0][-1] for given in ({}, {name: value})
+    )
     assert tuple(next(errors_in(it), 0) for it in found) == errors
 
 
@@ -95,7 +97,7 @@ DELETE = "DeleteRecords", 2, {"topics": [{"name": "t", "partitions": [{"offset":
 
 
 @pytest.mark.parametrize(
-    ("name", "value", "asked", "errors"),
+    ("name", "value", "requested", "errors"),
     [
         ("cleanup.policy", "compact", write(encode(Batch(0, [Record(0, 0, None, b"")]))), (0, 87)),
         ("cleanup.policy", "compact", DELETE, (0, 44)),
@@ -103,8 +105,8 @@ DELETE = "DeleteRecords", 2, {"topics": [{"name": "t", "partitions": [{"offset":
         ("message.timestamp.type", "LogAppendTime", write(FUTURE), (32, 0)),
     ],
 )
-def test_a_later_change_of_a_topic_has_its_effect(name, value, asked, errors):
-    (before, _, after), warnings = responses({}, asked, alter(name, value), asked)
+def test_a_later_change_of_a_topic_has_its_effect(name, value, requested, errors):
+    (before, _, after), warnings = responses({}, requested, alter(name, value), requested)
     assert (next(errors_in(before), 0), next(errors_in(after), 0), warnings) == (*errors, [])
 
 
@@ -129,9 +131,9 @@ def test_a_topic_gets_the_default_number_of_replicas():
 def test_a_later_setting_of_a_broker_or_a_group_is_refused_or_warned_of(kind, resource, name, error, warnings):
     named = {"resource_type": kind, "resource_name": resource, "configuration_keys": [name]}
     change = "IncrementalAlterConfigs", 1, {"resources": [named | {"configs": [{"name": name, "value": "9"}]}]}
-    (changed, described), told = responses({}, change, ("DescribeConfigs", 4, {"resources": [named]}))
+    (changed, described), reported = responses({}, change, ("DescribeConfigs", 4, {"resources": [named]}))
     values = [it["value"] for it in described["results"][0].get("configs", ())]
-    assert (next(errors_in(changed), 0), told, values) == (error, warnings, [] if error else ["9"])
+    assert (next(errors_in(changed), 0), reported, values) == (error, warnings, [] if error else ["9"])
 
 
 def test_a_password_is_never_told_and_a_group_with_settings_is_listed():
@@ -141,11 +143,11 @@ def test_a_password_is_never_told_and_a_group_with_settings_is_listed():
 
     describe = "DescribeConfigs", 4, {"resources": [{"resource_type": 4, "configuration_keys": None}]}
     changes = change(4, "", "ssl.key.password"), change(32, "g", "consumer.session.timeout.ms")
-    (*_, described, listed), told = responses(
+    (*_, described, listed), reported = responses(
         {}, *changes, describe, ("ListConfigResources", 1, {"resource_types": [32]})
     )
     assert [(it["value"], it["is_sensitive"]) for it in described["results"][0]["configs"]] == [(None, True)]
-    assert told[0] == "all brokers: ssl.key.password has no effect here"
+    assert reported[0] == "all brokers: ssl.key.password has no effect here"
     assert [it["resource_name"] for it in listed["config_resources"]] == ["g"]
 
 
@@ -155,7 +157,7 @@ def test_a_default_without_effect_is_warned_of_once_at_the_start():
 
 def test_the_log_of_groups_takes_the_minimum_of_the_brokers():
     async def run():
-        control = Control(1, {"min.insync.replicas": 1}, is_judged=False)
+        control = Control(1, {"min.insync.replicas": 1}, is_checked=False)
         await control.start()
         control.cluster.close()
         return {it.topic.name: it.min_isr for it in control.cluster.model.metadata.partitions.values()}
@@ -196,8 +198,8 @@ def test_a_topic_falls_back_to_the_setting_of_the_brokers():
     ],
 )
 def test_what_has_no_effect_is_refused_or_warned_of(config, change, error, warnings):
-    found, told = responses({}, alter(*change), config=config)
-    assert (next(errors_in(found), 0), told) == (error, warnings)
+    found, reported = responses({}, alter(*change), config=config)
+    assert (next(errors_in(found), 0), reported) == (error, warnings)
 
 
 @pytest.mark.parametrize(

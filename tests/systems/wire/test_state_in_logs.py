@@ -48,9 +48,9 @@ def test_a_broker_that_is_cut_off_has_the_old_config_until_it_reads_the_metadata
         cluster, leader = control.cluster, control.leader("t", 0)
         away, batch = (leader + 1) % 3, control.batch_of([(None, b"x" * 200)])
         cluster.cut_off(away)
-        await cluster.ask(leader, AlterConfigsRequest((Topic("t", configs=(("max.message.bytes", "100"),)),)))
+        await cluster.send_request(leader, AlterConfigsRequest((Topic("t", configs=(("max.message.bytes", "100"),)),)))
         (result,) = (
-            await cluster.ask(leader, ProduceRequest(1, 100, ((control.partition("t", 0), batch),)))
+            await cluster.send_request(leader, ProduceRequest(1, 100, ((control.partition("t", 0), batch),)))
         ).partitions
         limits = [
             dict(cluster.model.brokers[n].metadata.topic("t").configs)["max.message.bytes"] for n in (leader, away)

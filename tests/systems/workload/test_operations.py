@@ -1,4 +1,4 @@
-"""What an operation's answers mean, one operation at a time."""
+"""What an operation's results mean, one operation at a time."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.scenarios.recording import FAULTS, Recording
-from logproof.cli.recording.recipe_outcome import RecipeOutcome, judge_recording
+from logproof.cli.recording.recipe_outcome import RecipeOutcome, check_recording
 from logproof.specs.findings import FINDINGS
 from logproof.systems.workload.recipes import RECIPES, missing_parts
 from logproof.systems.workload.settings import draw_workload
@@ -25,19 +25,19 @@ SIMULATED = [name for name, recipe in RECIPES.items() if not missing_parts(recip
 def run(name: str, seed: int = 0, **given: object) -> Recording:
     """Record a recipe, with other settings."""
     settings: Mapping[str, object] = {**RECIPES[name].settings, "pause_milliseconds_max": 400, **given}
-    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(FAULTS)), seed, RECIPES[name].mutant)
+    return record_workload(draw_workload(seed, OPERATIONS, settings, tuple(FAULTS)), seed, RECIPES[name].bug)
 
 
-def judge(name: str, recorded: Recording) -> RecipeOutcome:
+def check(name: str, recorded: Recording) -> RecipeOutcome:
     """What a recording shows of the question of a recipe."""
-    return judge_recording(RECIPES[name], recorded.recorder.build())
+    return check_recording(RECIPES[name], recorded.recorder.build())
 
 
 @pytest.mark.parametrize("name", SIMULATED)
 @pytest.mark.slow
 def test_a_recipe_shows_what_it_promises(name: str) -> None:
     recorded, recipe = run(name), RECIPES[name]
-    outcome = judge(name, recorded)
+    outcome = check(name, recorded)
     assert recorded.is_complete
     assert (outcome.code, outcome.sentence) == (0, f"as expected, {recipe.outcome}")
     assert recipe.shows.isdisjoint(outcome.findings) is not recipe.shows
@@ -45,7 +45,7 @@ def test_a_recipe_shows_what_it_promises(name: str) -> None:
 
 @pytest.mark.parametrize("name", RECIPES)
 @pytest.mark.slow
-def test_the_command_of_a_recipe_gives_its_stated_answer(name: str, tmp_path) -> None:
+def test_the_command_of_a_recipe_gives_its_stated_result(name: str, tmp_path) -> None:
     code, lines = logproof("record", "cluster", "--recipe", name, "--out", tmp_path / "history.jsonl")
     assert (code, f"{name}: as expected, {RECIPES[name].outcome}" in lines) == (0, True)
 
@@ -56,16 +56,16 @@ def test_a_recipe_does_so_with_every_seed(name: str) -> None:
     recipe = RECIPES[name]
     for seed in range(10):
         workload = draw_workload(seed, recipe.operations, recipe.settings, tuple(FAULTS))
-        outcome = judge(name, recorded := record_workload(workload, seed, recipe.mutant))
+        outcome = check(name, recorded := record_workload(workload, seed, recipe.bug))
         assert (outcome.code, recorded.is_complete) == (0, True), f"seed {seed}: {outcome.sentence}"
 
 
 @pytest.mark.slow
 def test_a_wrong_outcome_is_noticed() -> None:
     lossy, calm = run("acks-1"), run("acks-1", faults=0)
-    assert judge("acks-all", lossy).sentence.startswith("NOT as expected: inconsistent_offsets, ")
-    assert [judge("acks-all", lossy).code, judge("acks-1", calm).code, judge("acks-all", calm).code] == [1, 2, 2]
-    assert judge("acks-all", calm).sentence.endswith("this never happened: fault")
+    assert check("acks-all", lossy).sentence.startswith("NOT as expected: inconsistent_offsets, ")
+    assert [check("acks-all", lossy).code, check("acks-1", calm).code, check("acks-all", calm).code] == [1, 2, 2]
+    assert check("acks-all", calm).sentence.endswith("this never happened: fault")
 
 
 def test_a_control_differs_only_in_what_is_asked() -> None:
@@ -96,7 +96,7 @@ def test_a_careful_producer_copes_with_every_fault(kind: str) -> None:
     recorded = run("acks-all", fault_kinds=kind, fault_seconds=8)
     assert recorded.is_complete
     assert [event.function for _, event in recorded.recorder.events() if event.process == "faults"] == ["fault", "heal"]
-    assert judge("acks-all", recorded).code == 0
+    assert check("acks-all", recorded).code == 0
 
 
 def test_faults_that_did_not_happen_are_noted() -> None:
@@ -108,8 +108,8 @@ def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
     recorded = run("acks-all")
     missing = Event("info", "faults", "missing_faults", "only 1 of 2 planned faults happened")
     shorter = replace(recorded, recorder=Recorder((*recorded.recorder.entries, (10**9, 10**6, missing))))
-    assert (judge("acks-all", recorded).code, judge("acks-all", shorter).code) == (0, 2)
-    assert judge("acks-all", shorter).sentence.endswith("too short: only 1 of 2 planned faults happened")
+    assert (check("acks-all", recorded).code, check("acks-all", shorter).code) == (0, 2)
+    assert check("acks-all", shorter).sentence.endswith("too short: only 1 of 2 planned faults happened")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""What a recording shows of a system in memory: nothing if it is right, and each planted flaw."""
+"""What a recording shows of a system in memory: nothing if it is right, and each injected flaw."""
 
 from __future__ import annotations
 

@@ -81,9 +81,9 @@ def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> 
         if not isinstance(text, str | None):
             raise _not_text_error(contents.history, calls.select(np.arange(here.start, here.stop)), code)
         texts.append(text or "")
-    answered = (kind != Kind.GET) | (calls.complete[here] != OPEN)
+    completed = (kind != Kind.GET) | (calls.complete[here] != OPEN)
     got, put, pieces = (
-        {texts[n] for n in np.unique(numbers[(kind == k) & answered])} for k in (Kind.GET, Kind.PUT, Kind.APPEND)
+        {texts[n] for n in np.unique(numbers[(kind == k) & completed])} for k in (Kind.GET, Kind.PUT, Kind.APPEND)
     )
     start = contents.history.initial or ""
     if not isinstance(start, str):
@@ -105,8 +105,8 @@ def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> 
 def _not_text_error(history: History, calls: Calls, code: int) -> UserError:
     """The error for a value that is not a string, with the first call that has it."""
     call = int(np.argmax(calls.value == code))
-    answers = calls.kind[call] == Kind.GET and calls.complete[call] != OPEN
-    event = int(calls.complete[call] if answers else calls.event[call])
+    has_result = calls.kind[call] == Kind.GET and calls.complete[call] != OPEN
+    event = int(calls.complete[call] if has_result else calls.event[call])
     key = history.decode_key(int(calls.key[call]))
     value = history.decode_value(code)
     return UserError(

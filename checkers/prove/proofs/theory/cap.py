@@ -3,7 +3,7 @@
 Z3 looks for functions with which every read in every short run returns the value that was written last, which is what
 linearizability means for operations that don't overlap. There are none, unless a message arrives between any two
 operations. The negative controls are the ways out: with all messages, with a replica that may refuse operations, or
-with answers that may be outdated, Z3 finds functions.
+with responses that may be outdated, Z3 finds functions.
 
 Source: `model.theory.cap`, whose code is run on the unknown functions.
 Left out: as there. Longer runs are not needed, as they only demand more of a protocol.
@@ -16,7 +16,7 @@ from collections.abc import Iterator
 import z3
 
 from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.checkers.prove.proofs.quorums import prove_questions
+from logproof.checkers.prove.proofs.quorums import prove_queries
 from logproof.model.theory.cap import Replicas, Run, every_run, steps
 
 STATE = z3.DeclareSort("State")
@@ -29,7 +29,7 @@ UNKNOWN = Replicas(
     write=z3.Function("write", STATE, VALUE, STATE),
     read=z3.Function("read", STATE, STATE),
     hear=z3.Function("hear", STATE, STATE, STATE),
-    answer=z3.Function("answer", STATE, VALUE),
+    respond=z3.Function("answer", STATE, VALUE),
 )
 """Any protocol."""
 OPERATIONS = 3
@@ -42,7 +42,7 @@ def is_linearizable(run: Run, messages: int, *, may_refuse: bool = False) -> Ite
     for (replica, written), state in steps(UNKNOWN, run, messages):
         refused = REFUSES(state) if may_refuse and replica == 1 else z3.BoolVal(False)  # noqa: FBT003 - a term
         if written is None:
-            yield z3.Or(refused, UNKNOWN.answer(state) == latest)
+            yield z3.Or(refused, UNKNOWN.respond(state) == latest)
         else:
             latest = z3.If(refused, latest, written)
 
@@ -52,13 +52,13 @@ def is_outdated_at_most(run: Run, messages: int) -> Iterator[z3.BoolRef]:
     values = [INITIAL]
     for (_, written), state in steps(UNKNOWN, run, messages):
         if written is None:
-            yield z3.Or(*(UNKNOWN.answer(state) == value for value in values))
+            yield z3.Or(*(UNKNOWN.respond(state) == value for value in values))
         else:
             values.append(written)
 
 
 def protocol_exists(operations: int, messages: int, *, may_refuse: bool = False) -> tuple[str, z3.BoolRef]:
-    """The question whether a protocol is linearizable in every run of so many operations."""
+    """The query whether a protocol is linearizable in every run of so many operations."""
     demands = (
         demand
         for run in every_run((ONE, OTHER), operations)
@@ -74,19 +74,19 @@ def prove_cap(*, deep: bool) -> ProofResult:
     controls = [
         ("messages that arrive", [protocol_exists(OPERATIONS, OPERATIONS - 1)]),
         ("a side that may refuse", [protocol_exists(OPERATIONS, 0, may_refuse=True)]),
-        ("answers that may be outdated", [("outdated", z3.And(z3.Distinct(*VALUES), *outdated))]),
+        ("responses that may be outdated", [("outdated", z3.And(z3.Distinct(*VALUES), *outdated))]),
     ]
     too_few = [
         protocol_exists(length, messages) for length in range(2, OPERATIONS + 1) for messages in range(length - 1)
     ]
-    return prove_questions(too_few, controls)
+    return prove_queries(too_few, controls)
 
 
 PROOFS = (
     Proof(
         "cap",
         ("CAP-1",),
-        "Two replicas that can't hear each other can't both answer every read and write and be linearizable.",
+        "Two replicas that can't hear each other can't both serve every read and write and be linearizable.",
         {"operations": OPERATIONS, "protocols": "any", "states": "any", "values": "any"},
         prove_cap,
     ),

@@ -19,7 +19,7 @@ from itertools import product
 import z3
 
 from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.checkers.prove.proofs.quorums import prove_questions
+from logproof.checkers.prove.proofs.quorums import prove_queries
 from logproof.checkers.prove.symbolic.paths import Paths
 from logproof.checkers.prove.symbolic.values import SymbolicInt
 from logproof.model.theory.clocks import Entry, lamport_time, vector_entry
@@ -39,7 +39,7 @@ NONE, NEW, SENDER = z3.Consts("none new sender", EVENT)
 HERE, ANY = z3.Consts("here any", PROCESS)
 E, F = z3.Consts("e f", EVENT)
 PROCESSES = HERE, ANY, OF(E), OF(F)
-Question = tuple[str, z3.BoolRef]
+Query = tuple[str, z3.BoolRef]
 
 
 class Clocks:
@@ -85,8 +85,8 @@ class AfterNewEvent(Clocks):
 
     def known(self, event: z3.ExprRef, to: z3.ExprRef) -> z3.BoolRef:
         """The new event knows what the previous one of its process knew, and what the sender of the message knew."""
-        told = z3.Or(event == NEW, KNOWN(event, LATEST(HERE)), KNOWN(event, SENDER))
-        return z3.If(to == NEW, told, z3.And(event != NEW, KNOWN(event, to)))
+        reported = z3.Or(event == NEW, KNOWN(event, LATEST(HERE)), KNOWN(event, SENDER))
+        return z3.If(to == NEW, reported, z3.And(event != NEW, KNOWN(event, to)))
 
     def vector(self, event: z3.ExprRef, process: z3.ExprRef) -> z3.ArithRef:
         """The clock of the new event follows from two others."""
@@ -106,7 +106,7 @@ def term_of(rule: Callable[[int, int], int]) -> Callable[[z3.ArithRef, z3.ArithR
     return lambda previous, received: z3.substitute(computed.term, *zip(unknowns, (previous, received), strict=True))
 
 
-def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Iterator[Question]:
+def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Iterator[Query]:
     """The conjuncts for any two events and any process."""
     knows = run.known(e, f)
     own = run.vector(e, OF(e))
@@ -136,7 +136,7 @@ def assumed() -> z3.BoolRef:
     return z3.And(*(f for e, f, q in product(events, events, PROCESSES) for _, f in invariant(Clocks(), e, f, q)))
 
 
-def vector_order(run: Clocks) -> list[Question]:
+def vector_order(run: Clocks) -> list[Query]:
     """VC-1 for the events E and F: one happened before the other exactly if its vector is below the other's.
 
     That a vector is not above another one is used for the process of E, and that they differ for the process of F.
@@ -151,7 +151,7 @@ def vector_order(run: Clocks) -> list[Question]:
     ]
 
 
-def clock_questions(entry: Entry = vector_entry, time: Callable[[int, int], int] = lamport_time) -> list[Question]:
+def clock_queries(entry: Entry = vector_entry, time: Callable[[int, int], int] = lamport_time) -> list[Query]:
     """The obligations: the first event, each conjunct after one more event, and the order that follows."""
     after = AfterNewEvent(entry, time)
     is_next = z3.And(z3.Not(HAPPENED(NEW)), NEW != NONE, OF(NEW) == HERE, z3.Or(SENDER == NONE, HAPPENED(SENDER)))
@@ -183,11 +183,11 @@ def prove_clocks(*, deep: bool) -> ProofResult:
     """The induction, and the same with rules that are wrong."""
     del deep
     controls = [
-        ("messages tell nothing", clock_questions(forget_messages)),
-        ("events count for all processes", clock_questions(count_everywhere)),
-        ("Lamport clocks stand still on receipt", clock_questions(time=max)),
+        ("messages tell nothing", clock_queries(forget_messages)),
+        ("events count for all processes", clock_queries(count_everywhere)),
+        ("Lamport clocks stand still on receipt", clock_queries(time=max)),
     ]
-    return prove_questions(clock_questions(), controls)
+    return prove_queries(clock_queries(), controls)
 
 
 PROOFS = (

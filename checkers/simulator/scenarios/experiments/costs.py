@@ -19,7 +19,7 @@ from typing import Final
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
-from logproof.model.client.events import HandleRequest, TakeAnswer
+from logproof.model.client.events import HandleRequest, ReceiveResponse
 from logproof.model.cluster.events import TakeResponse
 from logproof.model.cluster.messages import FetchResponse
 from logproof.model.events import Event, Message
@@ -61,7 +61,7 @@ class Transit:
         arrived = sent + hardware.latency
         if hardware.jitter:
             arrived -= hardware.jitter * log((1 + self.run.choices.choose(DRAWS, "jitter")) / DRAWS)
-        if size and not isinstance(message.delivery, TakeAnswer):
+        if size and not isinstance(message.delivery, ReceiveResponse):
             arrived = max(arrived, self.disks_free.get(receiver, 0)) + size / hardware.disk_rate
             self.disks_free[receiver] = arrived
         return round(arrived)
@@ -71,7 +71,7 @@ class Transit:
         if isinstance(delivery, TakeResponse):
             fetched = self.run.cluster.partitions[delivery.partition].fetches[delivery.follower]
             return sum(len(batch.data) for batch in fetched.batches) if isinstance(fetched, FetchResponse) else 0
-        if isinstance(delivery, HandleRequest | TakeAnswer):
+        if isinstance(delivery, HandleRequest | ReceiveResponse):
             exchange = self.run.deployment.clients[delivery.client].exchanges[delivery.correlation_id]
             if isinstance(exchange.response, protocol.FetchResponse):
                 return sum(len(part.records) for part in exchange.response.partitions)

@@ -1,7 +1,7 @@
 """What clients on both sides of a partition of the network see, for given settings of Apache Kafka.
 
 On each side there is an application that sends records, one after the other, and one that reads. A request counts as
-answered if the client learns a result while the partition lasts. Every response to a reader says where the log ends, as
+served if the client learns a result while the partition lasts. Every response to a reader says where the log ends, as
 KafkaConsumer.endOffsets does. From this, the history checkers decide whether the log looked like a single copy.
 
 The run is always the same: messages take 1 ms, and the partition is the only fault.
@@ -32,7 +32,7 @@ from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.workload import Send
 from logproof.model.client.applications import Delivered, Sent
-from logproof.model.client.events import TakeAnswer
+from logproof.model.client.events import ReceiveResponse
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.network_client import IDS_PER_MS
 from logproof.model.client.producer_batch import SendOutcome
@@ -93,9 +93,9 @@ class EndReads(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.ends: list[EndRead] = []
-        run.scheduler.interceptors[TakeAnswer] = [self.admit]
+        run.scheduler.interceptors[ReceiveResponse] = [self.admit]
 
-    def admit(self, event: TakeAnswer) -> bool:
+    def admit(self, event: ReceiveResponse) -> bool:
         """A response is about to arrive."""
         seen = self.run.deployment.seen
         since_ms = event.correlation_id // IDS_PER_MS
@@ -255,9 +255,9 @@ def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consume
     return Side(served_share(writes), served_share(reads))
 
 
-def served_share(answers_ms: Sequence[int]) -> float:
-    """The share of the partition's intervals of `INTERVAL_MS` in which there was an answer."""
-    served = {(now - CUT_MS) // INTERVAL_MS for now in answers_ms if CUT_MS <= now < HEAL_MS}
+def served_share(responses_ms: Sequence[int]) -> float:
+    """The share of the partition's intervals of `INTERVAL_MS` in which there was a response."""
+    served = {(now - CUT_MS) // INTERVAL_MS for now in responses_ms if CUT_MS <= now < HEAL_MS}
     return len(served) * INTERVAL_MS / (HEAL_MS - CUT_MS)
 
 

@@ -17,7 +17,15 @@ from logproof.model.client.network_client import IDS_PER_MS
 from logproof.model.cluster.partition import Partition
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import ACKS_ALL, Answer, Error, Produced, ProduceRequest, ProduceResponse, RequestId
+from logproof.model.protocol import (
+    ACKS_ALL,
+    Error,
+    OutgoingResponse,
+    Produced,
+    ProduceRequest,
+    ProduceResponse,
+    RequestId,
+)
 from logproof.model.theory.latency import BACKOFF_GROWTH_MAX, Load, latency_of
 from logproof.model.theory.performance import Hardware
 
@@ -68,12 +76,14 @@ class WatchedLeader:
         for number, exchange in client.in_order(event.correlation_id):
             if not exchange.has_arrived and self.choices.choose(DRAWS, "refusal") < self.refused * DRAWS:
                 exchange.has_arrived = True
-                simulation.cluster.answers.append(Answer(event.broker, RequestId(client.number, number), REFUSAL))
+                simulation.cluster.responses.append(
+                    OutgoingResponse(event.broker, RequestId(client.number, number), REFUSAL)
+                )
             elif simulation.perform(HandleRequest(client.number, number, event.broker)):
                 records = self.leader.log.end_offset - len(self.appended)
                 self.sent += [number // IDS_PER_MS] * records
                 self.appended += [simulation.now] * records
-        simulation.deployment.send_answers()
+        simulation.deployment.send_responses()
         simulation.scheduler.schedule_effects()
         return False
 

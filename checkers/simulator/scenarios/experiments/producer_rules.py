@@ -83,7 +83,7 @@ def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings
 
 
 def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
-    """How the batches of a producer differ from what batch.size and linger.ms promise. Brokers answer at once."""
+    """How the batches of a producer differ from what batch.size and linger.ms promise. Brokers respond at once."""
     choices = choices_from_seed(seed)
     settings = replace(draw_settings(choices), buffer_memory=1 << 20)
     producer = connect(make, settings)
@@ -151,7 +151,7 @@ def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
 
 
 def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | None:
-    """How a producer breaks the promises of buffer.memory and max.block.ms while a broker answers slowly."""
+    """How a producer breaks the promises of buffer.memory and max.block.ms while a broker responds slowly."""
     choices = choices_from_seed(seed)
     settings = draw_settings(choices)
     producer = connect(make, settings)

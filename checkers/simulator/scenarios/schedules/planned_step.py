@@ -37,7 +37,7 @@ class PlannedStep:
 
     def perform(self, run: Simulation) -> bool:
         """Let the cluster take the step. Returns False if it took none, or another one first."""
-        journal = run.judges[0].states.journal
+        journal = run.spec_checkers[0].states.journal
         before = len(journal)
         if self.is_refusal:
             is_done = any(run.scheduler.perform_at(kind(0, self.arguments[0]), 0) for kind in (*DELIVERIES, LoseFetch))
@@ -74,5 +74,5 @@ def begin(bounds: Mapping[str, int], switches: Switches) -> Simulation:
 
 
 def oracle_of(bounds: Mapping[str, int]) -> Oracle:
-    """The judge of such a cluster."""
+    """The checker of such a cluster."""
     return oracle_for(settings_of(bounds, Switches()).cluster, bounds["replicas"], bounds["min_insync_replicas"])

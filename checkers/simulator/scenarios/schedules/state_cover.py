@@ -79,7 +79,7 @@ class StateCover:
         for schedule in self.schedules:
             run = Simulation(scenario)
             result.violation = self.follow(schedule, run, result) or run.violation
-            if result.violation is None and run.judges[0].judgement.steps != len(schedule):
+            if result.violation is None and run.spec_checkers[0].trace_check.steps != len(schedule):
                 result.violation = replace(FOLLOWS.violated("it takes further steps"), event=len(run.events))
             if result.violation is not None:
                 result.plan = Plan.of(run.scenario.system, run.events[: result.violation.event])
@@ -137,7 +137,9 @@ class Offers:
 
     def offer(self, run: Simulation) -> int:
         """Offer a cluster all events for which the spec allows no step. Returns how many there were."""
-        refused = np.flatnonzero(~(self.members & run.judges[0].judgement.allowed(self.steps)).any(axis=1)).tolist()
+        refused = np.flatnonzero(
+            ~(self.members & run.spec_checkers[0].trace_check.allowed(self.steps)).any(axis=1)
+        ).tolist()
         for number in refused:
             run.scheduler.perform_at(self.events[number], 0)
         return len(refused)

@@ -169,9 +169,11 @@ def test_nothing_beside_a_partition_hides_its_damage(brokers, tmp_path, capsys):
     brokers.remove(0, "index")
     os.mkfifo(brokers.file("index"))
     assert main(["audit", str(tmp_path), "--json", "--html", str(tmp_path / "page.html")]) == 1
-    told = json.loads(capsys.readouterr().out)
-    assert told["partitions"][-1]["copies"][1]["counts"]["records are missing"] == 1
-    assert {"what": str(brokers.file("index")), "reason": "it is not a regular file", "cannot_matter": None} in told[
-        "not_examined"
-    ]
+    reported = json.loads(capsys.readouterr().out)
+    assert reported["partitions"][-1]["copies"][1]["counts"]["records are missing"] == 1
+    assert {
+        "what": str(brokers.file("index")),
+        "reason": "it is not a regular file",
+        "cannot_matter": None,
+    } in reported["not_examined"]
     assert "it is not a regular file" in (tmp_path / "page.html").read_text().partition("What was examined")[2]

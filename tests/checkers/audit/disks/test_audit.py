@@ -1,4 +1,4 @@
-"""Every kind of planted damage is found, with its place; what healthy brokers leave behind is not."""
+"""Every kind of injected damage is found, with its place; what healthy brokers leave behind is not."""
 
 import json
 import os
@@ -197,8 +197,8 @@ def audit(brokers):
 
 @pytest.mark.parametrize("name", DAMAGE)
 def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, name):
-    plant, kind, at, offset = DAMAGE[name]
-    plant(brokers)
+    inject, kind, at, offset = DAMAGE[name]
+    inject(brokers)
     result, found = audit(brokers)
     assert result.verdict == "violated"
     assert any((f.kind, f.offset) == (kind, offset) and at in (None, f.position) for f in found), found
@@ -208,8 +208,8 @@ def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, 
 
 @pytest.mark.parametrize("name", OF_THE_PARTITION)
 def test_what_all_copies_have_is_found_and_blames_none(brokers, name):
-    plant, kind, offset = OF_THE_PARTITION[name]
-    plant(brokers)
+    inject, kind, offset = OF_THE_PARTITION[name]
+    inject(brokers)
     result, found = audit(brokers)
     assert (result.verdict, {(f.kind, f.offset) for f in found}) == ("violated", {(kind, offset)})
     assert all(len(one.whole) == 3 for one in result.partitions)

@@ -1,4 +1,4 @@
-"""Topics with the same answer share a line, and what could not be read is never fine."""
+"""Topics with the same assessment share a line, and what could not be read is never fine."""
 
 from dataclasses import replace
 
@@ -25,12 +25,12 @@ def cluster(*topics, **more):
     return replace(ClusterFacts({0: "a", 1: "b", 2: "c", 3: "a", 4: None}, topics, FEATURES), **more)
 
 
-def answers(facts, client=JAVA):
+def assessments(facts, client=JAVA):
     return as_json(audit_settings(facts, [client]))["answers"]
 
 
 def test_the_worst_line_comes_first_and_equal_topics_share_one():
-    found = answers(cluster(topic("b"), topic("a"), topic("z", min_isr="1"), topic("y", unclean="true")))
+    found = assessments(cluster(topic("b"), topic("a"), topic("z", min_isr="1"), topic("y", unclean="true")))
     assert [(it["topics"], it["lost"], it["set"]) for it in found] == [
         (["y"], "yes", {"topic": ["unclean.leader.election.enable=false"]}),
         (["z"], "yes", {"topic": ["min.insync.replicas=2"]}),
@@ -50,20 +50,20 @@ def test_the_worst_line_comes_first_and_equal_topics_share_one():
     ],
 )
 def test_what_writes_survive(facts, brokers, now, racks):
-    assert answers(cluster(facts))[0]["writes_survive"] == {"brokers": brokers, "brokers_now": now, "racks": racks}
+    assert assessments(cluster(facts))[0]["writes_survive"] == {"brokers": brokers, "brokers_now": now, "racks": racks}
 
 
 def test_a_single_weak_partition_is_found():
-    assert [it["lost"] for it in answers(cluster(topic("t", (0, 1, 2), (0,))))] == ["yes", "no"]
+    assert [it["lost"] for it in assessments(cluster(topic("t", (0, 1, 2), (0,))))] == ["yes", "no"]
 
 
 def test_the_settings_of_producers_do_not_apply_to_what_brokers_write():
-    found = answers(cluster(topic("t"), topic("__consumer_offsets")), client_of("f", "aiokafka", {}))
+    found = assessments(cluster(topic("t"), topic("__consumer_offsets")), client_of("f", "aiokafka", {}))
     assert [(it["topics"], it["lost"]) for it in found] == [(["t"], "yes"), (["__consumer_offsets"], "no")]
 
 
 def test_without_eligible_leader_replicas_the_usual_settings_can_lose():
-    (found,) = answers(cluster(topic("t"), features={}))
+    (found,) = assessments(cluster(topic("t"), features={}))
     assert (found["risks"][0]["command"].endswith(" --no-elr"), found["set"]) == (
         True,
         {"cluster": [f"{ELR_FEATURE}=1"]},
@@ -156,14 +156,14 @@ def test_the_fix_comes_before_the_risks():
         cluster(replace(topic("t"), config={}, problem="no rights"), features={}),
     ],
 )
-def test_without_a_min_isr_the_producer_is_still_judged_and_no_bug_of_kafka_is_named(facts):
+def test_without_a_min_isr_the_producer_is_still_checked_and_no_bug_of_kafka_is_named(facts):
     found = as_json(audit_settings(facts, [client_of("f", "java-2", {})]))
     assert (found["verdict"], found["findings"]) == ("violated", [])
     assert found["answers"][0]["set"] == {"producer": ["acks=all", "enable.idempotence=true"]}
-    assert (audit_settings(facts, [JAVA]).verdict, answers(facts)[0]["lost"]) == ("unknown", "unknown")
+    assert (audit_settings(facts, [JAVA]).verdict, assessments(facts)[0]["lost"]) == ("unknown", "unknown")
     assert audit_settings(facts, [JAVA], ["repeated"]).verdict == "holds"
 
 
 def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
-    (found,) = answers(cluster(topic("t")), client_of("f", "librdkafka", parse_properties("retries=0", "f")))
+    (found,) = assessments(cluster(topic("t")), client_of("f", "librdkafka", parse_properties("retries=0", "f")))
     assert (found["repeated"], found["set"]) == ("yes", {"producer": ["enable.idempotence=true", "retries=2147483647"]})

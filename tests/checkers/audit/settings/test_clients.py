@@ -121,7 +121,7 @@ def test_what_could_be_misread_is_refused(tmp_path, text, library, message):
 
 
 def test_aiokafka_agrees():
-    async def ask(settings):
+    async def send_request(settings):
         try:
             producer = aiokafka.AIOKafkaProducer(**settings)
         except ValueError:
@@ -132,7 +132,7 @@ def test_aiokafka_agrees():
     for settings in map(in_python, COMBINATIONS):
         is_overridden = "transactional_id" in settings and settings.get("enable_idempotence") is False
         if not is_overridden and not {"retries", "max_in_flight_requests_per_connection"} & set(settings):
-            assert acks_and_idempotence("aiokafka", settings) == asyncio.run(ask(settings)), settings
+            assert acks_and_idempotence("aiokafka", settings) == asyncio.run(send_request(settings)), settings
 
 
 @pytest.mark.deep

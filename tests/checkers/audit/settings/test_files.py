@@ -148,8 +148,8 @@ def test_the_output_of_kafka_topics_takes_the_place_of_a_cluster(tmp_path, text,
 @pytest.mark.parametrize(("feature", "subject"), [("", "no setting"), (FEATURE.format(1), "none")])
 def test_the_first_line_promises_no_more_than_is_known_of_eligible_leader_replicas(tmp_path, feature, subject):
     (tmp_path / "topics.txt").write_text(SOUND + feature)
-    code, told = logproof("audit", tmp_path / "topics.txt", "--fail-on", "lost-by-settings")
-    assert (code, f"holds: {subject} of 1 topic can lose" in "".join(told)) == (0, True)
+    code, reported = logproof("audit", tmp_path / "topics.txt", "--fail-on", "lost-by-settings")
+    assert (code, f"holds: {subject} of 1 topic can lose" in "".join(reported)) == (0, True)
 
 
 @pytest.mark.parametrize(

@@ -12,9 +12,11 @@ from logproof.checkers.compiler.llvm.kernel import machine_code
 @pytest.mark.parametrize("may_use_instruction", [True, False])
 def test_the_crc_is_that_of_the_library(may_use_instruction, monkeypatch, tmp_path):
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
-    asked, has_feature = [], bytes_in_memory.has_feature
+    requested, has_feature = [], bytes_in_memory.has_feature
     monkeypatch.setattr(
-        bytes_in_memory, "has_feature", lambda name: asked.append(name) or (may_use_instruction and has_feature(name))
+        bytes_in_memory,
+        "has_feature",
+        lambda name: requested.append(name) or (may_use_instruction and has_feature(name)),
     )
 
     @machine_code
@@ -24,4 +26,4 @@ def test_the_crc_is_that_of_the_library(may_use_instruction, monkeypatch, tmp_pa
     for length in (*range(40), 767, 768, 769, 1_000, 1_536, 4_099):
         content = np.random.default_rng(length).bytes(length)
         assert checksum(np.frombuffer(content, np.uint8).copy()) == google_crc32c.value(content)
-    assert asked
+    assert requested

@@ -226,7 +226,7 @@ class Writer:
         try:
             if self.depth > 4:
                 return self.choose(("s.part.flag", "BROKEN", "p > 0", "True"))
-            return self.one_of(self.comparison, self.comparison, self.joined, self.quantified, self.question)
+            return self.one_of(self.comparison, self.comparison, self.joined, self.quantified, self.query)
         finally:
             self.depth -= 1
 
@@ -246,8 +246,8 @@ class Writer:
         """`all` or `any`."""
         return f"{self.choose(('all', 'any'))}({self.generator(self.truth)})"
 
-    def question(self) -> str:
-        """Other questions."""
+    def query(self) -> str:
+        """Other queries."""
         return self.one_of(
             lambda: f"({self.number()} {self.choose(('in', 'not in'))} ({self.number()}, {self.number()}))",
             lambda: f"({self.number()} in {self.choose(('s.row', 's.queue', 'TABLE', 'range(-1, 3)'))})",

@@ -155,7 +155,7 @@ MUTANTS: dict[str, tuple[int, tuple[object, str, object]]] = {
 
 
 @pytest.mark.parametrize("mutant", MUTANTS)
-def test_an_error_planted_in_the_translation_is_seen(
+def test_an_error_injected_in_the_translation_is_seen(
     mutant: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     seed, change = MUTANTS[mutant]

@@ -19,7 +19,7 @@ from logproof.checkers.host.cache_folder import cache_folder
 from logproof.specs.language import SpecError, action
 from logproof.specs.language.instance import Instance, at
 from tests.checkers.compiler.translation.not_in_the_language import REFUSED
-from tests.checkers.explore.planted import GAUGE, PLUS_100, POST, Gauge
+from tests.checkers.explore.injected import GAUGE, PLUS_100, POST, Gauge
 from tests.checkers.explore.searches import replication
 from tests.checkers.explore.single_states import SingleStates, plain_outcome
 

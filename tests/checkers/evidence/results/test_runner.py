@@ -28,8 +28,8 @@ def test_what_happens_to_one_check_does_not_touch_the_others() -> None:
         "holds": ("holds", 0),
         "fails": ("violated", 1),
     }
-    assert results["dies"].complaint == "ProcessDied: its process ended with exit code -9"
-    assert str(results["raises"].complaint).startswith("internal error: ValueError: invalid literal for int()")
+    assert results["dies"].problem == "ProcessDied: its process ended with exit code -9"
+    assert str(results["raises"].problem).startswith("internal error: ValueError: invalid literal for int()")
 
 
 def test_what_is_not_done_in_time_is_unknown() -> None:

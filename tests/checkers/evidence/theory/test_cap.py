@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import z3
 
-from logproof.checkers.evidence.theory.cap import answers_of, is_linearizable, linearizable_protocols
+from logproof.checkers.evidence.theory.cap import is_linearizable, linearizable_protocols, responses_of
 from logproof.checkers.prove.proofs.theory.cap import INITIAL, ONE, OTHER, PROOFS, UNKNOWN, protocol_exists
 from logproof.checkers.simulator.scenarios.experiments.cut_off import (
     CONFIGURATIONS,
@@ -34,10 +34,10 @@ def test_the_protocol_that_z3_finds_with_messages_works_in_plain_python() -> Non
         start=tuple(map(found.eval, UNKNOWN.start)),
         write=lambda state, value: found.eval(UNKNOWN.write(state, values[value]), model_completion=True),
         read=lambda state: found.eval(UNKNOWN.read(state), model_completion=True),
-        hear=lambda state, told: found.eval(UNKNOWN.hear(state, told), model_completion=True),
-        answer=lambda state: numbers[found.eval(UNKNOWN.answer(state), model_completion=True).get_id()],
+        hear=lambda state, reported: found.eval(UNKNOWN.hear(state, reported), model_completion=True),
+        respond=lambda state: numbers[found.eval(UNKNOWN.respond(state), model_completion=True).get_id()],
     )
-    assert all(is_linearizable(answers_of(replicas, run, 1)) for run in every_run((1, 2), 2))
+    assert all(is_linearizable(responses_of(replicas, run, 1)) for run in every_run((1, 2), 2))
 
 
 @pytest.mark.parametrize(("messages", "right"), [(0, (0, 512)), (1, (32, 8192))])

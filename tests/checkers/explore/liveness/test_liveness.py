@@ -1,4 +1,4 @@
-"""Liveness: planted properties with their exact lassos, and limits."""
+"""Liveness: injected properties with their exact lassos, and limits."""
 
 from __future__ import annotations
 

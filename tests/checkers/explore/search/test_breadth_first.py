@@ -25,7 +25,7 @@ from logproof.specs.language import Array, Int, Record, Spec, action
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import Instance, at
 from tests.checkers import toys
-from tests.checkers.explore.planted import GAUGE
+from tests.checkers.explore.injected import GAUGE
 from tests.checkers.explore.searches import (
     BREAKS_DEPTH,
     BREAKS_STRONG_ISR,
@@ -37,7 +37,7 @@ from tests.checkers.explore.searches import (
     replication,
     search,
 )
-from tests.checkers.explore.single_states import PLANTED, graph, planted
+from tests.checkers.explore.single_states import INJECTED, graph, injected
 
 # ------------------------------------------------------------------------------------------------------ exact counts
 
@@ -122,10 +122,10 @@ def levels(search: Search) -> tuple[frozenset[Words], ...]:
     return tuple(frozenset(found[k]) for k in range(len(found)))
 
 
-@pytest.mark.parametrize("name", PLANTED)
+@pytest.mark.parametrize("name", INJECTED)
 def test_a_search_finds_the_levels_that_plain_python_finds(name: str) -> None:
     plain = graph(name)
-    engine, result = search(planted(name), properties=())
+    engine, result = search(injected(name), properties=())
     assert plain.levels == levels(engine)
     assert len(plain.states) == result.distinct_states
     assert (plain.fired, sum(plain.fired)) == (tuple(result.fired.values()), result.transitions)
@@ -133,8 +133,8 @@ def test_a_search_finds_the_levels_that_plain_python_finds(name: str) -> None:
     assert len(plain.levels) - 1 == result.max_depth
 
 
-def test_the_planted_specs_need_words_and_storage_of_all_widths() -> None:
-    shapes = {name: (planted(name).storage_bits, planted(name).packing.words) for name in PLANTED}
+def test_the_injected_specs_need_words_and_storage_of_all_widths() -> None:
+    shapes = {name: (injected(name).storage_bits, injected(name).packing.words) for name in INJECTED}
     assert shapes == {
         "gauge": (8, 1),
         "post": (8, 1),

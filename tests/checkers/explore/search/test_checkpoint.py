@@ -278,8 +278,8 @@ def test_a_checkpoint_of_another_search_is_refused(
 def test_an_included_spec_that_has_changed_is_searched_anew(tmp_path, saved, monkeypatch):
     path = tmp_path / "saved"
     path.write_bytes(saved)
-    question = checkpoint.question_of
-    monkeypatch.setattr(checkpoint, "question_of", lambda instance: question(instance) | {"actions": "edited"})
+    cache_key = checkpoint.cache_key_of
+    monkeypatch.setattr(checkpoint, "cache_key_of", lambda instance: cache_key(instance) | {"actions": "edited"})
     result = explore(replication(), SearchOptions(checkpoint=path))
     assert (result.verdict.verdict, result.distinct_states) == ("holds", explore(replication()).distinct_states)
     assert any("the spec has changed since" in note for note in result.notes)
@@ -337,7 +337,7 @@ def test_a_checkpoint_of_version_1_is_validated_and_then_replaced(tmp_path, hash
 
 
 @pytest.mark.parametrize("hash_bits", [0, 64])
-def test_a_checkpoint_of_version_1_answers_no_other_question(tmp_path, hash_bits):
+def test_a_checkpoint_of_version_1_serves_no_other_cache_key(tmp_path, hash_bits):
     path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
     before = path.read_bytes()
     assert search(beans(start=9), checkpoint=path, hash_bits=hash_bits)[1].verdict.verdict == "violated"

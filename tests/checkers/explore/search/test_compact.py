@@ -14,7 +14,7 @@ from logproof.checkers.explore.search.hash_table import hash_state
 from logproof.checkers.explore.search.state_store import CompactPartition, Partition
 from logproof.checkers.results.verdict import Holds, Violated
 from tests.checkers.explore.searches import BREAKS_STRONG_ISR, SMALL, figures, found, replication, search
-from tests.checkers.explore.single_states import graph, planted
+from tests.checkers.explore.single_states import graph, injected
 
 
 @pytest.mark.parametrize("bounds", [SMALL, pytest.param((3, 2, 2, 1), marks=pytest.mark.deep)])
@@ -43,7 +43,7 @@ def test_a_counterexample_is_found_again_by_searching_backwards(hash_bits: int) 
 
 
 def test_hashes_that_meet_hide_states_from_a_compact_search_alone(monkeypatch: pytest.MonkeyPatch) -> None:
-    instance = planted("tape of 32 bits")  # its states have two words
+    instance = injected("tape of 32 bits")  # its states have two words
     for kind in (Partition, CompactPartition):
         monkeypatch.setattr(kind, "insert", with_weak_hashes(kind.insert))
     exact, compact = (search(instance, properties=(), hash_bits=bits)[1] for bits in (0, 64))

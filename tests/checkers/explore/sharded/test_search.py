@@ -100,7 +100,7 @@ def test_a_full_disk_is_named_and_the_same_command_continues(tmp_path, monkeypat
 
 @pytest.mark.usefixtures("little_memory")
 @pytest.mark.slow
-def test_files_serve_only_their_question_and_only_whole(tmp_path):
+def test_files_serve_only_their_cache_key_and_only_whole(tmp_path):
     assert search(replication(), spill=tmp_path, max_states=300)[1].verdict.verdict == "unknown"
     (folder,) = tmp_path.iterdir()
     assert_lost_record(search(replication(SMALL, BREAKS_STRONG_ISR), spill=tmp_path, properties=("strong_isr",))[1])

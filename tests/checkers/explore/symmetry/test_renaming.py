@@ -14,16 +14,16 @@ from logproof.checkers.explore.symmetry.choice import Choice, choose_symmetry
 from logproof.checkers.results.verdict import Violated
 from logproof.specs.language import Spec, action, insert
 from logproof.specs.language.instance import at
-from tests.checkers.explore.planted import COUNCIL, MEMBER, NODE, POST, SEAT, Council, Post
+from tests.checkers.explore.injected import COUNCIL, MEMBER, NODE, POST, SEAT, Council, Post
 from tests.checkers.explore.searches import search
-from tests.checkers.explore.single_states import graph, orbit, planted, representative
+from tests.checkers.explore.single_states import graph, injected, orbit, representative
 
 SYMMETRIC = ("post", "council", "club")
 
 
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_states_under_symmetry_are_the_orbits(name: str) -> None:
-    instance = planted(name)
+    instance = injected(name)
     orbits = {representative(instance, words) for words in graph(name).states}
     engine, result = search(instance, properties=(), symmetric=True)
     found = [engine.store.state(k * 8 + p) for p, part in enumerate(engine.store.partitions) for k in range(part.known)]
@@ -36,7 +36,7 @@ def test_states_under_symmetry_are_the_orbits(name: str) -> None:
 
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_the_canonical_form_is_that_of_the_whole_orbit_and_of_nothing_else(name: str) -> None:
-    instance = planted(name)
+    instance = injected(name)
     engine = search(instance, properties=(), symmetric=True)[0]
     forms: dict[Any, set[Any]] = {}
     for words in sorted(graph(name).states)[::5]:

@@ -141,7 +141,7 @@ def searches_differ(instance: Instance, symmetry: Symmetry, states_max: int = 10
     return False
 
 
-def wrong_answers(seeds: Iterable[int], folder: Path) -> list[int]:
+def wrong_verdicts(seeds: Iterable[int], folder: Path) -> list[int]:
     """The random specs whose code is said to treat ids alike and does not."""
     wrong = []
     for seed in seeds:
@@ -157,12 +157,12 @@ def wrong_answers(seeds: Iterable[int], folder: Path) -> list[int]:
 
 @pytest.mark.slow
 def test_ids_that_are_renamed_are_treated_alike(tmp_path: Path) -> None:
-    assert wrong_answers(QUICK, tmp_path) == []
+    assert wrong_verdicts(QUICK, tmp_path) == []
 
 
 @pytest.mark.deep
 def test_ids_that_are_renamed_are_treated_alike_in_many_specs(tmp_path: Path) -> None:
-    assert wrong_answers(DEEP, tmp_path) == []
+    assert wrong_verdicts(DEEP, tmp_path) == []
 
 
 # ----------------------------------------------------------------------------------------------------- each rule alone

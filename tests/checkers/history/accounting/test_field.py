@@ -1,4 +1,4 @@
-"""Small recordings of applications, each with the answer that is right for it."""
+"""Small recordings of applications, each with the result that is right for it."""
 
 from pathlib import Path
 

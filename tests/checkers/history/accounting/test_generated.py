@@ -1,4 +1,4 @@
-"""Correct runs raise no alarm in any form, and a planted defect is found whenever the recording shows it.
+"""Correct runs raise no alarm in any form, and an injected defect is found whenever the recording shows it.
 
 What a recording shows is decided here with plain sets, from the notes that are in its files.
 """
@@ -104,7 +104,7 @@ def goes_past(recording, message, is_wanted, *, by_commit=False):
 
 def expected_findings(world, recording):
     """The findings of which the recording must have one; empty if it does not show the defect."""
-    (message, client), defect, is_whole = world.planted, world.defect, not world.has_window
+    (message, client), defect, is_whole = world.injected, world.defect, not world.has_window
     place, seen = (message.partition, message.offset), given(recording)
     is_acknowledged, is_one_file = place in acknowledged(recording), recording.form == "history"
     if defect == "hole":
@@ -189,12 +189,12 @@ def goes_past_after_reading(recording, message):
 
 @pytest.mark.parametrize("seeds", [pytest.param(range(96), id="quick"), *DEEP])
 @pytest.mark.slow
-def test_a_planted_defect_is_found_if_the_recording_shows_it(seeds, tmp_path):
+def test_an_injected_defect_is_found_if_the_recording_shows_it(seeds, tmp_path):
     shown = Counter()
     for seed in seeds:
         world = World(seed, DEFECTS[seed % len(DEFECTS)])
         recording = record(world, FORMS[seed % len(FORMS)], tmp_path)
-        expected = expected_findings(world, recording) if world.planted else set()
+        expected = expected_findings(world, recording) if world.injected else set()
         found = check(recording) if expected else None
         if found is not None:
             assert expected & set(found.forbidden), (seed, world.defect, found.forbidden)

@@ -46,7 +46,7 @@ def summary(anomalies, history):
 
 @pytest.mark.parametrize("seeds", [(31, 32, 33, 341), *deep_blocks(400)], ids=str)
 @pytest.mark.slow
-def test_a_history_that_is_split_by_process_keeps_jepsens_answers(tmp_path, seeds):
+def test_a_history_that_is_split_by_process_keeps_jepsens_results(tmp_path, seeds):
     seen = set()
     for seed in seeds:
         text = json.dumps(Chaos(seed).history(12 + seed % 40))

@@ -7,15 +7,18 @@ from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.histories import events
 
 
-def call(process, f, asked, told=None, outcome="ok", **fields):
-    return [(process, "invoke", f, asked, fields), (process, outcome, f, asked if told is None else told, fields)]
+def call(process, f, requested, reported=None, outcome="ok", **fields):
+    return [
+        (process, "invoke", f, requested, fields),
+        (process, outcome, f, requested if reported is None else reported, fields),
+    ]
 
 
 def send(*values, first=0, key="t-0", process=0, outcome="ok"):
     """One send of several values. Without `first`, the offsets are not known."""
-    asked = [["send", key, value] for value in values]
+    requested = [["send", key, value] for value in values]
     placed = [["send", key, [None if first is None else first + at, value]] for at, value in enumerate(values)]
-    return call(process, "send", asked, placed if outcome == "ok" else None, outcome)
+    return call(process, "send", requested, placed if outcome == "ok" else None, outcome)
 
 
 def poll(process, *offsets, key="t-0", values="abcdefgh", **fields):
@@ -189,7 +192,7 @@ def test_compaction_keeps_the_newest_value_of_each_key_unless_it_is_a_tombstone(
     assert "lost_write" in forbidden(SENT, reader(1, 1, 4, values="xxxxe"), compacted="t")
 
 
-def test_retention_excuses_only_what_was_deleted_before_the_reader_came():
+def test_retention_tolerates_only_what_was_deleted_before_the_reader_came():
     deletion, start, rest = call(8, "delete_records", {"t-0": 3}), reader(1, 0), poll(1, 3, 4)
     assert [] == forbidden(SENT, start, deletion, rest)
     assert "lost_write" in forbidden(SENT, start, rest, deletion)

@@ -1,4 +1,4 @@
-"""A seeded Kafka with its clients, which knows nothing of the checkers, and at most one planted defect.
+"""A seeded Kafka with its clients, which knows nothing of the checkers, and at most one injected defect.
 
 Topic "plain" keeps everything. Topic "lossy" may be compacted, cut by retention, or created again. A pipeline may copy
 "plain" to "out". The run is a list of notes, which `renderings` writes as a history or as the files of tools.
@@ -49,7 +49,7 @@ class World:
 
     def __init__(self, seed, defect=None):
         self.random = random = Random(seed)  # noqa: S311 - no secret
-        self.defect, self.planted = defect, None
+        self.defect, self.injected = defect, None
         self.has_transactions, self.has_window = random.random() < 0.5, random.random() < 0.6
         self.removal = random.choice((None, "compaction", "retention", "recreation"))
         self.promise = random.choice((None, None, "at-least-once", "exactly-once"))
@@ -82,16 +82,16 @@ class World:
         """Record something."""
         self.notes.append(Note(*fields))
 
-    def plants(self, defect, message, client=None):
+    def injections(self, defect, message, client=None):
         """Whether the defect of this run strikes now."""
         is_plain = message.partition.startswith("plain") and message.state == "committed"
-        if self.defect == defect and self.planted is None and is_plain and self.random.random() < 0.2:
-            self.planted = (message, client)
+        if self.defect == defect and self.injected is None and is_plain and self.random.random() < 0.2:
+            self.injected = (message, client)
         return (
-            self.planted is not None
-            and self.planted[0] is message
+            self.injected is not None
+            and self.injected[0] is message
             and self.defect == defect
-            and self.planted[1] == client
+            and self.injected[1] == client
         )
 
     def append(self, partition, message):
@@ -159,12 +159,12 @@ class World:
     def damage(self, message):
         """The defects of the broker."""
         log = self.logs[message.partition]
-        if self.plants("hole", message):
+        if self.injections("hole", message):
             log[message.offset] = Message(None, None, "gone")
-        elif self.plants("overwrite", message):
+        elif self.injections("overwrite", message):
             value = {"id": 0} if self.has_ids else "other"
             log[message.offset] = Message(value, "a", "committed", message.partition, message.offset)
-        elif self.plants("retry", message):
+        elif self.injections("retry", message):
             self.append(message.partition, Message(**vars(message)))
 
     def poll(self, who, positions, defect):
@@ -178,7 +178,7 @@ class World:
         for partition in [name for name in positions if name != "lifetime"]:
             messages = self.fetch(partition, positions[partition], self.random.randint(1, 4))
             positions[partition] = messages[-1].offset + 1 if messages else positions[partition]
-            found += [each for each in messages if who[0] == "last" or not self.plants(defect, each, who[0])]
+            found += [each for each in messages if who[0] == "last" or not self.injections(defect, each, who[0])]
         yield
         self.note(*who[:2], "ok", "poll", found, who[2])
         self.busy -= 1
@@ -223,7 +223,7 @@ class World:
                 self.rebalance(group, slot, who, positions, gives_up_all=True)
             elif offsets and random.random() < 0.7 and (self.promise, group.name) != ("exactly-once", "app"):
                 ahead = self.fetch(found[0].partition, offsets[found[0].partition], 1)
-                is_ahead = bool(ahead) and not self.planted and self.plants("commit_ahead", ahead[0], who[0])
+                is_ahead = bool(ahead) and not self.injected and self.injections("commit_ahead", ahead[0], who[0])
                 offsets |= {ahead[0].partition: ahead[0].offset + 1} if is_ahead else {}
                 if lifetime == self.lifetime:
                     self.note(*who[:2], "invoke", "commit", offsets, group.name)
@@ -248,8 +248,10 @@ class World:
 
     def process(self, group, who, found, offsets):
         """Write the outputs of a poll. Returns False if its transaction was aborted."""
-        inputs = [each for each in found if each.partition.startswith("plain") and not self.plants("no_output", each)]
-        inputs += [each for each in inputs if self.plants("two_outputs", each)]
+        inputs = [
+            each for each in found if each.partition.startswith("plain") and not self.injections("no_output", each)
+        ]
+        inputs += [each for each in inputs if self.injections("two_outputs", each)]
         sends = [
             (f"out-{each.partition[-1]}", Message({"id": each.value["id"], "done": True}, None, "open"))
             for each in inputs

@@ -82,11 +82,11 @@ class Behaving:
         yield
         self.broker.decide(touched, commit=end == "ok" or (end == "info" and bool(self.chance.integers(2))))
         yield
-        told = [
+        reported = [
             ["send", key, [offset if end == "ok" else None, value]]
             for (key, value), (_, offset) in zip(sends, touched, strict=True)
         ]
-        self.note(process, end, "txn", told, **fields)
+        self.note(process, end, "txn", reported, **fields)
 
     def observe_batch(self, producer: int, key: str, offset: int) -> None:
         """What the broker holds at an offset, and its high watermark."""

@@ -22,8 +22,8 @@ def anomalies_of(*history: Event, settings: Settings | None = None) -> dict[str,
 def call(process: int | str, function: str, *micro_operations: Any, type: str = "ok", **fields: Any) -> list[Event]:  # noqa: A002 - JSON
     """A transaction that is invoked and ends at once: ("x", "a", 0) sends a to x at 0, a dict is a poll's result."""
     invoked = [["send", op[0], op[1]] if isinstance(op, tuple) else ["poll"] for op in micro_operations]
-    told = [
+    reported = [
         ["send", op[0], [op[2] if len(op) > 2 else None, op[1]]] if isinstance(op, tuple) else ["poll", op]
         for op in micro_operations
     ]
-    return [(process, "invoke", function, invoked), (process, type, function, told, fields)]
+    return [(process, "invoke", function, invoked), (process, type, function, reported, fields)]

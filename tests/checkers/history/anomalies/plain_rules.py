@@ -94,12 +94,12 @@ class PlainRules:
     def step(self, key: str, values: tuple[Any, Any], operations: list[int]) -> tuple[str, dict[str, Any]] | None:
         """Whether a step skips or goes back, and what shows it."""
         delta = self.delta(key, *values)
-        told: dict[str, Any] = {"key": key, "values": list(values), "delta": delta, "operations": operations}
+        reported: dict[str, Any] = {"key": key, "values": list(values), "delta": delta, "operations": operations}
         if delta > 1:
             first = self.place(key, values[0])
             assert first is not None
-            return "skip", told | {"skipped": self.named_values(key)[first + 1 : first + delta]}
-        return None if delta == 1 else ("nonmonotonic", told)
+            return "skip", reported | {"skipped": self.named_values(key)[first + 1 : first + delta]}
+        return None if delta == 1 else ("nonmonotonic", reported)
 
     def found(self) -> Found:
         """All findings but cycles."""
@@ -133,11 +133,11 @@ class PlainRules:
         for index, event in self.completions:
             for key, offset, value in reads(event):
                 writer = self.writer.get((key, value))
-                told = {"key": key, "value": value, "offset": offset, "writer": writer, "reader": index}
+                reported = {"key": key, "value": value, "offset": offset, "writer": writer, "reader": index}
                 if writer is not None and self.history[writer]["type"] == "fail" and event["type"] == "ok":
-                    yield "aborted_read", told
+                    yield "aborted_read", reported
                 if writer == index:
-                    yield "precommitted_read", told
+                    yield "precommitted_read", reported
         for key in {key for key, _ in self.ok_reader}:
             yield from self.lost_of(key)
         unseen: dict[str, list[Any]] = {}

@@ -157,8 +157,8 @@ class Nonsense:
         return {**said, "value": value, **fields, **texts, **log}
 
 
-def judge_all(seed: int) -> int:
-    """Judge nonsense in all settings, and look at all evidence: how much there is."""
+def check_all(seed: int) -> int:
+    """Check nonsense in all settings, and look at all evidence: how much there is."""
     nonsense = Nonsense(seed)
     history = history_from(*(nonsense.event() for _ in range(25)))
     total = 0
@@ -170,9 +170,9 @@ def judge_all(seed: int) -> int:
 
 
 def test_nonsense_is_checked_without_an_error() -> None:
-    assert sum(judge_all(100 * seed) for seed in range(10)) > 40
+    assert sum(check_all(100 * seed) for seed in range(10)) > 40
 
 
 @pytest.mark.deep
 def test_much_nonsense_is_checked_without_an_error() -> None:
-    assert sum(judge_all(100_000 + 100 * seed) for seed in range(3000)) > 10_000
+    assert sum(check_all(100_000 + 100 * seed) for seed in range(3000)) > 10_000

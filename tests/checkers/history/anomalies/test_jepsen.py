@@ -295,9 +295,9 @@ EXAMPLES: dict[str, tuple[list[Event], Expected]] = {
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_jepsens_example_gives_its_findings(name: str) -> None:
     history, expected = EXAMPLES[name]
-    judged = anomalies_of(*history)
-    judged.pop("read_write_cycle", None)
-    assert expected == ({anomaly: judged.get(anomaly, []) for anomaly in expected} if expected else judged)
+    checked = anomalies_of(*history)
+    checked.pop("read_write_cycle", None)
+    assert expected == ({anomaly: checked.get(anomaly, []) for anomaly in expected} if expected else checked)
 
 
 def test_version_orders_have_a_raw_log_with_all_that_was_seen_and_no_gaps() -> None:
@@ -384,14 +384,14 @@ CYCLES = {
 @pytest.mark.parametrize("name", CYCLES)
 def test_jepsens_example_gives_its_cycle(name: str) -> None:
     case = CYCLES[name]
-    judged = anomalies_of(*case.history, settings=Settings(ww_deps=case.ww_deps))
-    told = [
+    checked = anomalies_of(*case.history, settings=Settings(ww_deps=case.ww_deps))
+    reported = [
         evidence | {"edges": [(e["kind"], e["from"], e["to"], e["sentence"]) for e in evidence["edges"]]}
-        for evidence in judged[case.anomaly]
+        for evidence in checked[case.anomaly]
     ]
-    assert [case.evidence] == told
+    assert [case.evidence] == reported
     assert ["write_cycle", "circular_information_flow"].count(case.anomaly) == len(
-        [n for n in judged if n in CYCLES_ONLY]
+        [n for n in checked if n in CYCLES_ONLY]
     )
 
 

@@ -39,8 +39,8 @@ def observe(process: int, function: str, value: Any, **fields: Any) -> list[Even
 
 def whole(process: int, function: str, value: Any, type: str = "ok", **fields: Any) -> list[Event]:  # noqa: A002
     """An operation on offsets, whose invoke says the same."""
-    asked = list(value) if function == "fetch" else value
-    return [(process, "invoke", function, asked, fields), (process, type, function, value, fields)]
+    requested = list(value) if function == "fetch" else value
+    return [(process, "invoke", function, requested, fields), (process, type, function, value, fields)]
 
 
 def batch(offset: int, count: int, sequence: int, epoch: int = 0, leader_epoch: int = 0) -> list[Event]:

@@ -60,8 +60,8 @@ def several(events: list[Event], count: int, process: str | None = None) -> list
 
 def committed_send(events: list[Event]) -> list[Any]:
     """A send that is ok, of a message that all consumers polled, in the middle of the history."""
-    told = [operation for _, operation in sends(events, "ok") if operation[1] in KEYS]
-    return told[len(told) // 2]
+    reported = [operation for _, operation in sends(events, "ok") if operation[1] in KEYS]
+    return reported[len(reported) // 2]
 
 
 def unpoll(events: list[Event], key: str, value: Any) -> None:
@@ -131,8 +131,8 @@ def swap_sends(events: list[Event]) -> None:
         for other in event["value"]:
             if other is not first and other[0] == "send" and other[1] == first[1]:
                 pair = [first[2][1], other[2][1]]
-                asked = [op for _, op in sends(events, "invoke") if op[1] == first[1] and op[2] in pair]
-                (first[2][1], other[2][1]), (asked[0][2], asked[1][2]) = pair[::-1], pair[::-1]
+                requested = [op for _, op in sends(events, "invoke") if op[1] == first[1] and op[2] in pair]
+                (first[2][1], other[2][1]), (requested[0][2], requested[1][2]) = pair[::-1], pair[::-1]
                 return
 
 

@@ -62,20 +62,20 @@ class Chaos:
             function = str(self.chance.choice(["assign", "subscribe"]))
             event = {"process": process, "f": function, "value": keys}
             return {**event, "type": "invoke"}, {**event, "type": type_}
-        asked: list[Any] = []
-        told: list[Any] = []
+        requested: list[Any] = []
+        reported: list[Any] = []
         for _ in range(int(self.chance.integers(1, 4))):
             if self.chance.random() < 0.5:
                 key = str(self.chance.choice(KEYS))
                 self.value += 1
-                asked.append(["send", key, self.value])
-                told.append(["send", key, [self.appended(key, type_), self.value]])
+                requested.append(["send", key, self.value])
+                reported.append(["send", key, [self.appended(key, type_), self.value]])
             else:
-                asked.append(["poll"])
-                told.append(["poll", self.polled(process)])
+                requested.append(["poll"])
+                reported.append(["poll", self.polled(process)])
         extra = {"rebalance_log": [{"keys": [str(self.chance.choice(KEYS))]}]} if self.chance.random() < 0.1 else {}
         event = {"process": process, "f": "txn"}
-        return {**event, "type": "invoke", "value": asked}, {**event, **extra, "type": type_, "value": told}
+        return {**event, "type": "invoke", "value": requested}, {**event, **extra, "type": type_, "value": reported}
 
     def appended(self, key: str, type_: str) -> int | None:
         """The offset that a send is told."""
@@ -157,13 +157,13 @@ def compare_cycles(name: str, plain: PlainRules, found: list[dict[str, Any]], ev
     assert bool(left) == bool(found), (name, events)
     real = {(a, b, kind) for a, b, kind in plain.graph(kinds).edges(data="kind")}
     for evidence in found:
-        told = [(edge["from"], edge["to"], edge["kind"]) for edge in evidence["edges"]]
-        assert set(told) <= real
-        assert evidence["operations"] == [a for a, _, _ in told]
-        assert len(set(evidence["operations"])) == len(told)
-        assert [b for _, b, _ in told] == [*(a for a, _, _ in told[1:]), told[0][0]]
-        assert set(told) & left
-        assert len(told) == shortest(plain.graph(kinds), {edge[:2] for edge in left}, told[0][0])
+        reported = [(edge["from"], edge["to"], edge["kind"]) for edge in evidence["edges"]]
+        assert set(reported) <= real
+        assert evidence["operations"] == [a for a, _, _ in reported]
+        assert len(set(evidence["operations"])) == len(reported)
+        assert [b for _, b, _ in reported] == [*(a for a, _, _ in reported[1:]), reported[0][0]]
+        assert set(reported) & left
+        assert len(reported) == shortest(plain.graph(kinds), {edge[:2] for edge in left}, reported[0][0])
 
 
 def shortest(graph: nx.MultiDiGraph[int], edges: set[tuple[int, int]], inside: int) -> int:

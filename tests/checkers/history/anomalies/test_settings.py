@@ -29,5 +29,5 @@ def test_only_the_isolation_of_a_workload_is_one(workload: Any, isolation: str) 
 
 
 def test_without_a_workload_the_isolation_is_read_committed() -> None:
-    told = ("run", "info", "other", {"isolation": "read_uncommitted"})
-    assert "read_committed" == isolation_of(history_from(*events(told)))
+    reported = ("run", "info", "other", {"isolation": "read_uncommitted"})
+    assert "read_committed" == isolation_of(history_from(*events(reported)))

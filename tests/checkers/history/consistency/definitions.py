@@ -20,7 +20,7 @@ class Step:
     number: int
     key: str
     invoked: int
-    completed: int | None  # None if no answer came
+    completed: int | None  # None if no response came
     write: int | None = None
     sees: frozenset[int] = frozenset()
     misses: frozenset[int] = frozenset()

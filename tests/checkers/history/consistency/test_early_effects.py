@@ -9,7 +9,7 @@ import pytest
 from logproof.checkers.history.consistency.early_effects import EarlyEffect, Message, causality_of
 from logproof.checkers.history.formats.json_lines import read_json_lines
 
-QUESTION, ANSWER = Message("questions", 1), Message("answers", 2)
+REQUEST, RESPONSE = Message("questions", 1), Message("answers", 2)
 
 
 def send(process: int, message: Message) -> list[dict[str, object]]:
@@ -26,23 +26,23 @@ def poll(process: int, *messages: Message) -> list[dict[str, object]]:
 
 
 @pytest.mark.parametrize(
-    ("answered_after_reading", "polls", "early"),
+    ("completed_after_reading", "polls", "early"),
     [
-        (True, [[ANSWER], [QUESTION]], [EarlyEffect(3, ANSWER, QUESTION)]),
-        (True, [[QUESTION], [ANSWER]], []),
-        (True, [[QUESTION, ANSWER]], []),
-        (False, [[ANSWER], [QUESTION]], []),
+        (True, [[RESPONSE], [REQUEST]], [EarlyEffect(3, RESPONSE, REQUEST)]),
+        (True, [[REQUEST], [RESPONSE]], []),
+        (True, [[REQUEST, RESPONSE]], []),
+        (False, [[RESPONSE], [REQUEST]], []),
     ],
-    ids=["the answer first", "the question first", "both at once", "no answer to this question"],
+    ids=["the response first", "the request first", "both at once", "no response to this request"],
 )
-def test_an_answer_must_follow_a_question_to_be_early(
-    answered_after_reading: bool,  # noqa: FBT001 - a parameter of the test
+def test_a_response_must_follow_a_request_to_be_early(
+    completed_after_reading: bool,  # noqa: FBT001 - a parameter of the test
     polls: list[list[Message]],
     early: list[EarlyEffect],
 ) -> None:
-    events = send(1, QUESTION)
-    events += poll(2, QUESTION) if answered_after_reading else []
-    events += send(2, ANSWER)
+    events = send(1, REQUEST)
+    events += poll(2, REQUEST) if completed_after_reading else []
+    events += send(2, RESPONSE)
     events += [event for messages in polls for event in poll(3, *messages)]
     history = read_json_lines([json.dumps(event).encode() + b"\n" for event in events], "a conversation")
     assert early == list(causality_of(history).early)

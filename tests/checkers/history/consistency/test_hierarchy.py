@@ -42,7 +42,7 @@ def x(*offsets: int) -> Poll:
 
 
 TOGETHER = EVIDENCE_MAX // 4
-"""So many worlds are judged as one history: no level finds more than four violations in one of them."""
+"""So many worlds are checked as one history: no level finds more than four violations in one of them."""
 WEAK = ("prefix", "read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads")
 BEFORE_THE_CAUSE = one_by_one(("p", X0), ("p", Y0), ("q", Poll("y", ((0, 0),))), ("q", End("x", 0)))
 """Who saw y, which followed x, sees no x."""
@@ -67,7 +67,7 @@ STRONGEST = {
 
 
 def check_worlds(worlds: Sequence[World]) -> list[set[str]]:
-    """The levels that each world keeps: all are judged as one history, in which they share nothing."""
+    """The levels that each world keeps: all are checked as one history, in which they share nothing."""
     kept = [set(LEVELS) for _ in worlds]
     history = history_of(worlds)
     for level in LEVELS:
@@ -79,10 +79,10 @@ def check_worlds(worlds: Sequence[World]) -> list[set[str]]:
 
 
 def disagreements(worlds: Sequence[World]) -> list[tuple[World, set[str], set[str]]]:
-    """The worlds that are judged otherwise than by the definitions."""
+    """The worlds that are checked otherwise than by the definitions."""
     parts = (worlds[start : start + TOGETHER] for start in range(0, len(worlds), TOGETHER))
-    judgements = zip(worlds, chain.from_iterable(map(check_worlds, parts)), map(levels_kept, worlds), strict=True)
-    return [(world, mine, defined) for world, mine, defined in judgements if mine != defined]
+    verdicts = zip(worlds, chain.from_iterable(map(check_worlds, parts)), map(levels_kept, worlds), strict=True)
+    return [(world, mine, defined) for world, mine, defined in verdicts if mine != defined]
 
 
 @pytest.mark.slow

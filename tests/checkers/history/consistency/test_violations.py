@@ -1,4 +1,4 @@
-"""What is said of a history that does not keep a level, and which answers say nothing against it."""
+"""What is said of a history that does not keep a level, and which responds say nothing against it."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from tests.checkers.history.histories import events, history_from
 
 
 def send(process: object, value: int, offset: int | None, key: str = "x") -> list[tuple[object, ...]]:
-    """A send that was answered."""
-    asked, told = [["send", key, value]], [["send", key, [offset, value]]]
-    return [(process, "invoke", "send", asked), (process, "ok", "send", told)]
+    """A send that got a response."""
+    requested, reported = [["send", key, value]], [["send", key, [offset, value]]]
+    return [(process, "invoke", "send", requested), (process, "ok", "send", reported)]
 
 
 def failed_send(process: object, value: int, outcome: str = "info") -> list[tuple[object, ...]]:
-    """A send of which the answer did not come, or said that it failed."""
-    asked = [["send", "x", value]]
-    return [(process, "invoke", "send", asked), (process, outcome, "send", asked)]
+    """A send of which the response did not come, or said that it failed."""
+    requested = [["send", "x", value]]
+    return [(process, "invoke", "send", requested), (process, outcome, "send", requested)]
 
 
 def poll(process: object, *records: tuple[int, int], key: str = "x") -> list[tuple[object, ...]]:
@@ -264,19 +264,19 @@ EVIDENCE = {
 
 @pytest.mark.parametrize("name", EVIDENCE)
 def test_evidence_names_the_operations_and_the_place(name: str) -> None:
-    level, judged, expected = EVIDENCE[name]
-    assert (expected,) == tuple(found for found in find_violations(judged, level) if found.level == level)
+    level, checked, expected = EVIDENCE[name]
+    assert (expected,) == tuple(found for found in find_violations(checked, level) if found.level == level)
 
 
 INNOCENT = {
     "a poll that ends before an own write": history(send(0, 10, 0), send(0, 11, 1), poll(0, (0, 10))),
     "an empty poll": history(send(0, 10, 0), poll(0)),
-    "a write without an answer that takes effect late": history(
+    "a write without a response that takes effect late": history(
         failed_send(0, 10), send(0, 11, 0), poll(0, (0, 11), (1, 10))
     ),
-    "a write without an answer that never takes effect": history(failed_send(0, 10), send(0, 11, 0), end(0, 1)),
+    "a write without a response that never takes effect": history(failed_send(0, 10), send(0, 11, 0), end(0, 1)),
     "a write that failed": history(failed_send(0, 10, "fail"), end(0, 0)),
-    "a send whose answer has no offset": history(send(0, 10, None), send(0, 11, 1), poll(1, (0, 10), (1, 11))),
+    "a send whose response has no offset": history(send(0, 10, None), send(0, 11, 1), poll(1, (0, 10), (1, 11))),
     "holes without any known record": history(send(0, 10, 3), send(0, 11, 8), poll(1, (3, 10), (8, 11)), end(1, 10)),
     "a hole that only an end reveals": history(send(0, 10, 0), end(1, 2), send(0, 11, 4), poll(1, (0, 10), (4, 11))),
     "one value sent twice": history(send(0, 10, 0), send(0, 10, 1), poll(1, (0, 10), (1, 10))),
@@ -331,31 +331,31 @@ GUILTY = {
 @pytest.mark.parametrize("name", GUILTY)
 def test_a_known_position_makes_a_skip_a_hole(name: str) -> None:
     sessions = ("read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads")
-    judged = history(*GUILTY[name])
-    assert sessions == strongest_levels(judged)
-    assert [(1,)] == [found.offsets for found in find_violations(judged, "prefix")]
+    checked = history(*GUILTY[name])
+    assert sessions == strongest_levels(checked)
+    assert [(1,)] == [found.offsets for found in find_violations(checked, "prefix")]
 
 
 def test_a_send_that_failed_is_not_taken_for_the_one_that_was_found() -> None:
-    judged = history(failed_send(1, 10, "fail"), send(0, 11, 1), failed_send(0, 10), poll(2, (0, 10), (1, 11)))
-    [found] = find_violations(judged, "monotonic_writes")
+    checked = history(failed_send(1, 10, "fail"), send(0, 11, 1), failed_send(0, 10), poll(2, (0, 10), (1, 11)))
+    [found] = find_violations(checked, "monotonic_writes")
     assert (4, 2) == found.events
 
 
 def test_a_cycle_that_everybody_sees_is_reported_once() -> None:
-    judged = history(send(0, 10, 1), send(0, 11, 0), end(0, 0), end(1, 0))
-    assert 1 == len([found for found in find_violations(judged, "causal") if found.level == "causal"])
+    checked = history(send(0, 10, 1), send(0, 11, 0), end(0, 0), end(1, 0))
+    assert 1 == len([found for found in find_violations(checked, "causal") if found.level == "causal"])
 
 
 def test_a_transaction_that_skips_its_own_sends_violates_prefix_but_not_read_your_writes() -> None:
     own = [["send", "x", [1, 11]], ["poll", {"x": [[0, 10], [2, 12]]}]]
     txn = [(1, "invoke", "txn", [["send", "x", 11], ["poll"]]), (1, "ok", "txn", own)]
-    judged = history(send(0, 10, 0), send(0, 12, 2), txn)
-    assert ["prefix"] == [found.level for found in find_violations(judged, "prefix")]
-    assert () == find_violations(judged, "read_your_writes")
+    checked = history(send(0, 10, 0), send(0, 12, 2), txn)
+    assert ["prefix"] == [found.level for found in find_violations(checked, "prefix")]
+    assert () == find_violations(checked, "read_your_writes")
 
 
 def test_a_poll_may_skip_records_before_those_that_its_process_has_read() -> None:
-    judged = history(*THREE, send(0, 13, 3), poll(1, (3, 13)), poll(1, (0, 10), (2, 12)))
-    assert ["prefix"] == [found.level for found in find_violations(judged, "prefix")]
-    assert () == find_violations(judged, "monotonic_reads")
+    checked = history(*THREE, send(0, 13, 3), poll(1, (3, 13)), poll(1, (0, 10), (2, 12)))
+    assert ["prefix"] == [found.level for found in find_violations(checked, "prefix")]
+    assert () == find_violations(checked, "monotonic_reads")

@@ -14,7 +14,7 @@ from logproof.checkers.history.history import NIL, EventType, History, Kind
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """A send and the offset that it was given, if an answer said so."""
+    """A send and the offset that it was given, if a response said so."""
 
     key: str
     value: int
@@ -63,7 +63,7 @@ World = tuple[Operation, ...]
 
 
 def one_by_one(*done: tuple[str, *tuple[Part, ...]], info: Iterable[int] = ()) -> World:
-    """Operations of which each begins when the one before is over; those of some numbers have no answer."""
+    """Operations of which each begins when the one before is over; those of some numbers have no response."""
     return tuple(
         Operation(process, tuple(parts), 2 * number, 2 * number + 1, "info" if number in set(info) else "ok")
         for number, (process, *parts) in enumerate(done)

@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
-from logproof.checkers.history.findings.failure_rule import OTHERS, FailureRule, judge, parse_failure_rule
+from logproof.checkers.history.findings.failure_rule import OTHERS, FailureRule, apply_failure_rule, parse_failure_rule
 from logproof.checkers.history.settings import settings_of
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.verdict import UserError
@@ -31,7 +31,7 @@ def check(*history: Event) -> CheckResult:
 
 def names(*history: Event, rule: str = "order") -> tuple[str, list[str], list[str]]:
     """The verdict, what decided it, and what was tolerated."""
-    result = judge(check(*history), parse_failure_rule(rule))
+    result = apply_failure_rule(check(*history), parse_failure_rule(rule))
     return result.verdict, [f.name for f in result.failures], [f.name for f in result.tolerated]
 
 

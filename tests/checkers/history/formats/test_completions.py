@@ -35,10 +35,10 @@ class Operation:
     """What is asked and told, each under a key if it has one; the completion under its own or that of the invoke."""
 
     function: str
-    asked: Any
-    told: Any
+    invoked: Any
+    returned: Any
     key: str | None = None
-    told_key: str | None = None
+    reported_key: str | None = None
 
 
 X1, X2, Y1 = (["send", key, value] for key, value in (("x", 1), ("x", 2), ("y", 1)))
@@ -91,8 +91,13 @@ def read(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Cal
             ).encode()
             + b"\n"
             for name, index, value, key in (
-                ("invoke", 90, operation.asked, operation.key),
-                (kind, 91, operation.told, operation.key if operation.told_key is None else operation.told_key),
+                ("invoke", 90, operation.invoked, operation.key),
+                (
+                    kind,
+                    91,
+                    operation.returned,
+                    operation.key if operation.reported_key is None else operation.reported_key,
+                ),
             )
         ]
         return JsonLinesReader("f").read([START, *(lines if request.param == "in two blocks" else [b"".join(lines)])])
@@ -105,7 +110,7 @@ def read(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Cal
 def test_a_completion_that_contradicts_its_invoke_is_refused(
     read: Callable[..., History], operation: Operation, message: str, kind: str
 ) -> None:
-    if operation.told in ([], [["commit", {}]]) and kind != "ok":  # says nothing
+    if operation.returned in ([], [["commit", {}]]) and kind != "ok":  # says nothing
         read(operation, kind)
         return
     with pytest.raises(UserError) as caught:
@@ -144,7 +149,7 @@ def test_what_a_completion_leaves_open_its_invoke_says(
 
 
 def test_a_lost_write_is_found_where_only_its_invoke_says_the_value() -> None:
-    told = [
+    reported = [
         (0, "invoke", "send", [["send", "x", 1]]),
         (0, "ok", "send", [["send", "x", [0, None]]]),
         (0, "invoke", "send", [["send", "x", 2]]),
@@ -152,7 +157,7 @@ def test_a_lost_write_is_found_where_only_its_invoke_says_the_value() -> None:
         (1, "invoke", "poll", [["poll"]]),
         (1, "ok", "poll", [["poll", {"x": [[1, 2]]}]]),
     ]
-    assert ["lost_write", "unseen"] == list(check_history(history_from(*events(*told)), CheckOptions()).anomalies)
+    assert ["lost_write", "unseen"] == list(check_history(history_from(*events(*reported)), CheckOptions()).anomalies)
 
 
 def test_edn_is_held_against_its_invokes_too() -> None:

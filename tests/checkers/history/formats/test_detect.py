@@ -108,11 +108,11 @@ def test_the_first_bytes_decide_the_format(start: bytes, expected: str) -> None:
 def test_the_output_of_porcupines_operations_says_how_they_ended(
     tmp_path: Path, function: str, output: bytes, ending: EventType
 ) -> None:
-    asked = {"cas": b', "old": 1, "new": 2', "write": b', "value": 1', "read": b""}[function]
+    requested = {"cas": b', "old": 1, "new": 2', "write": b', "value": 1', "read": b""}[function]
     path = tmp_path / "operations.json"
     path.write_bytes(
         b'{"ClientId": 0, "Input": {"op": "%s"%s}, "Call": 1, "Output": %s, "Return": 2}'
-        % (function.encode(), asked, output)
+        % (function.encode(), requested, output)
     )
     assert [EventType.INVOKE, ending] == read_history(path).type.tolist()
 
@@ -133,7 +133,7 @@ def test_the_output_of_porcupines_operations_says_how_they_ended(
             b'{"event": {"Start": {"Read": {}}}, "client_id": 0, "op_id": 0}',
             (
                 "f, line 1: is a history of S2's streams, which no model covers: their own checker (s2-verification) "
-                "judges it"
+                "checks it"
             ),
         ),
         (

@@ -35,7 +35,7 @@ OPS = """{:index 0, :time 5, :process 0, :type :invoke, :f :txn, :value [[:send 
 def as_json() -> History:
     """The same history as OPS, in JSON Lines."""
     exception = {"via": [{"type": "Foo"}]}
-    told: list[tuple[Any, ...]] = [
+    reported: list[tuple[Any, ...]] = [
         (0, "invoke", "txn", [["send", 3, 7], ["poll"]]),
         ("nemesis", "info", "kill", ["n1"]),
         (
@@ -48,7 +48,7 @@ def as_json() -> History:
         (1, "invoke", "assign", [3, "b"], {"seek_to_beginning?": True}),
         (1, "info", "assign", [3, "b"], {"error": ["timeout", "x"], "exception": exception}),
     ]
-    return history_from(*({**event, "time": 5 + number} for number, event in enumerate(events(*told))))
+    return history_from(*({**event, "time": 5 + number} for number, event in enumerate(events(*reported))))
 
 
 @pytest.mark.parametrize(

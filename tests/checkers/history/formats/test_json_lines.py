@@ -316,47 +316,53 @@ WAYS = 10
 """In so many ways an operation is completed; from 6 on, mostly so that it contradicts its invoke."""
 
 
-def repeat_questions(spoken: Sequence[Any], ways: Sequence[int]) -> list[Any]:
+def repeat_requests(spoken: Sequence[Any], ways: Sequence[int]) -> list[Any]:
     """Events of which those that complete an operation mostly repeat what it asked for."""
     invoked: dict[int, Any] = {}
-    told = []
+    reported = []
     for number, event in enumerate(spoken):
         process, kind, way = event[0], event[1], ways[number % len(ways)]
-        asked = invoked.pop(process, None)
+        requested = invoked.pop(process, None)
         if kind == "invoke":
             invoked[process] = event
-        if kind == "invoke" or asked is None or way == WAYS:
-            told.append(event)
+        if kind == "invoke" or requested is None or way == WAYS:
+            reported.append(event)
             continue
-        fields = {name: value for name, value in (asked[4] if len(asked) > 4 else {}).items() if name != "key" or way}
+        fields = {
+            name: value for name, value in (requested[4] if len(requested) > 4 else {}).items() if name != "key" or way
+        }
         value = (
-            completion_value(asked[3], event[3], way) if asked[2] in TRANSACTIONS else event[3] if way > 6 else asked[3]
+            completion_value(requested[3], event[3], way)
+            if requested[2] in TRANSACTIONS
+            else event[3]
+            if way > 6
+            else requested[3]
         )
-        told.append((process, kind, asked[2], value, fields | ({"key": "a"} if way == 9 else {})))
-    return told
+        reported.append((process, kind, requested[2], value, fields | ({"key": "a"} if way == 9 else {})))
+    return reported
 
 
-def completion_value(asked: Any, found: Any, way: int) -> Any:
+def completion_value(requested: Any, found: Any, way: int) -> Any:
     """The value of a completion of micro-operations."""
-    if type(asked) is not list:
-        return asked
-    answers = found if type(found) is list else []
-    results = iter([operation for operation in answers if type(operation) is list and operation[:1] == ["poll"]])
-    told = []
-    for operation in asked:
+    if type(requested) is not list:
+        return requested
+    responses = found if type(found) is list else []
+    results = iter([operation for operation in responses if type(operation) is list and operation[:1] == ["poll"]])
+    reported = []
+    for operation in requested:
         if len(operation) == 3 and operation[0] == "send":
             key, value = ("a" if way == 6 else operation[1]), (1 if way == 7 else operation[2])
-            told.append(["send", key, ([3, value], [None, value], [4, None], value)[way % 4]])
+            reported.append(["send", key, ([3, value], [None, value], [4, None], value)[way % 4]])
         else:
-            told.append(next(results, operation))
-    return [*told, ["send", "a", 5]] if way == 4 else told[: 1 if way == 8 else None]
+            reported.append(next(results, operation))
+    return [*reported, ["send", "a", 5]] if way == 4 else reported[: 1 if way == 8 else None]
 
 
 @settings(max_examples=200, deadline=None)
 @given(SPOKEN, st.sampled_from([1, 150, 2000]), st.integers(0, 12), st.lists(st.integers(0, WAYS), min_size=3))
 @pytest.mark.slow
 def test_many_lines_at_once_are_read_as_one_by_one(spoken: list[Any], piece: int, twice: int, ways: list[int]) -> None:
-    lines = [json.dumps(event) for event in events(*repeat_questions(spoken, ways))]
+    lines = [json.dumps(event) for event in events(*repeat_requests(spoken, ways))]
     if twice < len(lines):
         lines[twice] = lines[twice][:-1] + ', "process": 4}'
     rest = "\n".join(lines).encode()
@@ -420,17 +426,17 @@ def test_lines_of_common_histories_are_read_many_at_once(monkeypatch: pytest.Mon
     monkeypatch.setattr(
         json_lines.JsonLinesReader, "_add_line", lambda self, text: (singly.append(text), original(self, text))
     )
-    told: list[tuple[Any, ...]] = []
+    reported: list[tuple[Any, ...]] = []
     for number in range(1000):
         who, key = number % 5, number % 7
-        told.append((who, "invoke", "send", [["send", key, number]], {"time": number}))
-        told.append((who, "ok", "send", [["send", key, [number // 7, number]]], {"time": number}))
-        told.append((who, "invoke", "poll", [["poll"]]))
-        told.append((who, "ok", "poll", [["poll", {str(key): [[number // 7, number], [None, "x"]]}]]))
+        reported.append((who, "invoke", "send", [["send", key, number]], {"time": number}))
+        reported.append((who, "ok", "send", [["send", key, [number // 7, number]]], {"time": number}))
+        reported.append((who, "invoke", "poll", [["poll"]]))
+        reported.append((who, "ok", "poll", [["poll", {str(key): [[number // 7, number], [None, "x"]]}]]))
     for number in range(1000):
-        told.append((number % 5, "invoke", "get", None, {"key": number % 7}))
-        told.append((number % 5, "info", "get", str(number), {"key": number % 7, "error": "late"}))
-    history = history_from(*map(json.dumps, events(*told)))
+        reported.append((number % 5, "invoke", "get", None, {"key": number % 7}))
+        reported.append((number % 5, "info", "get", str(number), {"key": number % 7, "error": "late"}))
+    history = history_from(*map(json.dumps, events(*reported)))
     assert [("SEND", 1, None, 953)] == rows(history, 4 * 953)
     assert [("POLL", None, None, None), ("RECORD", 1, 136, 953), ("RECORD", 1, None, "x")] == rows(history, 4 * 953 + 3)
     assert [("GET", 2, None, "513")] == rows(history, 4000 + 2 * 513 + 1)

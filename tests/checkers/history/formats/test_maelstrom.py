@@ -12,8 +12,8 @@ LAST = [(1, "assign", "[0]", "[0]"), (1, "poll", "[[:poll]]", "[[:poll]]")]
 def edn(*operations):
     return "".join(
         f"{{:type :{type_}, :process {process}, :f :{f}, :value {value}}}\n"
-        for process, f, asked, answer, *outcome in operations
-        for type_, value in (("invoke", asked), (outcome[0] if outcome else "ok", answer))
+        for process, f, requested, response, *outcome in operations
+        for type_, value in (("invoke", requested), (outcome[0] if outcome else "ok", response))
     )
 
 
@@ -34,15 +34,15 @@ def test_the_directory_of_a_test_has_the_result(tmp_path, result, verdict):
     test.mkdir()
     (test / "history.edn").write_text(edn(*SENT, *LAST))
     text = "".join(
-        f"{process}\t:invoke\t:{f}\t{asked}\n{process}\t:ok\t:{f}\t{answer}\n"
-        for process, f, asked, answer in (*SENT, LAST[0], (1, "poll", "[[:poll]]", result))
+        f"{process}\t:invoke\t:{f}\t{requested}\n{process}\t:ok\t:{f}\t{response}\n"
+        for process, f, requested, response in (*SENT, LAST[0], (1, "poll", "[[:poll]]", result))
     )
     (test / "history.txt").write_text(text)
     assert check(test)["verdict"] == check(tmp_path)["verdict"] == verdict
 
 
 @pytest.mark.parametrize(("final", "verdict"), [(4, "holds"), (1, "holds"), (11, "holds"), (5, "violated")])
-def test_the_final_reads_of_a_counter_are_judged_by_themselves(tmp_path, final, verdict):
+def test_the_final_reads_of_a_counter_are_checked_by_themselves(tmp_path, final, verdict):
     adds = (0, "add", 4, 4), (2, "add", -3, -3, "info"), (3, "add", 10, 10, "info"), (4, "add", 1, 1, "fail")
     (tmp_path / "h").write_text(edn(*adds, (1, "read", "nil", 0), (1, "read", "nil", f"{final}, :final? true")))
     assert check(tmp_path / "h")["verdict"] == "violated"

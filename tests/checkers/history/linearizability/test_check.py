@@ -146,14 +146,17 @@ def test_prefix_is_longest_and_core_minimal_of_more(name: str) -> None:
     assert check_explanations(name, 2, 2000) > 100
 
 
-def judge(model: str, *spoken: tuple[Any, ...]) -> Linearizability:
+def check(model: str, *spoken: tuple[Any, ...]) -> Linearizability:
     """The verdict on a few events."""
     return check_linearizability(history_from(*events(*spoken)), model)
 
 
-def call(process: int | str, function: str, asked: Any = None, answer: Any = None) -> list[tuple[Any, ...]]:
+def call(process: int | str, function: str, requested: Any = None, response: Any = None) -> list[tuple[Any, ...]]:
     """An operation that completes at once."""
-    return [(process, "invoke", function, asked), (process, "ok", function, asked if answer is None else answer)]
+    return [
+        (process, "invoke", function, requested),
+        (process, "ok", function, requested if response is None else response),
+    ]
 
 
 @dataclass(frozen=True)
@@ -221,7 +224,7 @@ EXPLAINED = {
 
 
 @pytest.mark.parametrize(
-    ("model", "value", "told"),
+    ("model", "value", "reported"),
     [
         ("register", True, "the register holds true"),
         ("register", "it's", 'the register holds "it\'s"'),
@@ -230,20 +233,20 @@ EXPLAINED = {
         ("kv", False, "the content is false"),
     ],
 )
-def test_explains_with_values_as_json_of_bounded_length(model: str, value: Json, told: str) -> None:
+def test_explains_with_values_as_json_of_bounded_length(model: str, value: Json, reported: str) -> None:
     write, read = ("put", "get") if model == "kv" else ("write", "read")
-    violation = judge(model, *call(0, write, value), *call(1, read, None, 7)).violation
+    violation = check(model, *call(0, write, value), *call(1, read, None, 7)).violation
     assert violation is not None
-    assert ((2, f"however the earlier operations are ordered, {told} when it runs"),) == violation.unplaceable
+    assert ((2, f"however the earlier operations are ordered, {reported} when it runs"),) == violation.unplaceable
 
 
 def test_for_a_set_only_the_adds_on_which_reads_differ_are_explained() -> None:
     adds = [event for element in range(100) for event in call(0, "add", element)]
-    lost = judge("set", *adds, *call(1, "read", None, list(range(99)))).violation
+    lost = check("set", *adds, *call(1, "read", None, list(range(99)))).violation
     assert lost is not None
     assert ((198, 200), ()) == (lost.core, lost.sources)
     open_adds = [(element, "invoke", "add", element) for element in range(3)]
-    split = judge("set", *open_adds, *call(5, "read", None, [0, 1]), *call(5, "read", None, [0, 2])).violation
+    split = check("set", *open_adds, *call(5, "read", None, [0, 1]), *call(5, "read", None, [0, 2])).violation
     assert split is not None
     assert ((3, 5), (1, 2)) == (split.core, split.sources)
 
@@ -251,7 +254,7 @@ def test_for_a_set_only_the_adds_on_which_reads_differ_are_explained() -> None:
 @pytest.mark.parametrize("name", EXPLAINED)
 def test_says_what_cannot_be_placed_and_why(name: str) -> None:
     expected = EXPLAINED[name]
-    violation = judge(expected.model, *expected.events).violation
+    violation = check(expected.model, *expected.events).violation
     assert violation is not None
     assert (expected.core, expected.sources) == (violation.core, violation.sources)
     assert ((expected.core[-1], expected.last),) == violation.unplaceable
@@ -261,20 +264,20 @@ def test_says_what_cannot_be_placed_and_why(name: str) -> None:
 def test_a_record_is_not_read_before_it_is_sent() -> None:
     sent = call(0, "send", [["send", "k", "x"]], [["send", "k", [0, "x"]]])
     read = call(1, "poll", [["poll"]], [["poll", {"k": [[0, "x"]]}]])
-    violation = judge("log", *read, *sent).violation
+    violation = check("log", *read, *sent).violation
     assert violation is not None
     assert ((0,), 1, ((0, "nobody wrote the value that it returned"),)) == (
         violation.core,
         violation.failing_completion,
         violation.unplaceable,
     )
-    assert judge("log", sent[0], *read, sent[1]).verdict == "holds"
+    assert check("log", sent[0], *read, sent[1]).verdict == "holds"
 
 
 def test_a_prefix_knows_nothing_of_what_came_later() -> None:
     sent = call(0, "send", [["send", "k", "x"]], [["send", "k", [1, "x"]]])
     read = call(1, "poll", [["poll"]], [["poll", {"k": [[0, "x"]]}]])
-    late = judge("log", sent[0], *read, sent[1]).violation
+    late = check("log", sent[0], *read, sent[1]).violation
     assert late is not None
     assert (3, 3) == (late.prefix_events, late.failing_completion)
 
@@ -333,15 +336,15 @@ VERSIONED: dict[str, tuple[list[tuple[Any, ...]], tuple[str, int]]] = {
 @pytest.mark.parametrize("name", VERSIONED)
 def test_versions_that_are_known_are_in_order(name: str) -> None:
     spoken, expected = VERSIONED[name]
-    result = judge("register", *spoken)
+    result = check("register", *spoken)
     assert expected == (result.verdict, result.violation.prefix_events if result.violation else 0)
 
 
 def test_versions_of_appends_are_no_versions_of_their_values() -> None:
     spoken = [(0, "invoke", "append", "b"), (0, "ok", "append", "b", {"version": 2})]
     got = [(0, "invoke", "get"), (0, "ok", "get", "ab", {"version": 2})]
-    told = [event | {"key": "k"} for event in events(*call(0, "put", "a"), *spoken, *got)]
-    assert check_linearizability(history_from(*told), "kv").verdict == "holds"
+    reported = [event | {"key": "k"} for event in events(*call(0, "put", "a"), *spoken, *got)]
+    assert check_linearizability(history_from(*reported), "kv").verdict == "holds"
 
 
 @pytest.mark.slow
@@ -349,8 +352,8 @@ def test_no_version_that_is_missing_makes_a_history_wrong() -> None:
     kind = KINDS["versions"]
     rng = np.random.default_rng(5)
     histories = [o for o in many(kind, 5, 600, 6) if is_linearizable(kind, o)]
-    told = [event for key, operations in enumerate(histories) for event in events_of(operations, key)]
-    spoken = [{k: v for k, v in event.items() if k != "version" or rng.random() < 0.6} for event in told]
+    reported = [event for key, operations in enumerate(histories) for event in events_of(operations, key)]
+    spoken = [{k: v for k, v in event.items() if k != "version" or rng.random() < 0.6} for event in reported]
     result = check_linearizability(history_from(*spoken), "register")
     assert "holds" == result.verdict
     assert {"version_order", "zones", "wing_gong_lowe"} == {p.algorithm for p in result.partitions}
@@ -358,7 +361,7 @@ def test_no_version_that_is_missing_makes_a_history_wrong() -> None:
 
 def test_a_queue_of_values_that_repeat_ends_where_what_it_gave_rules_it_out() -> None:
     enqueued = [*call(0, "enqueue", 0), (1, "invoke", "dequeue"), (2, "invoke", "dequeue"), (1, "ok", "dequeue")]
-    late = judge("queue", *enqueued, *call(0, "enqueue", 0), *call(0, "enqueue", 1), (2, "ok", "dequeue")).violation
+    late = check("queue", *enqueued, *call(0, "enqueue", 0), *call(0, "enqueue", 1), (2, "ok", "dequeue")).violation
     assert late is not None
     assert (9, True) == (late.prefix_events, late.prefix_is_longest)
 
@@ -387,7 +390,7 @@ QUEUES: dict[str, tuple[str, list[tuple[Any, ...]], str]] = {
 @pytest.mark.parametrize("name", QUEUES)
 def test_queues_without_an_order(name: str) -> None:
     model, spoken, verdict = QUEUES[name]
-    assert verdict == judge(model, *spoken).verdict
+    assert verdict == check(model, *spoken).verdict
 
 
 UNFOUNDED: dict[str, tuple[str, list[tuple[Any, ...]]]] = {
@@ -410,8 +413,8 @@ def test_impossible_reads_are_found_without_a_search(name: str) -> None:
     given = {"register": "write", "cas-register": "write", "queue": "enqueue", "kv": "append"}[model]
     value: Any = "a" if model == "kv" else 1
     pending = [(f"w{n}", "invoke", given, value) for n in range(30)]
-    told = events(*call(1, given, value), *spoken, *pending, *call(1, given, value))
-    result = check_linearizability(history_from(*({**event, "key": "k"} for event in told)), model)
+    reported = events(*call(1, given, value), *spoken, *pending, *call(1, given, value))
+    result = check_linearizability(history_from(*({**event, "key": "k"} for event in reported)), model)
     assert ("violated", 0) == (result.verdict, result.steps)
 
 
@@ -466,7 +469,7 @@ ALONE: dict[str, tuple[str, list[tuple[Any, ...]], str]] = {
 @pytest.mark.parametrize("name", ALONE)
 def test_completions_without_their_invocations(name: str) -> None:
     model, spoken, verdict = ALONE[name]
-    result = judge(model, *spoken)
+    result = check(model, *spoken)
     assert verdict == result.verdict
     assert (
         len(spoken) - sum(kind == "invoke" for _, kind, *_ in spoken) - (name == "a failed write explains no read")
@@ -492,20 +495,20 @@ def test_a_history_without_operations_holds() -> None:
 # --------------------------------------------------------------------------------------------------- larger histories
 
 
-def register_events(operations: int, values: int, planted: int | None) -> list[dict[str, Any]]:
-    """Three processes on one register, overlapping; the last read finds a value that was planted."""
+def register_events(operations: int, values: int, injected: int | None) -> list[dict[str, Any]]:
+    """Three processes on one register, overlapping; the last read finds a value that was injected."""
     rng = np.random.default_rng(1)
     spoken: list[tuple[Any, ...]] = []
     held = None
     for _ in range(operations // 3):
-        asked = [int(rng.integers(1, values + 1)) if rng.random() < 0.5 else None for _ in range(3)]
-        functions = ["read" if value is None else "write" for value in asked]
-        spoken += [(p, "invoke", functions[p], asked[p]) for p in range(3)]
+        requested = [int(rng.integers(1, values + 1)) if rng.random() < 0.5 else None for _ in range(3)]
+        functions = ["read" if value is None else "write" for value in requested]
+        spoken += [(p, "invoke", functions[p], requested[p]) for p in range(3)]
         for p in rng.permutation(3):
-            held = held if asked[p] is None else asked[p]
+            held = held if requested[p] is None else requested[p]
             spoken.append((int(p), "ok", functions[p], held))
-    if planted is not None:
-        spoken += [(0, "invoke", "read"), (0, "ok", "read", planted)]
+    if injected is not None:
+        spoken += [(0, "invoke", "read"), (0, "ok", "read", injected)]
     return events(*spoken)
 
 
@@ -515,7 +518,7 @@ def test_what_took_effect_in_some_order_holds(clients: int, seed: int) -> None:
     assert check_linearizability(history, "register").verdict == "holds"
 
 
-def test_a_planted_read_is_found_and_the_core_names_it() -> None:
+def test_an_injected_read_is_found_and_the_core_names_it() -> None:
     found = register_events(3000, 3, 4)
     violation = check_linearizability(history_from(*found), "register").violation
     assert violation is not None
@@ -531,7 +534,7 @@ def test_a_search_that_may_not_go_on_is_unknown_and_says_after_how_much() -> Non
 
 def test_a_queue_that_is_too_long_is_unknown_and_says_so() -> None:
     spoken = [event for n in range(300) for event in call(0, "enqueue", n % 7)]
-    result = judge("queue", *spoken, *call(1, "dequeue", None, 5))
+    result = check("queue", *spoken, *call(1, "dequeue", None, 5))
     why = "its queue may hold 300 values at a time; the search takes up to 256"
     assert ("unknown", why) == (result.verdict, result.reason)
 
@@ -540,34 +543,34 @@ def test_a_queue_that_is_too_long_is_unknown_and_says_so() -> None:
 def test_any_number_of_operations_may_stay_open(count: int) -> None:
     one_open = [(n, "invoke", "cas", [n, n + 1]) for n in range(1, count + 1)]
     spoken = [*one_open, *call("w", "write", 1), *call("r", "read", None, count + 1)]
-    assert judge("cas-register", *spoken).verdict == "holds"
-    assert judge("cas-register", *spoken, *call("r", "read", None, 1)).verdict == "violated"
+    assert check("cas-register", *spoken).verdict == "holds"
+    assert check("cas-register", *spoken, *call("r", "read", None, 1)).verdict == "violated"
 
 
 def test_an_open_write_takes_effect_at_any_later_time_but_once() -> None:
     late = [(9, "invoke", "write", 1), *call(0, "write", 2), *call(0, "read", None, 2), *call(0, "read", None, 1)]
-    assert judge("register", *late).verdict == "holds"
+    assert check("register", *late).verdict == "holds"
     again = [*call(0, "write", 2), *call(0, "read", None, 2), *call(0, "read", None, 1)]
-    assert judge("register", *late, *again).verdict == "violated"
+    assert check("register", *late, *again).verdict == "violated"
 
 
 def test_each_object_is_checked_by_the_method_for_its_history() -> None:
     def on(key: int, *spoken: tuple[Any, ...]) -> list[dict[str, Any]]:
         return [event | {"key": key} for event in events(*spoken)]
 
-    told = [
+    reported = [
         *on(0, *call(0, "write", 1), *call(0, "read", None, 1)),
         *on(1, *call(0, "write", 1), *call(0, "write", 1)),
         *(event | {"version": 7} for event in on(2, *call(0, "write", 1), *call(0, "write", 1)[:1])),
     ]
-    result = check_linearizability(history_from(*told), "register")
+    result = check_linearizability(history_from(*reported), "register")
     algorithms = {p.key: p.algorithm for p in result.partitions}
     assert {0: "zones", 1: "wing_gong_lowe", 2: "version_order"} == algorithms
 
 
 def test_a_completion_need_not_repeat_what_was_written() -> None:
     spoken = [(0, "invoke", "write", 3), (0, "ok", "write"), *call(0, "read", None, 3)]
-    assert judge("register", *spoken).verdict == "holds"
+    assert check("register", *spoken).verdict == "holds"
 
 
 def test_optional_and_required_operations_are_not_interchangeable() -> None:

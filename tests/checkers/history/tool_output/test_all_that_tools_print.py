@@ -166,15 +166,15 @@ def test_a_group_that_goes_on_below_its_commit_is_told(tmp_path):
     )
     assert check(tmp_path, [read(5, 12) + commit + read(10, 14)], "--fail-on", "offset_rewind")["verdict"] == "holds"
     assert check(tmp_path, [read(5, 9) + commit + read(0, 4)], "--fail-on", "offset_rewind")["verdict"] == "violated"
-    code, told = logproof("check", tmp_path / "file-0")
-    assert (code, "had committed 10 of t-0, and went on at 0" in "".join(told)) == (0, True)
+    code, reported = logproof("check", tmp_path / "file-0")
+    assert (code, "had committed 10 of t-0, and went on at 0" in "".join(reported)) == (0, True)
 
 
 def test_a_payload_at_two_offsets_is_told(tmp_path):
     assert check(tmp_path, [kcat("a", None, None)], "--fail-on", "repeated_payload")["verdict"] == "holds"
     assert check(tmp_path, [kcat(*"abb")], "--fail-on", "repeated_payload")["verdict"] == "violated"
-    code, told = logproof("check", tmp_path / "file-0")
-    assert (code, 'The payload "b" is at 2 offsets (1 of t-0, 2 of t-0)' in "".join(told)) == (0, True)
+    code, reported = logproof("check", tmp_path / "file-0")
+    assert (code, 'The payload "b" is at 2 offsets (1 of t-0, 2 of t-0)' in "".join(reported)) == (0, True)
 
 
 def test_a_copy_of_a_producers_file_is_refused(tmp_path, capsys):

@@ -189,7 +189,7 @@ def test_apache_kafka_with_acks_1_loses_as_many_messages_as_a_set_difference_has
     print(assert_lost_as_a_set_difference(*files), "messages lost")
 
 
-def test_the_answer_in_the_docs_is_that_for_the_recorded_loss():
+def test_the_result_in_the_docs_is_that_for_the_recorded_loss():
     lines = logproof("check", *sorted(RECORDED.glob("lossy-*")))[1][:5]
     page = (Path(__file__).parents[4] / "docs" / "guides/recordings.md").read_text(encoding="utf-8")
     assert "\n".join(f"    {line}".rstrip() for line in lines) in page

@@ -1,1 +1,1 @@
-"""The identity of a question."""
+"""Cache keys."""

@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from logproof.checkers.compiler.specs import compile as compiler
-from logproof.checkers.compiler.specs.cache_key import question_of
+from logproof.checkers.compiler.specs.cache_key import cache_key_of
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.search import checkpoint
@@ -138,7 +138,7 @@ def instance_of(folder, texts):
     return at(load_spec(f"{folder / 'lamps.py'}:SPEC"))
 
 
-def answer(instance, saved=None):
+def respond(instance, saved=None):
     names = ("is_small", "grows", *(r.name for r in instance.spec.refines))
     result = explore(instance, SearchOptions(names, workers=1, memory_bytes=1 << 24, checkpoint=saved))
     return figures(result), getattr(result.verdict, "broken", None), result.symmetric
@@ -148,25 +148,25 @@ def compare_warm_and_cold(tmp_path, before, after):
     folder = Path(mkdtemp(dir=tmp_path))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(checkpoint, "SAVE_AT_LEAST", 1)
-        answer(instance_of(folder, FIRST | before), folder / "saved")
+        respond(instance_of(folder, FIRST | before), folder / "saved")
         try:
-            warm = answer(instance_of(folder, FIRST | before | after), folder / "saved")
+            warm = respond(instance_of(folder, FIRST | before | after), folder / "saved")
         except UserError:
             assert FIRST | before != FIRST | before | after
-            warm = answer(instance_of(folder, FIRST | before | after))
+            warm = respond(instance_of(folder, FIRST | before | after))
         patch.setenv("LOGPROOF_CACHE", str(folder / "cold"))
         for cached in (compiler.generate_module, compiler.load_module):
             cached.cache_clear()
-        assert warm == answer(instance_of(folder, FIRST | before | after))
+        assert warm == respond(instance_of(folder, FIRST | before | after))
     return warm
 
 
-def test_every_edit_changes_the_question_and_a_docstring_does_not(tmp_path):
+def test_every_edit_changes_the_cache_key_and_a_docstring_does_not(tmp_path):
     edited = [FIRST, *(FIRST | {place: text} for place, text in EDITS)]
-    digests = [question_of(instance_of(tmp_path, texts)).digest for texts in edited]
+    digests = [cache_key_of(instance_of(tmp_path, texts)).digest for texts in edited]
     assert len(set(digests)) == len(digests)
     (tmp_path / "moved").mkdir()
-    assert question_of(instance_of(tmp_path / "moved", FIRST | {"docstring": "\n\nWords."})).digest == digests[0]
+    assert cache_key_of(instance_of(tmp_path / "moved", FIRST | {"docstring": "\n\nWords."})).digest == digests[0]
 
 
 def test_a_new_refinement_is_examined_for_symmetry(tmp_path):
@@ -180,9 +180,9 @@ def test_a_checkpoint_knows_its_initial_states_wherever_they_come_from(tmp_path)
 
 def test_a_constant_that_is_changed_in_a_running_process_is_seen(tmp_path):
     spec = instance_of(tmp_path, FIRST).spec
-    assert answer(at(spec))[1] is None
+    assert respond(at(spec))[1] is None
     spec.initial.__globals__["lamp_limits"].LIMIT = 0
-    assert answer(at(spec))[1] == "is_small"
+    assert respond(at(spec))[1] == "is_small"
 
 
 @pytest.mark.deep

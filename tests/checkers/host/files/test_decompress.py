@@ -71,7 +71,7 @@ def test_the_page_is_tried_before_the_history_is_read(tmp_path, capsys):
     assert "page.html: can't be written" in capsys.readouterr().err
 
 
-def test_gzip_that_is_packed_like_no_history_is_judged_by_its_start(tmp_path, monkeypatch):
+def test_gzip_that_is_packed_like_no_history_is_checked_by_its_start(tmp_path, monkeypatch):
     monkeypatch.setattr(decompress, "SAMPLE_BYTES", 1 << 20)
     path = tmp_path / "history"
     path.write_bytes(gzip.compress(b"\n" * (1 << 20)) * 40 + b"damaged" * 30_000)

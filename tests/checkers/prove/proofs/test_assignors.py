@@ -11,8 +11,8 @@ import pytest
 from logproof.checkers.assignors.exhaustive import PROMISES
 from logproof.checkers.prove.claims import check_claim
 from logproof.checkers.prove.proof import Proof
-from logproof.checkers.prove.proofs.assignor_mutants import MUTANTS, Mutant
-from logproof.checkers.prove.proofs.assignors import PARTS, PROOFS, Part, broken_claim, mutants_of
+from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
+from logproof.checkers.prove.proofs.assignors import PARTS, PROOFS, Part, broken_claim, injected_bugs_of
 from logproof.checkers.prove.proofs.symbolic_groups import FormerOwners, UnknownGroup
 from logproof.model.group.assignors import catalogue, sticky
 from logproof.model.group.assignors import range as ranges
@@ -37,16 +37,16 @@ def everything_to_the_first(group: Group) -> Assignment:
     return Assignment.of({member.id: everything if i == 0 else () for i, member in enumerate(group.members)})
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+@pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
 @pytest.mark.one_by_default("roundrobin")
-def test_a_broken_assignor_is_caught_by_its_proof(mutant: Mutant) -> None:
-    assert "violated" == check_claim(broken_claim(mutant)).verdict
+def test_a_broken_assignor_is_caught_by_its_proof(bug: InjectedBug) -> None:
+    assert "violated" == check_claim(broken_claim(bug)).verdict
 
 
-def test_an_assignor_without_mutants_of_its_own_has_a_control_too(monkeypatch) -> None:
-    assert set(ASSIGNORS) >= {mutant.assignor for mutant in MUTANTS} | set(PARTS)
-    monkeypatch.setattr("logproof.checkers.prove.proofs.assignors.MUTANTS", ())
-    assert [check_claim(broken_claim(mutant)).verdict for mutant in mutants_of("range")] == ["violated"]
+def test_an_assignor_without_injected_bugs_of_its_own_has_a_control_too(monkeypatch) -> None:
+    assert set(ASSIGNORS) >= {bug.assignor for bug in INJECTED_BUGS} | set(PARTS)
+    monkeypatch.setattr("logproof.checkers.prove.proofs.assignors.INJECTED_BUGS", ())
+    assert [check_claim(broken_claim(bug)).verdict for bug in injected_bugs_of("range")] == ["violated"]
 
 
 @pytest.mark.parametrize("assignor", ASSIGNORS)
@@ -105,10 +105,10 @@ def test_nonsense_in_place_of_a_part_breaks_the_proof(
         assert "violated" == check_claim(claim).verdict
 
 
-def test_what_was_planted_is_gone_afterwards() -> None:
+def test_what_was_injected_is_gone_afterwards() -> None:
     share, keep = ranges.range_share, sticky.ConstrainedAssignmentBuilder.keep
-    for mutant in MUTANTS:
-        with pytest.raises(ZeroDivisionError), patch(mutant.place, mutant.instead):
+    for bug in INJECTED_BUGS:
+        with pytest.raises(ZeroDivisionError), patch(bug.place, bug.instead):
             assert 1 // 0
     assert (share, keep) == (ranges.range_share, sticky.ConstrainedAssignmentBuilder.keep)
 

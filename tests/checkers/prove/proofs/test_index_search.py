@@ -29,7 +29,7 @@ def test_the_search_is_right_for_every_index_of_up_to_two_to_the_31_slots() -> N
 
 HALVED = "the distance is halved"
 KEPT = "the invariant is kept"
-MUTANTS: dict[str, tuple[Steps, list[str]]] = {
+INJECTED_BUGS: dict[str, tuple[Steps, list[str]]] = {
     "a sum that overflows": (Steps(middle=lambda low, high: (low + high + 1) >> 1), ["no result leaves 32 bits"]),
     "the lower middle, where the search stays": (
         Steps(middle=lambda low, high: low + ((high - low) >> 1)),
@@ -54,17 +54,17 @@ MUTANTS: dict[str, tuple[Steps, list[str]]] = {
 }
 
 
-@pytest.mark.parametrize("name", MUTANTS)
+@pytest.mark.parametrize("name", INJECTED_BUGS)
 @pytest.mark.one_by_default("the wrong")
 def test_a_search_that_is_wrong_is_not_proved(name: str) -> None:
-    steps, false = MUTANTS[name]
+    steps, false = INJECTED_BUGS[name]
     proof = prove_search(steps)
     assert not proof.is_proved
     assert false == [obligation.claim for obligation in proof.obligations if not obligation.is_proved]
 
 
 def test_a_counterexample_says_where_the_sum_overflows() -> None:
-    overflow = prove_search(MUTANTS["a sum that overflows"][0]).obligations[-1]
+    overflow = prove_search(INJECTED_BUGS["a sum that overflows"][0]).obligations[-1]
     values = dict(part.split(" = ") for part in overflow.counterexample.split(", "))
     assert int(values["low"]) + int(values["high"]) + 1 > 2**31 - 1
 

@@ -82,7 +82,7 @@ def same_distance(partition: Any, number: int, brokers: int, rounds: Any) -> Any
     return replica_index(partition, 0 if number == 0 else 1, brokers, rounds)
 
 
-MUTANTS = {
+INJECTED_BUGS = {
     "rendezvous, always the left": rendezvous_claims(always_left)[1],
     "ring, the middle": ring_moves(2, 1, first_point_of_the_middle, 2),
     "jump, by twos": moves_to_new_bucket(3, lambda jumps, n: last_bucket_below(jumps, n + n % 2)),
@@ -94,7 +94,7 @@ MUTANTS = {
 }
 
 
-@pytest.mark.parametrize("claim", MUTANTS.values(), ids=MUTANTS)
+@pytest.mark.parametrize("claim", INJECTED_BUGS.values(), ids=INJECTED_BUGS)
 def test_mutant_is_caught(claim: Claim) -> None:
     assert check_claim(claim).verdict == "violated"
 

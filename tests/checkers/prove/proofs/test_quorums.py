@@ -14,10 +14,10 @@ from logproof.checkers.prove.proofs.quorums import (
     SECOND,
     VOTERS,
     Election,
-    ask_solver,
-    election_questions,
+    election_queries,
     is_majority,
     quorums_by_count,
+    run_solver,
     share_a_voter,
 )
 
@@ -31,7 +31,7 @@ def test_it_holds_for_any_number_of_voters_and_fails_where_it_must(proof: Proof)
 
 
 def test_one_question_leads_from_counting_to_what_the_election_assumes() -> None:
-    names = [name for name, _ in election_questions(is_majority, Election())]
+    names = [name for name, _ in election_queries(is_majority, Election())]
     assert ["counted at first", "counted with one voter more", "any two quorums share a voter"] == names[:3]
     (assumed,) = Election().axioms()
     assert quorums_by_count(is_majority).arg(1).eq(assumed)
@@ -41,5 +41,5 @@ def test_counting_must_lead_to_voters() -> None:
     """Without the second half of what is counted, nothing follows of voters."""
     large = z3.And(VOTERS >= 1, *(is_majority(COUNT(quorum, VOTERS), VOTERS) for quorum in (FIRST, SECOND)))
     overlap = COUNT(FIRST, VOTERS) + COUNT(SECOND, VOTERS) <= VOTERS + BOTH(FIRST, SECOND, VOTERS)
-    ((_, answer),) = ask_solver([("no voters", z3.And(large, overlap, z3.Not(share_a_voter(FIRST, SECOND))))])
-    assert z3.sat == answer
+    ((_, result),) = run_solver([("no voters", z3.And(large, overlap, z3.Not(share_a_voter(FIRST, SECOND))))])
+    assert z3.sat == result

@@ -33,7 +33,7 @@ def test_one_leader_an_epoch_is_inductive(section: str) -> None:
 
 def test_a_leader_that_no_request_names_breaks_it() -> None:
     (failure,) = Induction(unnamed_leaders_invariant()).section("anyone_becomes_leader").failures
-    assert ("replicas_obey_requests", "violated") == (failure.goal, failure.answer)
+    assert ("replicas_obey_requests", "violated") == (failure.goal, failure.verdict)
 
 
 @pytest.mark.parametrize("breaks", BROKEN_VARIANTS[:1], ids=lambda breaks: breaks.variant)

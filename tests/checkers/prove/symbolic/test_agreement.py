@@ -1,4 +1,4 @@
-"""The symbolic run against the plain one, and errors planted in the engine."""
+"""The symbolic run against the plain one, and errors injected in the engine."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from logproof.specs.cooperative_rebalance import inductive_invariant as cooperat
 from logproof.specs.language import Record, Spec
 from logproof.specs.language.instance import Instance, at, variants
 from logproof.specs.replication import inductive_invariant as replication_induction
-from tests.checkers.prove import deceptive, planted
+from tests.checkers.prove import deceptive, injected
 from tests.checkers.prove.agreement import Agreement, agreement
 from tests.checkers.prove.deceptive import spec as spec_of
 from tests.checkers.prove.sampling import sampled_states, states_in_range
@@ -74,9 +74,9 @@ def states_of(instance: Instance, count: int) -> list[Record]:
     ("spec", "wanted"),
     [
         (find_spec("log_order"), Agreement(states=24, steps=120, fired=38, faults=0, predicates=86)),
-        (planted.TICKETS, Agreement(states=28, steps=140, fired=79, faults=0, predicates=163)),
-        (planted.PAIR, Agreement(states=32, steps=64, fired=40, faults=0, predicates=32)),
-        (planted.COUNTER, Agreement(states=26, steps=26, fired=24, faults=0, predicates=26)),
+        (injected.TICKETS, Agreement(states=28, steps=140, fired=79, faults=0, predicates=163)),
+        (injected.PAIR, Agreement(states=32, steps=64, fired=40, faults=0, predicates=32)),
+        (injected.COUNTER, Agreement(states=26, steps=26, fired=24, faults=0, predicates=26)),
     ],
     ids=lambda s: s.name if isinstance(s, Spec) else "",
 )
@@ -102,7 +102,7 @@ def test_what_is_proved_runs_alike_with_open_bounds(name: str, wanted: Agreement
 
 
 def test_faults_are_met_on_both_sides_and_end_no_walk() -> None:
-    instance = at(planted.with_too_many(), limit=1)
+    instance = at(injected.with_too_many(), limit=1)
     assert Agreement(states=25, steps=100, fired=39, faults=7, predicates=114) == agreement(
         instance, states_of(instance, 20)
     )
@@ -305,7 +305,7 @@ SEEN_ON_TICKETS = (
 @pytest.mark.parametrize("mutant", ENGINE_MUTANTS)
 @pytest.mark.one_by_default
 @pytest.mark.slow
-def test_an_error_planted_in_the_engine_is_seen(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_error_injected_in_the_engine_is_seen(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(*ENGINE_MUTANTS[mutant])
-    instance = at(planted.TICKETS) if mutant in SEEN_ON_TICKETS else at(find_spec("replication"), **SMALL)
+    instance = at(injected.TICKETS) if mutant in SEEN_ON_TICKETS else at(find_spec("replication"), **SMALL)
     assert agreement(instance, list(sampled_states(instance, 1, 2, 8))).difference is not None

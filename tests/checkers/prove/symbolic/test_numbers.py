@@ -26,7 +26,7 @@ from logproof.specs.cooperative_rebalance import protocol as cooperative_rebalan
 from logproof.specs.language import Int, Spec, SpecError
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.replication.properties import strong_isr
-from tests.checkers.prove import deceptive, planted
+from tests.checkers.prove import deceptive, injected
 from tests.checkers.prove.agreement import agreement
 from tests.checkers.prove.deceptive import spec
 from tests.checkers.prove.sampling import sampled_states, states_in_range
@@ -102,7 +102,7 @@ def test_a_step_out_of_range_does_not_wrap_into_it(of: Spec, failing: tuple[str,
     invariant = Invariant(at(of), (deceptive.x_is_zero,), numbers=BITS)
     induction = Induction(invariant)
     found = [f for name in invariant.sections for f in induction.section(name).failures]
-    assert (*failing, "violated") == (found[0].section, found[0].goal, found[0].answer)
+    assert (*failing, "violated") == (found[0].section, found[0].goal, found[0].verdict)
 
 
 def test_a_step_out_of_the_range_is_a_violation_and_not_wrapped_into_it() -> None:
@@ -113,7 +113,7 @@ def test_a_step_out_of_the_range_is_a_violation_and_not_wrapped_into_it() -> Non
     assert ("range", 1) == (found.verdict.broken, found.steps)
 
 
-@pytest.mark.parametrize("of", [planted.TICKETS, planted.with_too_many(), planted.PAIR], ids=lambda s: s.name)
+@pytest.mark.parametrize("of", [injected.TICKETS, injected.with_too_many(), injected.PAIR], ids=lambda s: s.name)
 @pytest.mark.one_by_default("pair")
 def test_small_specs_run_alike_in_bit_vectors(of: Spec) -> None:
     instance = at(of)
@@ -151,7 +151,7 @@ def test_a_proof_has_the_same_obligations_paths_and_failures_in_bit_vectors() ->
     broken = Induction(in_numbers(handover_invariant("assigned_at_once", 2, 1), BITS)).section(
         "leader_assign", ["assigned_partitions_are_free"]
     )
-    assert ["violated"] == [failure.answer for failure in broken.failures]
+    assert ["violated"] == [failure.verdict for failure in broken.failures]
 
 
 @pytest.mark.parametrize("numbers", NUMBERS)
@@ -164,7 +164,7 @@ def test_the_shortest_counterexample_is_as_short_in_bit_vectors(numbers: Numbers
 
 @pytest.mark.parametrize("numbers", NUMBERS)
 def test_k_induction_is_the_same_in_bit_vectors(numbers: Numbers) -> None:
-    found = k_induction(at(planted.PAIR_APART), SafetyProperties((planted.first_is_not_four,)), 3, numbers)
+    found = k_induction(at(injected.PAIR_APART), SafetyProperties((injected.first_is_not_four,)), 3, numbers)
     assert ("holds", 3) == (found.verdict.verdict, found.k)
 
 

@@ -16,7 +16,11 @@ COMPARISONS = {"==": operator.eq, "<": operator.lt, "<=": operator.le, ">": oper
 
 def test_terms_are_those_of_the_python_interface():
     (p, q), (x, y), (u, v) = z3.Bools("p q"), z3.Ints("x y"), z3.BitVecs("u v", 3)
-    pairs = [(terms.compare(name, *both), ask(*both)) for name, ask in COMPARISONS.items() for both in ((x, y), (u, v))]
+    pairs = [
+        (terms.compare(name, *both), send_request(*both))
+        for name, send_request in COMPARISONS.items()
+        for both in ((x, y), (u, v))
+    ]
     pairs += [(terms.ite(p, *both), z3.If(p, *both)) for both in ((p, q), (x, y), (u, v))]
     pairs += [(terms.and_(*some), z3.And(*some)) for some in ((), (p,), (p, q))]
     pairs += [(terms.or_(p, q), z3.Or(p, q)), (terms.not_(p), z3.Not(p))]

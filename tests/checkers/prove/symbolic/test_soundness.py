@@ -253,7 +253,7 @@ def test_an_initial_state_that_is_a_fault_is_shown(
     of = spec(deceptive.Counter, deceptive.grow, initial=initial)
     found = Induction(Invariant(at(of), (deceptive.bound_is_small,), (), (), unbounded)).section("initial").failures[0]
     assert found.counterexample is not None
-    assert ("violated", fault) == (found.answer, found.counterexample.fault)
+    assert ("violated", fault) == (found.verdict, found.counterexample.fault)
 
 
 @pytest.mark.parametrize("initial", [deceptive.assert_at_first, deceptive.start_outside])

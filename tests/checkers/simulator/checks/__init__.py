@@ -1,1 +1,1 @@
-"""Tests of the judges of runs."""
+"""Tests of the checkers of runs."""

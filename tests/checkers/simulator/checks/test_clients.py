@@ -1,4 +1,4 @@
-"""When a consumer may complain that it has skipped records."""
+"""When a consumer may report that it has skipped records."""
 
 from __future__ import annotations
 
@@ -49,13 +49,13 @@ def elect(run: Simulation, leader: int, epoch: int) -> None:
 
 
 @pytest.mark.parametrize(
-    ("is_unclean", "checks", "read_at_1", "complaint"),
+    ("is_unclean", "checks", "read_at_1", "problem"),
     [
         pytest.param(True, [(1, 2)], b"replaced", "", id="the leader has only an earlier epoch"),
         pytest.param(False, [(1, 2)], b"replaced", SKIPPED, id="no unclean election"),
         pytest.param(True, [], b"replaced", SKIPPED, id="no check, or one that Kafka's consumer passes rightly"),
         pytest.param(True, [(1, 1)], b"replaced", SKIPPED, id="the consumer went back to the record"),
-        pytest.param(True, [(0, 2)], b"replaced", SKIPPED, id="the record is newer than the answer"),
+        pytest.param(True, [(0, 2)], b"replaced", SKIPPED, id="the record is newer than the response"),
         pytest.param(True, [(1, 2)], None, SKIPPED, id="nothing was read at the offset"),
     ],
 )
@@ -63,7 +63,7 @@ def test_only_records_that_kafka_misses_may_be_skipped(
     is_unclean: bool,  # noqa: FBT001
     checks: list[tuple[int, int]],
     read_at_1: bytes | None,
-    complaint: str,
+    problem: str,
 ) -> None:
     cluster = cluster_with(1, 1, 6, is_unclean=is_unclean)
     consumer = cluster.deployment.consumers[0].fetcher.positions[0]
@@ -72,14 +72,14 @@ def test_only_records_that_kafka_misses_may_be_skipped(
     if read_at_1 is not None:
         read.append(ConsumedRecord(1, read_at_1))
     cluster.deployment.seen.append(Polled(0, CLIENT, 0, 0, tuple(read)))
-    assert find_skipped(cluster) == complaint
+    assert find_skipped(cluster) == problem
 
 
-@pytest.mark.parametrize(("offsets", "complaint"), [((0, 1), ""), ((0, 2), SKIPPED), ((), "")])
-def test_a_consumer_that_has_not_reached_the_end_has_all_before_its_last_record(offsets, complaint):
+@pytest.mark.parametrize(("offsets", "problem"), [((0, 1), ""), ((0, 2), SKIPPED), ((), "")])
+def test_a_consumer_that_has_not_reached_the_end_has_all_before_its_last_record(offsets, problem):
     cluster = cluster_with(1, 1, 1, is_unclean=False)
     cluster.deployment.seen.append(Polled(0, CLIENT, 0, 0, tuple(ConsumedRecord(it, b"%d" % it) for it in offsets)))
-    assert find_skipped(cluster, is_drained=False) == complaint
+    assert find_skipped(cluster, is_drained=False) == problem
 
 
 def test_the_last_reader_gets_what_a_deleted_partition_had():
@@ -97,9 +97,9 @@ def test_a_log_that_an_unclean_leader_has_replaced_does_not_count() -> None:
     leader.log.append(old.log.read(0, 1)[0])
     leader.high_watermark = 1
     cluster.deployment.seen.append(Polled(0, CLIENT, 0, 0, (ConsumedRecord(0, b"0"),)))
-    for leader_number, complaint in ((0, SKIPPED), (1, "")):
+    for leader_number, problem in ((0, SKIPPED), (1, "")):
         elect(cluster, leader_number, 1)
-        assert find_skipped(cluster) == complaint
+        assert find_skipped(cluster) == problem
 
 
 def test_a_consumer_is_done_only_when_the_current_leader_has_confirmed_its_position() -> None:

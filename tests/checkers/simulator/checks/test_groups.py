@@ -27,7 +27,7 @@ from logproof.model.protocol import (
     RequestId,
 )
 from logproof.simulator import cluster_with
-from tests.model.client.answers import new_fetcher
+from tests.model.client.responses import new_fetcher
 
 COOPERATIVE = Settings(protocol=Protocol.COOPERATIVE)
 
@@ -53,7 +53,7 @@ def owner(history, client: int, member: int, generation: int) -> ClassicMember:
 
 
 def commit(consumer: ClassicMember, number: int, offset: int, error: Error = Error.NONE) -> None:
-    """Send a commit, and get its answer."""
+    """Send a commit, and get its response."""
     history, request = (
         consumer.observer,
         OffsetCommitRequest(consumer.member_id, None, consumer.generation, (PartitionOffset(0, offset),)),
@@ -102,7 +102,7 @@ def test_a_commit_arrives_after_its_member_has_got_the_partition_again(protocol,
     history.send(new, 3, fetch := OffsetFetchRequest(0, 8, 1))
     history.receive(new, 3, fetch, OffsetFetchResponse(Error.NONE, late.offsets))
     assert ("offsets_are_linearizable" not in group.found()) == is_allowed
-    assert list(group.simulation.state.excuses) == ["the offsets of group g in t-0"] * is_allowed
+    assert list(group.simulation.state.expected_stalls) == ["the offsets of group g in t-0"] * is_allowed
 
 
 def test_offsets_that_the_checker_cannot_decide_are_not_examined(monkeypatch):
@@ -149,12 +149,12 @@ def test_a_deletion_explains_one_loss_of_an_offset_after_it(steps, is_allowed):
     }
     for number, step in enumerate(steps.split()):
         actions[step](number)
-    assert ("offsets_are_linearizable" not in group.found(), group.simulation.state.excuses) == (is_allowed, {})
+    assert ("offsets_are_linearizable" not in group.found(), group.simulation.state.expected_stalls) == (is_allowed, {})
 
 
-@pytest.mark.parametrize(("position", "complaints"), [(38, []), (39, ["handover_is_exact"])])
-def test_the_last_commit_is_the_last_that_was_sent(position: int, complaints: list[str]) -> None:
-    """It is refused, and an earlier one is answered later. The consumer may only not read after it."""
+@pytest.mark.parametrize(("position", "problems"), [(38, []), (39, ["handover_is_exact"])])
+def test_the_last_commit_is_the_last_that_was_sent(position: int, problems: list[str]) -> None:
+    """It is refused, and an earlier one gets a response later. The consumer may only not read after it."""
     group = Watched()
     history = group.observer
     consumer = owner(history, client=200, member=0, generation=2)
@@ -162,7 +162,7 @@ def test_the_last_commit_is_the_last_that_was_sent(position: int, complaints: li
     consumer.committed = {0: 26}
     consumer.fetcher.add(0, position)
     history.hand_over(consumer, 1)
-    assert group.found() == complaints
+    assert group.found() == problems
 
 
 def test_records_that_nobody_has_polled_are_missed_in_the_end() -> None:

@@ -1,4 +1,4 @@
-"""Bugs that break no step of a spec are planted in the code, and random runs find each by the judge of its kind."""
+"""Bugs that break no step of a spec are injected in the code, and random runs find each by the checker of its kind."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ UNCLEAN = s.Scenario(
     [s.Isolate(SOME_BROKER, range(200, 900), when=s.Every(300)), s.Stop(SOME_BROKER, 500, when=s.Every(500))],
 )
 RETENTION = s.Scenario(s.cluster_with(s.Topic("t", 1, 3, 2, retention_ms=300)), SENDS)
-PLANTED = [
+INJECTED = [
     (
         ControllerQuorum.claim_or_renounce, "controller.heartbeats = []", "pass",
         RunOptions("replication"), 7, "sessions_last",
@@ -47,13 +47,13 @@ PLANTED = [
         RETENTION, 0, "retention_keeps_young_records",
     ),
 ]  # fmt: skip
-"""A method, a piece of it, what takes its place, the runs, the seed that is tried first, and what a judge says."""
+"""A method, a piece of it, what takes its place, the runs, the seed that is tried first, and what a checker says."""
 
 
-@pytest.mark.parametrize("planted", PLANTED, ids=lambda planted: planted[0].__qualname__)
+@pytest.mark.parametrize("injected", INJECTED, ids=lambda injected: injected[0].__qualname__)
 @pytest.mark.slow
-def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, planted: Any) -> None:
-    method, right, wrong, order, seed, problem = planted
+def test_an_injected_bug_is_found(monkeypatch: pytest.MonkeyPatch, injected: Any) -> None:
+    method, right, wrong, order, seed, problem = injected
     source, names = dedent(getsource(method)), dict[str, Any]()
     assert right in source
     exec(f"from __future__ import annotations\n{source.replace(right, wrong)}", method.__globals__, names)  # noqa: S102

@@ -27,7 +27,7 @@ from logproof.model.protocol import (
     SyncGroupResponse,
     UserData,
 )
-from tests.model.client.answers import answer_all, new_fetcher
+from tests.model.client.responses import new_fetcher, respond_to_all
 
 pytestmark = pytest.mark.guarantees("GRP-1")
 
@@ -49,7 +49,7 @@ def test_a_member_that_has_missed_a_generation_names_partitions_in_vain(
 
 
 def admit(request: Request) -> Response:
-    """The answer of a coordinator that gives member 0 two partitions in generation 1."""
+    """The response of a coordinator that gives member 0 two partitions in generation 1."""
     if isinstance(request, JoinGroupRequest):
         return JoinGroupResponse(Error.NONE, 0, 1)
     return (
@@ -62,7 +62,7 @@ def consumer_with_partitions(instance: int | None = None, protocol: Protocol = P
     consumer = ClassicMember(Identity(0, range(9), instance), Settings(protocol), GroupObserver(), new_fetcher())
     for now in range(4):
         consumer.poll(now)
-        answer_all(consumer, admit, now)
+        respond_to_all(consumer, admit, now)
     assert (0b11, []) == (consumer.owned, consumer.requests)
     return consumer
 
@@ -70,11 +70,11 @@ def consumer_with_partitions(instance: int | None = None, protocol: Protocol = P
 def test_a_consumer_gives_up_its_partitions_after_committing_their_positions() -> None:
     consumer = consumer_with_partitions()
     consumer.heartbeat(5)
-    answer_all(consumer, lambda _: HeartbeatResponse(Error.REBALANCE_IN_PROGRESS), 5)
+    respond_to_all(consumer, lambda _: HeartbeatResponse(Error.REBALANCE_IN_PROGRESS), 5)
     consumer.poll(6)
     assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(0, 5), PartitionOffset(1, 5)))] == consumer.requests
     assert consumer.owned == 0b11
-    (join,) = answer_all(consumer, admit, 6)
+    (join,) = respond_to_all(consumer, admit, 6)
     assert isinstance(join, JoinGroupRequest)
     assert consumer.owned == 0
 
@@ -82,7 +82,7 @@ def test_a_consumer_gives_up_its_partitions_after_committing_their_positions() -
 def test_a_consumer_gives_up_its_partitions_in_time_even_if_it_cannot_commit() -> None:
     consumer = consumer_with_partitions()
     consumer.heartbeat(5)
-    answer_all(consumer, lambda _: HeartbeatResponse(Error.REBALANCE_IN_PROGRESS), 5)
+    respond_to_all(consumer, lambda _: HeartbeatResponse(Error.REBALANCE_IN_PROGRESS), 5)
     limit_ms = 6 + consumer.settings.max_poll_interval_ms
     for now in (6, limit_ms - 1):
         consumer.poll(now)
@@ -112,7 +112,7 @@ def consumer_without_assignment() -> ClassicMember:
     """A consumer that is in generation 1, and has asked for its assignment."""
     consumer = ClassicMember(Identity(0, range(9), None), Settings(), GroupObserver(), new_fetcher())
     consumer.poll(0)
-    assert [SyncGroupRequest(0, None, 1)] == answer_all(consumer, admit, 0)
+    assert [SyncGroupRequest(0, None, 1)] == respond_to_all(consumer, admit, 0)
     consumer.awaited = {1: consumer.requests.pop()}
     return consumer
 
@@ -144,21 +144,21 @@ def cooperative_consumer_that_rejoins(response: JoinGroupResponse) -> ClassicMem
     """A consumer that keeps two partitions of generation 1 while it rejoins, and gets a response."""
     consumer = consumer_with_partitions(protocol=Protocol.COOPERATIVE)
     consumer.heartbeat(5)
-    answer_all(consumer, lambda _: HeartbeatResponse(Error.REBALANCE_IN_PROGRESS), 5)
+    respond_to_all(consumer, lambda _: HeartbeatResponse(Error.REBALANCE_IN_PROGRESS), 5)
     consumer.poll(6)
     assert [JoinGroupRequest(0, 1, None, 1, 0b11)] == consumer.requests
     assert consumer.owned == 0b11
-    answer_all(consumer, lambda _: response, 6)
+    respond_to_all(consumer, lambda _: response, 6)
     return consumer
 
 
 def test_a_cooperative_consumer_gives_up_what_its_new_assignment_lacks_and_joins_again() -> None:
     consumer = cooperative_consumer_that_rejoins(JoinGroupResponse(Error.NONE, 0, 2))
-    answer_all(consumer, lambda _: SyncGroupResponse(Error.NONE, 0b01), 7)
+    respond_to_all(consumer, lambda _: SyncGroupResponse(Error.NONE, 0b01), 7)
     consumer.poll(8)
     assert [OffsetCommitRequest(0, None, 2, (PartitionOffset(1, 5),))] == consumer.requests
     assert consumer.owned == 0b11
-    answer_all(consumer, admit, 8)
+    respond_to_all(consumer, admit, 8)
     assert consumer.owned == 0b01
     consumer.poll(9)
     assert JoinGroupRequest(0, 1, None, 2, 0b01) in consumer.requests
@@ -182,7 +182,7 @@ def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
     limit_ms = consumer.polled_ms + consumer.settings.max_poll_interval_ms
     consumer.heartbeat(limit_ms)
     assert [HeartbeatRequest(0, None, 1)] == consumer.requests
-    answer_all(consumer, admit, limit_ms)
+    respond_to_all(consumer, admit, limit_ms)
     consumer.heartbeat(limit_ms + 1)
     assert [LeaveGroupRequest(0)] == consumer.requests
     consumer.poll(limit_ms + 2)
@@ -191,12 +191,12 @@ def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
 
 def test_a_cooperative_consumer_that_closes_during_a_revocation_commits_all_its_positions() -> None:
     consumer = cooperative_consumer_that_rejoins(JoinGroupResponse(Error.NONE, 0, 2))
-    answer_all(consumer, lambda _: SyncGroupResponse(Error.NONE, 0b01), 7)
+    respond_to_all(consumer, lambda _: SyncGroupResponse(Error.NONE, 0b01), 7)
     consumer.poll(8)
     consumer.is_closing = True
-    answer_all(consumer, admit, 8)
+    respond_to_all(consumer, admit, 8)
     assert not consumer.is_closed
     consumer.poll(9)
     assert [OffsetCommitRequest(0, None, 2, (PartitionOffset(0, 5),))] == consumer.requests
-    answer_all(consumer, admit, 9)
+    respond_to_all(consumer, admit, 9)
     assert consumer.is_closed

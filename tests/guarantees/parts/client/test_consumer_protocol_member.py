@@ -25,13 +25,13 @@ from logproof.model.protocol import (
     Request,
     Response,
 )
-from tests.model.client.answers import answer_all, new_fetcher
+from tests.model.client.responses import new_fetcher, respond_to_all
 
 pytestmark = pytest.mark.guarantees("GRP-2")
 
 
 def assign(partitions: PartitionSet) -> Callable[[Request], Response]:
-    """The answers of a coordinator that gives a member these partitions."""
+    """The responses of a coordinator that gives a member these partitions."""
     return lambda _: ConsumerGroupHeartbeatResponse(Error.NONE, 1, partitions)
 
 
@@ -41,7 +41,7 @@ def consumer_with(assignment: PartitionSet) -> ConsumerProtocolMember:
     consumer = ConsumerProtocolMember(Identity(0, range(99), None), settings, GroupObserver(), new_fetcher())
     for now in range(3):
         consumer.poll(now)
-        answer_all(consumer, assign(assignment), now)
+        respond_to_all(consumer, assign(assignment), now)
     assert (assignment, []) == (consumer.owned, consumer.requests)
     return consumer
 
@@ -49,18 +49,18 @@ def consumer_with(assignment: PartitionSet) -> ConsumerProtocolMember:
 def test_a_consumer_gives_up_a_partition_after_committing_its_position() -> None:
     consumer = consumer_with(0b11)
     consumer.heartbeat(3)
-    answer_all(consumer, assign(0b01), 3)
+    respond_to_all(consumer, assign(0b01), 3)
     consumer.poll(4)
     assert [OffsetCommitRequest(0, None, 1, (PartitionOffset(1, 5),))] == consumer.requests
     assert consumer.owned == 0b11
-    assert [ConsumerGroupHeartbeatRequest(0, None, 1, 0b01)] == answer_all(consumer, assign(0b01), 4)
+    assert [ConsumerGroupHeartbeatRequest(0, None, 1, 0b01)] == respond_to_all(consumer, assign(0b01), 4)
     assert consumer.owned == 0b01
 
 
 def test_a_consumer_gives_up_a_partition_in_time_even_if_it_cannot_commit() -> None:
     consumer = consumer_with(0b11)
     consumer.heartbeat(3)
-    answer_all(consumer, assign(0b01), 3)
+    respond_to_all(consumer, assign(0b01), 3)
     limit_ms = 4 + consumer.settings.max_poll_interval_ms
     for now in (4, limit_ms - 1):
         consumer.poll(now)
@@ -86,7 +86,7 @@ def test_a_consumer_whose_application_stops_polling_leaves_the_group() -> None:
     limit_ms = consumer.polled_ms + consumer.settings.max_poll_interval_ms
     consumer.heartbeat(limit_ms)
     assert [ConsumerGroupHeartbeatRequest(0, None, 1, 0b11)] == consumer.requests
-    answer_all(consumer, assign(0b11), limit_ms)
+    respond_to_all(consumer, assign(0b11), limit_ms)
     consumer.heartbeat(limit_ms + 1)
     assert [ConsumerGroupHeartbeatRequest(0, None, LEAVES, 0)] == consumer.requests
     assert consumer.owned == 0

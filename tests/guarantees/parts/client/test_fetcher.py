@@ -43,15 +43,15 @@ def connected(settings: ConsumerSettings, offset: int = 0) -> Position:
     return position
 
 
-def answer(position: Position, result: Fetched | FoundOffset, now: int = 0) -> list[bytes | None]:
-    """Answer the next query, and let the application take what comes."""
+def respond(position: Position, result: Fetched | FoundOffset, now: int = 0) -> list[bytes | None]:
+    """Respond to the next query, and let the application take what comes."""
     position.handle_result(position.next_query(now)[1], result, now)
     return [record.value for record in position.take(100)]
 
 
 def with_new_leader(settings: ConsumerSettings, read: Fetched = ABC) -> Position:
     position = connected(settings)
-    answer(position, read)
+    respond(position, read)
     position.update_leader(Leader(1, 6))
     return position
 
@@ -74,7 +74,7 @@ def test_a_log_that_lacks_the_epoch_may_diverge_before_the_offset_where_the_cons
     end_offset: int, goes_on_at: int, epoch: int
 ) -> None:
     position = with_new_leader(FROM_START, Fetched(Error.NONE, batch(0, b"a", b"b", b"c", epoch=2), 3))
-    answer(position, FoundOffset(Error.NONE, end_offset, 1))
+    respond(position, FoundOffset(Error.NONE, end_offset, 1))
     assert (position.state, position.offset, position.offset_epoch) == (FetchState.FETCHING, goes_on_at, epoch)
     assert position.uncertain_checks == [(1, goes_on_at)]
 
@@ -84,7 +84,7 @@ def test_before_kip_320_a_truncated_log_was_not_noticed() -> None:
     assert position.next_query(0) == (1, FetchPartition(0, 3, 6))
 
 
-def test_an_answer_about_an_older_leader_does_not_count() -> None:
+def test_a_response_about_an_older_leader_does_not_count() -> None:
     position = with_new_leader(FROM_START)
     _, query = position.next_query(0)
     position.update_leader(Leader(2, 7))
@@ -95,15 +95,15 @@ def test_an_answer_about_an_older_leader_does_not_count() -> None:
 @pytest.mark.parametrize(("reset", "timestamp", "offset"), [("earliest", EARLIEST, 4), ("latest", LATEST, 9)])
 def test_a_position_out_of_range_is_reset(reset: str, timestamp: int, offset: int) -> None:
     position = connected(replace(FROM_START, auto_offset_reset=reset), offset=77)
-    answer(position, Fetched(Error.OFFSET_OUT_OF_RANGE))
+    respond(position, Fetched(Error.OFFSET_OUT_OF_RANGE))
     assert position.next_query(100) == (0, OffsetQuery(0, timestamp, 0))
-    answer(position, FoundOffset(Error.NONE, offset), 100)
+    respond(position, FoundOffset(Error.NONE, offset), 100)
     assert position.next_query(100) == (0, FetchPartition(0, offset, 0))
 
 
 def test_without_a_reset_policy_the_application_must_choose_another_position() -> None:
     position = connected(replace(FROM_START, auto_offset_reset="none"), offset=77)
-    answer(position, Fetched(Error.OFFSET_OUT_OF_RANGE))
+    respond(position, Fetched(Error.OFFSET_OUT_OF_RANGE))
     assert position.state is FetchState.STOPPED
     position.seek(3)
     assert position.next_query(5000) == (0, FetchPartition(0, 3, 0))
@@ -111,7 +111,7 @@ def test_without_a_reset_policy_the_application_must_choose_another_position() -
 
 def reading_from_a_follower(switches: ConsumerSwitches) -> Position:
     position = connected(replace(FROM_START, client_rack=2, switches=switches))
-    answer(position, Fetched(Error.NONE, preferred_read_replica=2))
+    respond(position, Fetched(Error.NONE, preferred_read_replica=2))
     return position
 
 
@@ -137,7 +137,7 @@ def test_a_follower_that_can_not_serve_the_position_is_left(
     switches: ConsumerSwitches, error: Error, expected: object
 ) -> None:
     position = reading_from_a_follower(switches)
-    answer(position, Fetched(error))
+    respond(position, Fetched(error))
     assert position.next_query(100) == expected
 
 
@@ -146,8 +146,8 @@ def test_what_the_application_has_not_taken_comes_once_after_a_change_of_the_lea
     position.handle_result(position.next_query(0)[1], ABC, 0)
     assert [record.value for record in position.take(1)] == [b"a"]
     position.update_leader(Leader(1, 6))
-    assert answer(position, FoundOffset(Error.NONE, 3, 0)) == []
-    assert answer(position, ABC) == [b"b", b"c"]
+    assert respond(position, FoundOffset(Error.NONE, 3, 0)) == []
+    assert respond(position, ABC) == [b"b", b"c"]
 
 
 def test_an_abort_hides_no_other_transaction_of_its_producer() -> None:
@@ -157,4 +157,4 @@ def test_an_abort_hides_no_other_transaction_of_its_producer() -> None:
             Batch(offset, [Record(offset, 0, None, b"%d" % offset)], producer=Producer(7, 0, 0), is_transactional=True)
         )
         data += records + set_offset_and_epoch(marker(end, 7), offset + 1, 0)
-    assert answer(connected(FROM_START), Fetched(Error.NONE, data, 6, aborted_transactions=((7, 2),))) == [b"0", b"4"]
+    assert respond(connected(FROM_START), Fetched(Error.NONE, data, 6, aborted_transactions=((7, 2),))) == [b"0", b"4"]

@@ -166,7 +166,7 @@ def test_a_new_leader_gets_the_batch_without_waiting() -> None:
     assert [again.broker for again in producer.poll(1, 0)] == [2]
 
 
-def test_with_acks_0_nobody_answers() -> None:
+def test_with_acks_0_nobody_responds() -> None:
     producer = connected(replace(ONE_BY_ONE, enable_idempotence=False, acks=0))
     (request,) = send(producer, 0)
     assert (request.batch.header.producer_id, producer.requests) == (-1, {})
@@ -227,8 +227,8 @@ def write(partition: Partition, batches: int) -> None:
         partition.requests += partition.producer.poll(partition.now, 0)
 
 
-def change_leader_with_five_unanswered_batches(switches: ProducerSwitches, *, is_answered: bool) -> Partition:
-    """Broker 0 has written and replicated five batches, and pauses before it answers. Broker 1 takes over."""
+def change_leader_with_five_batches_in_flight(switches: ProducerSwitches, *, has_response: bool) -> Partition:
+    """Broker 0 has written and replicated five batches, and pauses before it responds. Broker 1 takes over."""
     partition = small_partition(replace(ONE_BY_ONE, switches=switches))
     write(partition, 5)
     partition.deliver()
@@ -237,7 +237,7 @@ def change_leader_with_five_unanswered_batches(switches: ProducerSwitches, *, is
     partition.learn()
     write(partition, 5)
     partition.deliver()
-    if not is_answered:
+    if not has_response:
         partition.responses.clear()
     partition.now = 1000
     partition.heal()
@@ -246,21 +246,21 @@ def change_leader_with_five_unanswered_batches(switches: ProducerSwitches, *, is
 
 def test_more_than_five_batches_in_flight_are_written_twice_after_a_change_of_the_leader() -> None:
     per_connection = ProducerSwitches(in_flight_limit_per_connection=True)
-    wrong = change_leader_with_five_unanswered_batches(per_connection, is_answered=False)
-    assert wrong.complaint() == "written twice: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"
-    assert change_leader_with_five_unanswered_batches(ProducerSwitches(), is_answered=False).complaint() is None
+    wrong = change_leader_with_five_batches_in_flight(per_connection, has_response=False)
+    assert wrong.problem() == "written twice: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"
+    assert change_leader_with_five_batches_in_flight(ProducerSwitches(), has_response=False).problem() is None
 
 
 def test_more_than_five_batches_in_flight_can_stop_the_producer_for_delivery_timeout_ms() -> None:
     per_connection = ProducerSwitches(in_flight_limit_per_connection=True)
-    stuck = change_leader_with_five_unanswered_batches(per_connection, is_answered=True)
-    assert (stuck.complaint(), stuck.now) == (None, 4000)
+    stuck = change_leader_with_five_batches_in_flight(per_connection, has_response=True)
+    assert (stuck.problem(), stuck.now) == (None, 4000)
     assert outcomes(stuck.producer)[5:] == [(ticket, SendOutcome.UNKNOWN) for ticket in range(5)]
-    assert change_leader_with_five_unanswered_batches(ProducerSwitches(), is_answered=True).now == 1080
+    assert change_leader_with_five_batches_in_flight(ProducerSwitches(), has_response=True).now == 1080
 
 
 def test_a_batch_behind_one_that_was_given_up_is_not_written_again_while_it_may_still_arrive() -> None:
-    for switches, complaint in (
+    for switches, problem in (
         (ProducerSwitches(), None),
         (ProducerSwitches(doubtful_batches_written_again=True), "written twice: [1]"),
     ):
@@ -278,14 +278,14 @@ def test_a_batch_behind_one_that_was_given_up_is_not_written_again_while_it_may_
         partition.requests += late
         partition.deliver()
         partition.heal()
-        assert partition.complaint() == complaint
+        assert partition.problem() == problem
 
 
 @pytest.mark.parametrize(
-    ("loses", "complaint"),
+    ("loses", "problem"),
     [("lose_response", "written twice: [0]"), ("lose_request", "out of order: [1, 0]")],
 )
-def test_without_idempotence_a_lost_message_repeats_or_reorders_records(loses: str, complaint: str) -> None:
+def test_without_idempotence_a_lost_message_repeats_or_reorders_records(loses: str, problem: str) -> None:
     """KAFKA-3197, and the motivation of KIP-98."""
     partition = small_partition(replace(ONE_BY_ONE, enable_idempotence=False))
     write(partition, 2)
@@ -294,13 +294,13 @@ def test_without_idempotence_a_lost_message_repeats_or_reorders_records(loses: s
     getattr(partition, loses)()
     partition.now = 1000
     partition.heal()
-    assert partition.complaint() == complaint
+    assert partition.problem() == problem
 
 
 # ------------------------------------------------------------------------------------------------------ random orders
 
 SMALL = replace(SHORT, buffer_memory=1200, max_block_ms=300)
-MUTANTS = {
+INJECTED_BUGS = {
     "last_batch_only": (1, "written twice: [6, 7, 8, 9]"),
     "any_first_sequence": (3, "written twice: [4, 5]"),
     "one_batch_remembered": (1, "written twice: [6, 7, 8, 9]"),
@@ -314,7 +314,7 @@ def run_random(partition: Partition, events: int) -> str | None:
         partition.step()
         assert 0 <= partition.producer.accumulator.available_bytes <= partition.producer.settings.buffer_memory
     partition.heal()
-    return partition.complaint()
+    return partition.problem()
 
 
 @pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 5000), marks=pytest.mark.deep)], ids=str)
@@ -322,7 +322,7 @@ def test_every_record_is_written_once_and_in_order_whatever_is_lost(seeds: range
     found = {
         seed: run_random(Partition(choices_from_seed(seed), SMALL, ProducerStateSwitches()), 400) for seed in seeds
     }
-    assert {seed: complaint for seed, complaint in found.items() if complaint} == {}
+    assert {seed: problem for seed, problem in found.items() if problem} == {}
 
 
 @settings(max_examples=8, deadline=None)
@@ -331,16 +331,14 @@ def test_every_record_is_written_once_and_in_order_in_any_order_of_events(data: 
     assert run_random(Partition(drawn(data), SMALL, ProducerStateSwitches()), 40) is None
 
 
-@pytest.mark.parametrize("mutant", MUTANTS)
-def test_what_a_replica_forgets_shows_in_the_log(mutant: str) -> None:
-    seed, complaint = MUTANTS[mutant]
-    assert (
-        run_random(Partition(choices_from_seed(seed), SMALL, ProducerStateSwitches(**{mutant: True})), 400) == complaint
-    )
+@pytest.mark.parametrize("bug", INJECTED_BUGS)
+def test_what_a_replica_forgets_shows_in_the_log(bug: str) -> None:
+    seed, problem = INJECTED_BUGS[bug]
+    assert run_random(Partition(choices_from_seed(seed), SMALL, ProducerStateSwitches(**{bug: True})), 400) == problem
 
 
 def test_a_producer_that_keeps_its_epoch_after_a_gap_believes_that_lost_records_are_written() -> None:
     """The first problem of KIP-360."""
     broken = replace(SMALL, switches=ProducerSwitches(sequences_restart_in_same_epoch=True))
-    complaint = run_random(Partition(choices_from_seed(38), broken, ProducerStateSwitches()), 400)
-    assert complaint == "12 was acknowledged, but is at None"
+    problem = run_random(Partition(choices_from_seed(38), broken, ProducerStateSwitches()), 400)
+    assert problem == "12 was acknowledged, but is at None"

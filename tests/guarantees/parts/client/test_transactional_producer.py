@@ -42,42 +42,42 @@ class Conversation:
         self.client.metadata.leaders[0] = Leader(0, 0)
         self.producer = TransactionalProducer("a", SETTINGS, self.client, ProducerObserver())
         self.transaction = Transaction(((0, b"v"),), OffsetCommitRequest(0, None, 1, ()))
-        self.answer(DONE)
+        self.respond(DONE)
         self.producer.begin(self.transaction, self.now)
-        self.answer(DONE)
-        self.answer(DONE)
+        self.respond(DONE)
+        self.respond(DONE)
 
-    def answer(self, response):
-        """Answer the next request, which must be the only one. Returns it."""
+    def respond(self, response):
+        """Respond to the next request, which must be the only one. Returns it."""
         self.now += 10
         self.producer.work(self.now)
         ((number, exchange),) = self.client.exchanges.items()
         self.client.exchanges.clear()
         is_search = isinstance(exchange.request, FindCoordinatorRequest | FindTransactionCoordinatorRequest)
         exchange.done(number, FindCoordinatorResponse(Error.NONE, 0) if is_search else response, self.now)
-        return self.answer(response) if is_search else exchange.request
+        return self.respond(response) if is_search else exchange.request
 
 
 @pytest.mark.parametrize(("error", "end"), [(Error.NONE, COMMIT), (Error.ILLEGAL_GENERATION, ABORT)])
 def test_a_commit_needs_the_records_and_the_offsets(error, end):
     conversation = Conversation()
-    requests = [conversation.answer(response) for response in (None, WRITTEN, OffsetCommitResponse(error), DONE)]
+    requests = [conversation.respond(response) for response in (None, WRITTEN, OffsetCommitResponse(error), DONE)]
     assert [type(request) for request in requests[:2]] == [TransactionalProduceRequest] * 2
     assert requests[-1] == end
 
 
 def test_a_batch_whose_time_is_up_aborts_its_transaction_and_needs_a_new_epoch():
     conversation = Conversation()
-    conversation.answer(None)
+    conversation.respond(None)
     conversation.now += 3 * SETTINGS.request_timeout_ms
-    assert [conversation.answer(DONE) for _ in range(2)] == [ABORT, InitTransactionsRequest("a", (7, 0), version=1)]
+    assert [conversation.respond(DONE) for _ in range(2)] == [ABORT, InitTransactionsRequest("a", (7, 0), version=1)]
 
 
 @pytest.mark.parametrize(("lost", "outcome"), [((), SendOutcome.FAILED), ((None,), SendOutcome.UNKNOWN)])
-def test_a_refused_commit_may_have_succeeded_if_an_answer_was_lost(lost, outcome):
+def test_a_refused_commit_may_have_succeeded_if_a_response_was_lost(lost, outcome):
     conversation = Conversation()
     for response in (WRITTEN, OffsetCommitResponse(Error.NONE), *lost, TransactionResponse(Error.PRODUCER_FENCED)):
-        conversation.answer(response)
+        conversation.respond(response)
     assert conversation.transaction.outcome is outcome
 
 
@@ -96,7 +96,7 @@ UNMAPPED = Error.INVALID_PRODUCER_ID_MAPPING
 def test_a_producer_whose_id_is_not_mapped_does_not_try_to_recover(responses, phase):
     conversation = Conversation()
     for response in responses:
-        conversation.answer(response)
+        conversation.respond(response)
     assert (conversation.producer.phase, conversation.transaction.outcome) == (phase, SendOutcome.FAILED)
 
 

@@ -36,7 +36,7 @@ def logs(brokers):
 
 
 def change(brokers, request, broker=0):
-    (error,) = brokers.ask(request, broker).errors
+    (error,) = brokers.send_request(request, broker).errors
     brokers.wait(60)
     return error
 
@@ -58,7 +58,7 @@ def deletion(offset, timeout_ms=LONG_MS):
     return protocol.DeleteRecordsRequest((protocol.DeletePartition(0, offset),), timeout_ms)
 
 
-def told(response):
+def reported(response):
     return response and (response.partitions[0].error, response.partitions[0].offset)
 
 
@@ -70,9 +70,9 @@ def told(response):
 def test_all_replicas_start_at_an_offset_up_to_the_high_watermark(offset, start, disk):
     brokers = cluster_of(disk=disk)
     right = (Error.OFFSET_OUT_OF_RANGE, NO_OFFSET) if start is None else (Error.NONE, start)
-    assert told(brokers.ask(deletion(offset))) == right
+    assert reported(brokers.send_request(deletion(offset))) == right
     assert logs(brokers) == dict.fromkeys(range(3), (start or 0, 4))
-    assert told(brokers.ask(deletion(0))) == (Error.NONE, start or 0)
+    assert reported(brokers.send_request(deletion(0))) == (Error.NONE, start or 0)
 
 
 def test_a_deletion_waits_for_the_followers_that_are_not_fenced():
@@ -82,21 +82,21 @@ def test_a_deletion_waits_for_the_followers_that_are_not_fenced():
     brokers.wait(39)
     assert (hasty(), patient(), logs(brokers)) == (None, None, {0: (3, 4), 1: (3, 4), 2: (0, 4)})
     brokers.wait(2)
-    assert (told(hasty()), patient()) == ((Error.REQUEST_TIMED_OUT, NO_OFFSET), None)
+    assert (reported(hasty()), patient()) == ((Error.REQUEST_TIMED_OUT, NO_OFFSET), None)
     brokers.happen(events.Fence(2))
-    assert told(patient()) == (Error.NONE, 3)
+    assert reported(patient()) == (Error.NONE, 3)
 
 
 def test_only_a_leader_deletes_and_only_what_is_committed():
     brokers = cluster_of()
-    assert [told(brokers.ask(deletion(1), it))[0] for it in (1, 3)] == [Error.NOT_LEADER_OR_FOLLOWER] * 2
+    assert [reported(brokers.send_request(deletion(1), it))[0] for it in (1, 3)] == [Error.NOT_LEADER_OR_FOLLOWER] * 2
     brokers.cut((0, 2))
     assert brokers.produce() is None
-    assert told(brokers.ask(deletion(5)))[0] is Error.OFFSET_OUT_OF_RANGE
+    assert reported(brokers.send_request(deletion(5)))[0] is Error.OFFSET_OUT_OF_RANGE
     response = brokers.send(deletion(LATEST))
     assert logs(brokers)[0] == (4, 5)
     brokers.elect(0, 1)
-    assert told(response())[0] is Error.NOT_LEADER_OR_FOLLOWER
+    assert reported(response())[0] is Error.NOT_LEADER_OR_FOLLOWER
 
 
 def test_followers_hear_of_a_deletion_at_once():
@@ -104,33 +104,33 @@ def test_followers_hear_of_a_deletion_at_once():
     response = brokers.send(deletion(1))
     assert set(map(type, brokers.cluster.partitions[0].fetches.values())).isdisjoint({ParkedFetch})
     brokers.wait(10)
-    assert told(response()) == (Error.NONE, 1)
+    assert reported(response()) == (Error.NONE, 1)
 
 
 @pytest.mark.parametrize(("retention_ms", "error"), [(None, Error.POLICY_VIOLATION), (LONG_MS, Error.NONE)])
 def test_a_topic_that_is_only_compacted_keeps_its_start(retention_ms, error):
     brokers = cluster_of(replace(TOPIC, is_compacted=True, retention_ms=retention_ms))
-    assert (told(brokers.ask(deletion(2)))[0], logs(brokers)[0]) == (error, (0 if error else 2, 4))
+    assert (reported(brokers.send_request(deletion(2)))[0], logs(brokers)[0]) == (error, (0 if error else 2, 4))
 
 
 def test_an_internal_topic_keeps_its_start():
     brokers = cluster_of()
     leader = brokers.cluster.brokers[0].replicas[0]
     leader.state = structs.replace(leader.state, topic=replace(TOPIC, name=OFFSETS_TOPIC))
-    assert (told(brokers.ask(deletion(2)))[0], logs(brokers)[0]) == (Error.INVALID_TOPIC_EXCEPTION, (0, 4))
+    assert (reported(brokers.send_request(deletion(2)))[0], logs(brokers)[0]) == (Error.INVALID_TOPIC_EXCEPTION, (0, 4))
 
 
 def test_a_deletion_that_is_not_stored_is_not_confirmed():
     brokers = cluster_of(Topic(replication_factor=1, replicas=(0,)), DISK)
     brokers.happen(events.FailDisk(0, 1))
-    assert told(brokers.ask(deletion(2)))[0] is Error.KAFKA_STORAGE_ERROR
+    assert reported(brokers.send_request(deletion(2)))[0] is Error.KAFKA_STORAGE_ERROR
 
 
 @pytest.mark.parametrize("disk", [None, DISK], ids=["memory", "disk"])
 def test_a_retry_is_recognised_after_its_batch_is_deleted_and_its_leader_has_crashed(disk):
     brokers = cluster_of(Topic(replication_factor=1, replicas=(0,)), disk)
     assert brokers.produce(producer=Producer(7, 0, 0)).base_offset == 4
-    brokers.ask(deletion(LATEST))
+    brokers.send_request(deletion(LATEST))
     for event in (events.Fence(0), events.Restart(0, 0), events.ElectUncleanly(0, 0)):
         brokers.scheduler.perform(event)
         brokers.wait(100)
@@ -270,7 +270,7 @@ def test_a_leader_sets_the_timestamps_only_while_its_topic_says_so():
         data = brokers.batch(2)
         sent_ms = brokers.scheduler.now
         brokers.wait(7)
-        (result,) = brokers.ask(protocol.ProduceRequest(-1, LONG_MS, ((0, data),))).partitions
+        (result,) = brokers.send_request(protocol.ProduceRequest(-1, LONG_MS, ((0, data),))).partitions
         stored = brokers.cluster.brokers[1].replicas[0].log.batches[-1]
         times = {it.timestamp - sent_ms for it in records(stored.data)}
         found.append((stored.header.timestamp_type, times, max(result.log_append_time - sent_ms, -1)))
@@ -314,7 +314,7 @@ def test_a_batch_may_be_as_large_as_its_topic_says(room, error):
 def test_a_fetch_gets_as_many_batches_as_fit_and_at_least_one(room, count):
     brokers = cluster_of()
     size = len(brokers.batch(2))
-    response = brokers.ask(protocol.FetchRequest((protocol.FetchPartition(0, 0, 0, 2 * size + room),), 0))
+    response = brokers.send_request(protocol.FetchRequest((protocol.FetchPartition(0, 0, 0, 2 * size + room),), 0))
     assert len(response.partitions[0].records) == count * size
 
 
@@ -324,7 +324,10 @@ def test_a_lower_min_insync_replicas_lets_writes_go_on_and_voids_the_elr():
     brokers.happen(events.Fence(1))
     brokers.happen(events.Fence(2))
     assert (brokers.produce().error, brokers.cluster.metadata.partitions[0].elr) == (Error.NOT_ENOUGH_REPLICAS, {2})
-    assert brokers.ask(protocol.ProduceRequest(1, LONG_MS, ((0, brokers.batch()),))).partitions[0].error is Error.NONE
+    assert (
+        brokers.send_request(protocol.ProduceRequest(1, LONG_MS, ((0, brokers.batch()),))).partitions[0].error
+        is Error.NONE
+    )
     configure(brokers, min_insync_replicas=1)
     assert (brokers.produce().error, brokers.cluster.metadata.partitions[0].elr) == (Error.NONE, set())
     configure(brokers, min_insync_replicas=9)

@@ -46,32 +46,32 @@ class Client:
         self.scheduler.schedule_effects()
         self.scheduler.run(until_ms=self.scheduler.now + duration_ms)
 
-    def ask(self, request: Request, broker: int = 0) -> Any:
+    def send_request(self, request: Request, broker: int = 0) -> Any:
         """The response to a request."""
         self.cluster.handle(broker, RequestId(CLIENT, self.scheduler.now), request, self.scheduler.now)
         self.scheduler.schedule_effects()
-        while not self.cluster.answers:
+        while not self.cluster.responses:
             self.wait(1)
         self.wait(5)
-        return self.cluster.answers.pop().response
+        return self.cluster.responses.pop().response
 
     def produce(self, key: bytes | None, partition: int = 0, broker: int = 0) -> Error:
         """Write a record with acks=all."""
         data = encode(Batch(0, [Record(0, self.scheduler.now, key, b"v")]))
-        error: Error = self.ask(ProduceRequest(-1, 100, ((partition, data),)), broker).partitions[0].error
+        error: Error = self.send_request(ProduceRequest(-1, 100, ((partition, data),)), broker).partitions[0].error
         return error
 
     def fetch(self, offset: int) -> Any:
         """Read the first partition."""
-        return self.ask(FetchRequest((FetchPartition(0, offset),), 30)).partitions[0]
+        return self.send_request(FetchRequest((FetchPartition(0, offset),), 30)).partitions[0]
 
 
 def test_a_topic_that_is_created_again_has_other_partitions() -> None:
     client, topic = Client(), Topic("a", 2, replicas=(0, 1, 2))
     for request in (CreateTopicsRequest((topic,)), CreatePartitionsRequest((("a", 3),)), DeleteTopicsRequest(("a",))):
-        assert client.ask(request).errors == (Error.NONE,)
-    assert client.ask(CreateTopicsRequest((topic, topic))).errors == (Error.NONE, Error.TOPIC_ALREADY_EXISTS)
-    assert [part.partition for part in client.ask(MetadataRequest()).topics[0].partitions] == [3, 4]
+        assert client.send_request(request).errors == (Error.NONE,)
+    assert client.send_request(CreateTopicsRequest((topic, topic))).errors == (Error.NONE, Error.TOPIC_ALREADY_EXISTS)
+    assert [part.partition for part in client.send_request(MetadataRequest()).topics[0].partitions] == [3, 4]
     assert [client.produce(None, partition) for partition in (0, 3)] == [Error.UNKNOWN_TOPIC_ID, Error.NONE]
     assert list(client.cluster.partitions) == [3, 4]
 
@@ -86,7 +86,7 @@ def test_a_topic_that_is_created_again_has_other_partitions() -> None:
     ],
 )
 def test_a_topic_that_can_not_be_is_refused(topic: Topic, error: Error) -> None:
-    assert Client().ask(CreateTopicsRequest((topic,))).errors == (error,)
+    assert Client().send_request(CreateTopicsRequest((topic,))).errors == (error,)
 
 
 def test_leaders_are_spread_over_the_brokers() -> None:
@@ -97,7 +97,7 @@ def test_leaders_are_spread_over_the_brokers() -> None:
 def test_only_the_leader_takes_batches_and_only_whole_ones() -> None:
     client = Client(Topic(replicas=(0, 1, 2)))
     assert client.produce(None, broker=1) is Error.NOT_LEADER_OR_FOLLOWER
-    assert client.ask(ProduceRequest(1, 100, ((0, b"no batch"),))).partitions[0].error is Error.CORRUPT_MESSAGE
+    assert client.send_request(ProduceRequest(1, 100, ((0, b"no batch"),))).partitions[0].error is Error.CORRUPT_MESSAGE
 
 
 def test_a_fetch_without_records_waits_until_its_time_is_up() -> None:

@@ -91,7 +91,7 @@ def test_a_refusal_waits_until_what_it_rests_on_is_committed() -> None:
     schedule.commit(A, B)
     schedule.take(e.Unfence(1))
     schedule.commit(A, B)
-    schedule.take(e.ReadMetadata(0, ALL), e.ReadMetadata(1, ALL), e.Fetch(0, 1), e.AnswerFetch(0, 1), e.Fence(1))
+    schedule.take(e.ReadMetadata(0, ALL), e.ReadMetadata(1, ALL), e.Fetch(0, 1), e.ServeFetch(0, 1), e.Fence(1))
     schedule.take(e.AlterPartition(0, 0, A))
     requests = schedule.run.cluster.partitions[0].requests.values()
     assert [request and request[1] for request in requests] == [None, None]
@@ -109,7 +109,7 @@ def cluster_after_refusal(switches: Switches) -> Schedule:
     schedule.elect(C, B)
     schedule.take(e.Unfence(1), e.Readd(0, 1))
     schedule.commit(C, B)
-    schedule.take(e.ReadMetadata(0, ALL), e.Fetch(0, 1), e.AnswerFetch(0, 1), e.AlterPartition(0, 0, A))
+    schedule.take(e.ReadMetadata(0, ALL), e.Fetch(0, 1), e.ServeFetch(0, 1), e.AlterPartition(0, 0, A))
     return schedule
 
 

@@ -38,7 +38,7 @@ pytestmark = pytest.mark.guarantees("GRP-4")
 LOG, LEADER, FOLLOWERS = 1, 0, (1, 2)
 """The partition with the log of the group, and its brokers."""
 JOIN = ConsumerGroupHeartbeatRequest(0, None, JOINS, 0, group_id="g")
-QUESTION = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id="g")
+REQUEST = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id="g")
 
 
 def commit(offset: int) -> Request:
@@ -69,20 +69,20 @@ def perform(cluster: Cluster, *events: Event) -> None:
 def replicate(cluster: Cluster, *followers: int, leader: int = LEADER) -> None:
     """Let followers copy all that the leader has, and hear that it is committed."""
     for follower in (followers or FOLLOWERS) * 3:
-        for kind in (e.Fetch, e.AnswerFetch, e.TakeResponse):
+        for kind in (e.Fetch, e.ServeFetch, e.TakeResponse):
             cluster.perform(kind(LOG, follower))
     cluster.perform(e.UpdateHighWatermark(leader, 0))
 
 
-def ask(cluster: Cluster, request: Request, broker: int = LEADER) -> Response | None:
+def send_request(cluster: Cluster, request: Request, broker: int = LEADER) -> Response | None:
     """Take a request to a broker. Returns the response, if there is one at once."""
-    cluster.answers.clear()
+    cluster.responses.clear()
     cluster.handle(broker, RequestId(CLIENT, len(cluster.effects)), request, 10)
-    return cluster.answers[0].response if cluster.answers else None
+    return cluster.responses[0].response if cluster.responses else None
 
 
 def errors(cluster: Cluster) -> list[Error]:
-    return [answer.response.error for answer in cluster.answers]
+    return [response.response.error for response in cluster.responses]
 
 
 def delete_topic(cluster: Cluster, name: str) -> None:
@@ -90,9 +90,9 @@ def delete_topic(cluster: Cluster, name: str) -> None:
     perform(cluster, e.Forward(LEADER, CLIENT, 0, CONTROLLER), e.ReadMetadata(LEADER, ALL))
 
 
-def test_an_answer_waits_until_the_followers_have_the_records() -> None:
+def test_a_response_waits_until_the_followers_have_the_records() -> None:
     cluster = cluster_with_coordinator()
-    assert ask(cluster, JOIN) is None
+    assert send_request(cluster, JOIN) is None
     replicate(cluster, 1)
     assert errors(cluster) == []
     replicate(cluster, 2)
@@ -101,31 +101,31 @@ def test_an_answer_waits_until_the_followers_have_the_records() -> None:
 
 def test_a_committed_offset_is_told_with_its_leader_epoch_once_the_followers_have_it() -> None:
     cluster = cluster_with_coordinator(Protocol.EAGER)
-    ask(cluster, commit(7))
+    send_request(cluster, commit(7))
     replicate(cluster, 1)
-    assert ask(cluster, QUESTION) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, NO_OFFSET),))
+    assert send_request(cluster, REQUEST) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, NO_OFFSET),))
     replicate(cluster)
-    assert ask(cluster, QUESTION) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 7, 3),))
+    assert send_request(cluster, REQUEST) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 7, 3),))
 
 
 @pytest.mark.parametrize("is_topic_deleted", [False, True])
 def test_offsets_are_deleted_by_an_operator_or_with_their_topic(*, is_topic_deleted: bool) -> None:
     cluster = cluster_with_coordinator(Protocol.EAGER)
-    ask(cluster, commit(7))
+    send_request(cluster, commit(7))
     if is_topic_deleted:
         delete_topic(cluster, "t")
         assert cluster.perform(e.CheckGroups(LEADER, 0), 11)
     else:
-        ask(cluster, OffsetDeleteRequest(1, group_id="g"))
+        send_request(cluster, OffsetDeleteRequest(1, group_id="g"))
     replicate(cluster)
-    assert ask(cluster, QUESTION) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, NO_OFFSET),))
+    assert send_request(cluster, REQUEST) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, NO_OFFSET),))
 
 
 def test_what_the_log_refuses_has_not_happened() -> None:
     """The two followers are fenced and leave the ISR, so no member can join."""
     cluster = cluster_with_coordinator()
     perform(cluster, e.Fence(1), e.Fence(2), e.ReadMetadata(LEADER, ALL))
-    ask(cluster, JOIN)
+    send_request(cluster, JOIN)
     assert errors(cluster) == [Error.COORDINATOR_NOT_AVAILABLE]
     assert coordinator_at(cluster, LEADER).groups["g"].group.members == {}
     assert cluster.partitions[LOG].replicas[LEADER].log.end_offset == 1
@@ -134,23 +134,23 @@ def test_what_the_log_refuses_has_not_happened() -> None:
 def test_a_new_coordinator_is_silent_until_all_that_it_has_read_is_committed() -> None:
     """It has the last commit in its log, but has not heard that the coordinator before it has acknowledged it."""
     cluster = cluster_with_coordinator(Protocol.EAGER)
-    ask(cluster, commit(7))
-    for kinds in ((e.Fetch, e.AnswerFetch, e.TakeResponse), (e.Fetch, e.AnswerFetch)):
+    send_request(cluster, commit(7))
+    for kinds in ((e.Fetch, e.ServeFetch, e.TakeResponse), (e.Fetch, e.ServeFetch)):
         perform(cluster, *(kind(LOG, follower) for follower in FOLLOWERS for kind in kinds))
     perform(cluster, e.Elect(LOG, 1), e.ReadMetadata(1, ALL), e.LoadGroups(1, 0, 1))
     assert coordinator_at(cluster, 1).is_loaded
-    assert ask(cluster, QUESTION, 1) == OffsetFetchResponse(Error.COORDINATOR_LOAD_IN_PROGRESS)
+    assert send_request(cluster, REQUEST, 1) == OffsetFetchResponse(Error.COORDINATOR_LOAD_IN_PROGRESS)
     assert cluster.active_coordinator("g") is coordinator_at(cluster, LEADER)
     perform(cluster, e.ReadMetadata(LEADER, ALL), e.ReadMetadata(2, ALL))
     replicate(cluster, 0, 2, leader=1)
     assert cluster.active_coordinator("g") is coordinator_at(cluster, 1)
-    assert ask(cluster, QUESTION, 1) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 7, 3),))
+    assert send_request(cluster, REQUEST, 1) == OffsetFetchResponse(Error.NONE, (PartitionOffset(0, 7, 3),))
 
 
 def test_a_coordinator_ends_when_its_broker_leads_in_a_later_epoch() -> None:
-    """Another broker has led the log in between. Who waits for an answer hears that."""
+    """Another broker has led the log in between. Who waits for a response hears that."""
     cluster = cluster_with_coordinator()
-    assert ask(cluster, JOIN) is None
+    assert send_request(cluster, JOIN) is None
     perform(cluster, e.Elect(LOG, 1), e.Elect(LOG, LEADER), e.ReadMetadata(LEADER, ALL))
     assert (coordinator_at(cluster, LEADER).is_active, errors(cluster)) == (False, [Error.NOT_COORDINATOR])
 
@@ -165,9 +165,9 @@ def test_a_coordinator_ends_when_its_log_is_deleted(*, stays: bool) -> None:
 
 def test_a_coordinator_ends_without_a_word_when_its_broker_dies() -> None:
     cluster = cluster_with_coordinator()
-    assert ask(cluster, JOIN) is None
+    assert send_request(cluster, JOIN) is None
     perform(cluster, e.Fence(LEADER), e.Restart(LEADER))
-    assert (cluster.brokers[LEADER].groups.contexts, cluster.answers) == ({}, [])
+    assert (cluster.brokers[LEADER].groups.contexts, cluster.responses) == ({}, [])
 
 
 def test_a_coordinator_ends_when_the_disk_of_its_broker_fails() -> None:
@@ -181,7 +181,7 @@ def test_followers_copy_what_compaction_has_left_at_their_leader() -> None:
     """Broker 2 has copied the log before, and keeps both records until it is compacted itself."""
     cluster = cluster_with_coordinator()
     for offset in (7, 8):
-        ask(cluster, commit(offset))
+        send_request(cluster, commit(offset))
     replicate(cluster)
     perform(cluster, e.CleanLog(LEADER, LOG), e.Readd(LOG, 1), e.ReadMetadata(LEADER, ALL), e.ReadMetadata(2, ALL))
     replicate(cluster)

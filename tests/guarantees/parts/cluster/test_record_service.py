@@ -45,7 +45,7 @@ def unreplicated(brokers, timeout_ms=LONG_MS):
 
 
 def fetch(brokers, offset=0, **fields):
-    return brokers.ask(FetchRequest((FetchPartition(0, offset, **fields),), 0)).partitions[0]
+    return brokers.send_request(FetchRequest((FetchPartition(0, offset, **fields),), 0)).partitions[0]
 
 
 def test_acks_all_waits_until_the_whole_isr_has_the_batch(brokers):
@@ -84,7 +84,7 @@ def test_a_silent_follower_leaves_the_isr_so_that_producers_can_go_on():
 
 
 def test_a_follower_takes_no_batch(brokers):
-    response = brokers.ask(ProduceRequest(1, LONG_MS, ((0, brokers.batch()),)), 1)
+    response = brokers.send_request(ProduceRequest(1, LONG_MS, ((0, brokers.batch()),)), 1)
     assert response.partitions[0].error is Error.NOT_LEADER_OR_FOLLOWER
 
 
@@ -104,14 +104,14 @@ def test_a_repeated_batch_is_appended_once_also_after_its_leader_has_restarted(b
 
 
 def test_brokers_give_out_different_producer_ids(brokers):
-    assert len({brokers.ask(InitProducerIdRequest(), broker).producer_id for broker in (0, 1, 2, 0)}) == 4
+    assert len({brokers.send_request(InitProducerIdRequest(), broker).producer_id for broker in (0, 1, 2, 0)}) == 4
 
 
 @pytest.mark.parametrize("acks", [1, -1])
 def test_a_batch_that_the_only_disk_has_refused_is_neither_acknowledged_nor_committed(acks):
     brokers = Brokers(storage_of(DiskSettings()), topics=(Topic(min_insync_replicas=1, replicas=(0,)),))
     brokers.happen(events.FailDisk(0, FULL))
-    response = brokers.ask(ProduceRequest(acks, LONG_MS, ((0, brokers.batch()),)))
+    response = brokers.send_request(ProduceRequest(acks, LONG_MS, ((0, brokers.batch()),)))
     assert (response.partitions[0].error, brokers.cluster.partitions[0].committed_offset) == (
         Error.KAFKA_STORAGE_ERROR,
         0,
@@ -135,10 +135,10 @@ def test_a_new_leader_tells_the_end_only_when_it_knows_what_is_committed(brokers
     brokers.cut((0, 2), (1, 2))
     brokers.elect(0, 1)
     question = ListOffsetsRequest((OffsetQuery(0, LATEST),))
-    assert brokers.ask(question, 1).partitions[0].error is Error.OFFSET_NOT_AVAILABLE
+    assert brokers.send_request(question, 1).partitions[0].error is Error.OFFSET_NOT_AVAILABLE
     brokers.cut()
     brokers.wait(60)
-    assert brokers.ask(question, 1).partitions[0].offset == 2
+    assert brokers.send_request(question, 1).partitions[0].offset == 2
 
 
 def test_a_leader_that_has_missed_its_election_hears_of_it_later(brokers):

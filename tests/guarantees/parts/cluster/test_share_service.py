@@ -28,11 +28,11 @@ class Group(Brokers):
     def fetch(self, member, records=9, broker=0):
         """The offsets that a member acquires, once the broker has the group's state."""
         request = ShareFetchRequest("g", member, RECORDS, records)
-        response = self.ask(request, broker)
-        return (self.ask(request, broker) if response.error else response).acquired
+        response = self.send_request(request, broker)
+        return (self.send_request(request, broker) if response.error else response).acquired
 
     def acknowledge(self, member, accepted, released=(), broker=0):
-        response = self.ask(ShareAcknowledgeRequest("g", member, RECORDS, accepted, released), broker)
+        response = self.send_request(ShareAcknowledgeRequest("g", member, RECORDS, accepted, released), broker)
         return response and response.error
 
 
@@ -51,7 +51,7 @@ def test_an_acknowledgement_waits_until_it_is_replicated_and_nobody_gets_its_rec
     group.wait(LOCK_MS - 60)
     group.cut((2, 1))
     assert (group.acknowledge(0, (1,)), group.fetch(1)) == (None, (2, 3))
-    assert group.cluster.brokers[2].shares.coordinators[0].take_answers() == []
+    assert group.cluster.brokers[2].shares.coordinators[0].take_responses() == []
 
 
 @pytest.mark.parametrize(("has_bug", "acquired"), [(False, (1, 2, 3)), (True, ())])

@@ -52,12 +52,12 @@ class Transaction(Brokers):
         log = Topic(TRANSACTIONS_TOPIC, 1, 2, 1, replicas=(COORDINATOR, 1))
         settings = TransactionSettings(1, log, transaction_timeout_ms=LONG_MS, retry_backoff_ms=10)
         super().__init__(topics=(inputs, offsets, log), offsets_topic=offsets, transactions=settings)
-        started = self.ask(InitTransactionsRequest("a", NEW.producer, timeout_ms), COORDINATOR)
+        started = self.send_request(InitTransactionsRequest("a", NEW.producer, timeout_ms), COORDINATOR)
         self.producer = started.producer_id, started.producer_epoch
         assert (self.add(RECORDS), self.write(0)) == (Error.NONE, Error.NONE)
 
     def error_of(self, request, broker=COORDINATOR):
-        response = self.ask(request, broker)
+        response = self.send_request(request, broker)
         return response and response.error
 
     def add(self, partition, broker=COORDINATOR):
@@ -65,7 +65,7 @@ class Transaction(Brokers):
 
     def write(self, sequence, epoch=0):
         data = self.batch(producer=Producer(self.producer[0], epoch, sequence), is_transactional=True)
-        return self.ask(TransactionalProduceRequest("a", LONG_MS, RECORDS, data)).partitions[0].error
+        return self.send_request(TransactionalProduceRequest("a", LONG_MS, RECORDS, data)).partitions[0].error
 
     def end(self, *, commits=True):
         return self.error_of(EndTxnRequest("a", self.producer, commits))
@@ -76,12 +76,14 @@ class Transaction(Brokers):
         assert (self.add(OFFSETS), self.error_of(request, 0)) == (Error.NONE, Error.NONE)
 
     def committed_offset(self, broker=0):
-        response = self.ask(OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id="g"), broker)
+        response = self.send_request(OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id="g"), broker)
         return response.error or response.offsets[0].offset
 
     def read(self):
         """Whether a read_committed consumer gets batches, and which transactions it must drop."""
-        fetched = self.ask(FetchRequest((FetchPartition(RECORDS, 0),), 0, is_read_committed=True)).partitions[0]
+        fetched = self.send_request(FetchRequest((FetchPartition(RECORDS, 0),), 0, is_read_committed=True)).partitions[
+            0
+        ]
         return bool(fetched.records), fetched.aborted_transactions
 
     def markers(self):
@@ -199,7 +201,7 @@ def test_the_later_record_of_an_offset_counts_before_and_after_compaction(later,
 @pytest.mark.parametrize("commits", [True, False])
 def test_an_offset_outlives_compaction_behind_a_staged_one_that_is_open_or_aborted(commits):
     transaction = Transaction()
-    transaction.ask(PLAIN_COMMIT)
+    transaction.send_request(PLAIN_COMMIT)
     transaction.stage(7)
     transaction.happen(CleanLog(1, OFFSETS))
     transaction.end(commits=commits)
@@ -220,5 +222,5 @@ def test_the_opposite_outcome_is_refused_while_markers_are_under_way(commits):
 def test_an_unstable_offset_does_not_hide_those_of_other_partitions():
     transaction = Transaction()
     transaction.stage(7)
-    response = transaction.ask(OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 0b11, group_id="g"))
+    response = transaction.send_request(OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 0b11, group_id="g"))
     assert (response.error, response.offsets) == (Error.UNSTABLE_OFFSET_COMMIT, (PartitionOffset(1, NO_OFFSET),))

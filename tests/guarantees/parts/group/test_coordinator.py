@@ -55,14 +55,14 @@ def coordinator_of(log: MemoryLog, settings: Settings, now: int) -> Coordinator:
 
 
 def send(coordinator: Coordinator, request: Request, now: int) -> Error:
-    """Let a coordinator handle a request, and do what is due then. Returns the error of its only answer."""
+    """Let a coordinator handle a request, and do what is due then. Returns the error of its only response."""
     coordinator.handle(RequestId(0, now), request, now)
     coordinator.check_time(now)
     coordinator.commit(now)
-    ((request_id, answer),) = coordinator.sent
+    ((request_id, response),) = coordinator.sent
     coordinator.sent.clear()
     assert request_id == RequestId(0, now)
-    return answer.error
+    return response.error
 
 
 def group_of_one(log: MemoryLog, settings: Settings) -> Coordinator:
@@ -115,9 +115,9 @@ def test_a_member_that_keeps_a_partition_of_another_one_is_removed() -> None:
         (2, 0b11, Error.FENCED_MEMBER_EPOCH),
         (4, 0b01, Error.FENCED_MEMBER_EPOCH),
     ],
-    ids=["present epoch", "missed answer", "missed answer, but more partitions", "later epoch"],
+    ids=["present epoch", "missed response", "missed response, but more partitions", "later epoch"],
 )
-def test_only_a_member_that_has_missed_an_answer_may_name_another_epoch(epoch: int, owned: int, error: Error) -> None:
+def test_only_a_member_that_has_missed_a_response_may_name_another_epoch(epoch: int, owned: int, error: Error) -> None:
     coordinator = group_of_two(MemoryLog())
     assert send(coordinator, ConsumerGroupHeartbeatRequest(0, None, 2, 0b01), 4000) is Error.NONE
     group = coordinator.groups[""].group
@@ -210,7 +210,7 @@ def test_the_last_member_to_rejoin_finds_no_place_in_a_full_group() -> None:
         if now == 1:
             coordinator.check_time(now)
         coordinator.commit(now)
-    errors = {request_id.correlation_id: answer.error for request_id, answer in coordinator.sent}
+    errors = {request_id.correlation_id: response.error for request_id, response in coordinator.sent}
     assert errors == dict.fromkeys(range(5), Error.NONE) | {5: Error.GROUP_MAX_SIZE_REACHED}
     assert {0, 2} == set(coordinator.groups[""].group.members)
 

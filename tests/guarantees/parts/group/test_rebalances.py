@@ -42,9 +42,9 @@ def hear(coordinator: Coordinator, now: int, *requests: Request) -> dict[int, Er
         coordinator.handle(RequestId(client, now), request, now)
     coordinator.check_time(now)
     coordinator.commit(now)
-    answers = {request_id.client: answer.error for request_id, answer in coordinator.sent}
+    responses = {request_id.client: response.error for request_id, response in coordinator.sent}
     coordinator.sent.clear()
-    return answers
+    return responses
 
 
 def newcomer(number: int) -> JoinGroupRequest:
@@ -137,7 +137,7 @@ def test_a_waiting_process_hears_that_another_one_has_taken_its_place() -> None:
     assert hear(coordinator, 3000, REJOINING[0]) == {0: OK, 3: OK}
 
 
-def test_a_member_that_has_missed_an_answer_gets_it_again() -> None:
+def test_a_member_that_has_missed_a_response_gets_it_again() -> None:
     coordinator = group_of_two()
     for now, member in ((1000, NO_MEMBER), (1500, 1)):
         assert hear(coordinator, now, structs.replace(newcomer(1), member_id=member)) == {1: OK}

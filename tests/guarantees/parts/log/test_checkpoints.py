@@ -65,7 +65,7 @@ def test_a_cut_lowers_the_recovery_point_and_what_is_compacted() -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "complaint"),
+    ("text", "message"),
     [
         ("1\n0\n", "line 1 is '1'; it should be the version, 0"),
         ("x\n0\n", "line 1 is 'x'; it should be the version, 0"),
@@ -79,10 +79,10 @@ def test_a_cut_lowers_the_recovery_point_and_what_is_compacted() -> None:
         ("0\n1\n\xff 1 7\n", "byte 4 is not UTF-8"),
     ],
 )
-def test_garbage_is_refused_with_its_place(text: str, complaint: str) -> None:
+def test_garbage_is_refused_with_its_place(text: str, message: str) -> None:
     with pytest.raises(CorruptCheckpoint) as caught:
         holding(text).read()
-    assert str(caught.value).startswith(f"{PATH}: {complaint}")
+    assert str(caught.value).startswith(f"{PATH}: {message}")
 
 
 def test_a_crash_leaves_the_old_content_or_the_new_one() -> None:

@@ -322,15 +322,15 @@ def test_what_is_clean_is_read_once() -> None:
     c.clean()
     c.put(("k5", "5"))
     c.log.roll(0)
-    read, asked = c.disk.read, list[str]()
+    read, requested = c.disk.read, list[str]()
 
     def noted(path: str, position: int, length: int) -> bytes:
-        asked.append(path)
+        requested.append(path)
         return read(path, position, length)
 
     c.disk.read = noted  # type: ignore[method-assign]
     c.cleaner.clean(0)
-    logs = [path.removeprefix(f"{DIRECTORY}/").lstrip("0") for path in asked if path.endswith(".log")]
+    logs = [path.removeprefix(f"{DIRECTORY}/").lstrip("0") for path in requested if path.endswith(".log")]
     assert [".log", "2.log", "4.log", "5.log"] == sorted(logs)[:4]
 
 

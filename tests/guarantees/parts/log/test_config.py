@@ -11,7 +11,7 @@ from logproof.model.log.config import LogConfig
 
 
 @pytest.mark.parametrize(
-    ("name", "value", "complaint"),
+    ("name", "value", "message"),
     [
         ("segment_bytes", 0, "it must be from 1 to 2147483647"),
         ("segment_bytes", 2**31, "it must be from 1 to 2147483647"),
@@ -29,8 +29,8 @@ from logproof.model.log.config import LogConfig
         ("min_cleanable_dirty_ratio", math.nan, "it must be from 0 to 1"),
     ],
 )
-def test_a_setting_that_no_log_can_work_with_is_refused(name: str, value: float, complaint: str) -> None:
-    with pytest.raises(ValueError, match=f"^{name} is {value}; {complaint}$"):
+def test_a_setting_that_no_log_can_work_with_is_refused(name: str, value: float, message: str) -> None:
+    with pytest.raises(ValueError, match=f"^{name} is {value}; {message}$"):
         replace(LogConfig(), **{name: value})
 
 

@@ -103,7 +103,7 @@ def test_an_index_is_written_once_and_then_only_what_is_new() -> None:
 
 
 @pytest.mark.parametrize(
-    ("data", "complaint"),
+    ("data", "message"),
     [
         ("0000000100000010 00", "it has 9 bytes, not a multiple of 8"),
         ("0000000100000010 0000000100000020", "entry 1 is (1, 32), after (1, 16); both numbers must rise"),
@@ -112,11 +112,11 @@ def test_an_index_is_written_once_and_then_only_what_is_new() -> None:
         ("0000000100000010 0000000000000000", "entry 1 is (0, 0), after (1, 16)"),
     ],
 )
-def test_an_offset_index_that_does_not_rise_is_refused(data: str, complaint: str) -> None:
+def test_an_offset_index_that_does_not_rise_is_refused(data: str, message: str) -> None:
     index = OffsetIndex(SimulatedDisk.from_image((("x.index", bytes.fromhex(data)),)), "x.index", BASE, 64)
     with pytest.raises(CorruptIndex) as caught:
         index.load()
-    assert str(caught.value).startswith(f"x.index: {complaint}")
+    assert str(caught.value).startswith(f"x.index: {message}")
 
 
 @pytest.mark.parametrize("data", ["00" * 11, "00" * 7 + "0500000001" + "00" * 7 + "0500000002", "ff" * 8 + "00000001"])
@@ -153,7 +153,7 @@ def test_aborted_transactions_are_kept_in_a_file_and_cut_by_their_markers() -> N
 
 
 @pytest.mark.parametrize(
-    ("fields", "complaint"),
+    ("fields", "message"),
     [
         ((1, 7, 90, 101, 102), "entry 0 of version 1 is"),
         ((0, -1, 90, 101, 102), "entry 0 of version 0 is"),
@@ -161,7 +161,7 @@ def test_aborted_transactions_are_kept_in_a_file_and_cut_by_their_markers() -> N
         ((0, 7, 90, 99, 102), "entry 0 ends at 99; it should end at 100 or later"),
     ],
 )
-def test_a_transaction_index_of_other_entries_is_refused(fields: tuple[int, ...], complaint: str) -> None:
+def test_a_transaction_index_of_other_entries_is_refused(fields: tuple[int, ...], message: str) -> None:
     disk = SimulatedDisk.from_image((("x.txnindex", ENTRY.pack(*fields)),))
-    with pytest.raises(CorruptIndex, match=complaint):
+    with pytest.raises(CorruptIndex, match=message):
         TransactionIndex(disk, "x.txnindex", BASE).load()

@@ -48,7 +48,7 @@ def test_epochs_and_offsets_rise_and_the_new_entry_wins(
 
 
 @pytest.mark.parametrize(
-    ("asked", "answer"),
+    ("requested", "response"),
     [
         (-1, None),
         (0, EpochEnd(0, 10)),
@@ -60,11 +60,11 @@ def test_epochs_and_offsets_rise_and_the_new_entry_wins(
         (6, None),
     ],
 )
-def test_an_epoch_ends_where_the_next_one_starts(asked: int, answer: EpochEnd | None) -> None:
-    assert answer == epochs_with((2, 10), (5, 30)).end_offset_for(asked, END)
+def test_an_epoch_ends_where_the_next_one_starts(requested: int, response: EpochEnd | None) -> None:
+    assert response == epochs_with((2, 10), (5, 30)).end_offset_for(requested, END)
 
 
-def test_without_epochs_there_is_no_answer() -> None:
+def test_without_epochs_there_is_no_result() -> None:
     assert epochs_with().end_offset_for(0, END) is None
     assert epochs_with().latest is None
     assert epochs_with().epoch_of(3) is None

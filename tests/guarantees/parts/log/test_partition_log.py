@@ -60,7 +60,7 @@ def test_a_follower_keeps_offsets_and_epochs_and_takes_gaps() -> None:
 
 
 @pytest.mark.parametrize(
-    ("sent", "complaint"),
+    ("sent", "message"),
     [
         ([leader_batch(2)], "the next batch has offset 2 and leader epoch 0; they must be at least 3 and 0"),
         (
@@ -73,9 +73,9 @@ def test_a_follower_keeps_offsets_and_epochs_and_takes_gaps() -> None:
         ),
     ],
 )
-def test_a_follower_takes_nothing_of_what_does_not_follow(sent: list[bytes], complaint: str) -> None:
+def test_a_follower_takes_nothing_of_what_does_not_follow(sent: list[bytes], message: str) -> None:
     log, _ = make_log(3)
-    with pytest.raises(UnexpectedOffset, match=complaint):
+    with pytest.raises(UnexpectedOffset, match=message):
         log.append_as_follower(b"".join(sent), 0)
     assert (3, [(0, 0)]) == (log.log_end_offset, entries(log))
 
@@ -97,7 +97,7 @@ def test_a_follower_takes_nothing_if_a_whole_batch_is_not_right() -> None:
 
 
 @pytest.mark.parametrize(
-    ("data", "epoch", "complaint"),
+    ("data", "epoch", "message"),
     [
         (batch(b"a") + batch(b"b"), 1, "batches must be appended one by one"),
         (encode(Batch(0, [Record(1, 0, None, b"")])), 1, "1 records for 2 offsets; a new batch must not have gaps"),
@@ -106,9 +106,9 @@ def test_a_follower_takes_nothing_if_a_whole_batch_is_not_right() -> None:
         (batch(b"a"), 0, "the leader epoch is 0; it must be at least 1"),
     ],
 )
-def test_a_leader_refuses_what_no_producer_may_send(data: bytes, epoch: int, complaint: str) -> None:
+def test_a_leader_refuses_what_no_producer_may_send(data: bytes, epoch: int, message: str) -> None:
     log, _ = make_log(1, epoch=1)
-    with pytest.raises(InvalidRecord, match=complaint):
+    with pytest.raises(InvalidRecord, match=message):
         log.append_as_leader(data, epoch, 0)
     assert 1 == log.log_end_offset
 
@@ -145,7 +145,7 @@ def test_a_late_copy_of_a_marker_is_refused_and_the_transaction_goes_on() -> Non
     assert ({2: 7}, 3) == (log.producers.ongoing, log.log_end_offset)
 
 
-def test_a_duplicate_is_answered_with_its_former_offsets() -> None:
+def test_a_duplicate_gets_a_response_with_its_former_offsets() -> None:
     log = open_log(SimulatedDisk(), LARGE)
     log.append_as_leader(batch(b"before"), 0, 0)
     first = batch(b"a", b"b", producer=Producer(7, 0, 0))

@@ -332,15 +332,15 @@ GARBAGE = [
 ]
 
 
-@pytest.mark.parametrize(("path", "data", "error", "complaint"), GARBAGE)
+@pytest.mark.parametrize(("path", "data", "error", "message"), GARBAGE)
 def test_a_directory_that_no_log_has_made_is_refused(
-    path: str, data: bytes, error: type[ValueError], complaint: str
+    path: str, data: bytes, error: type[ValueError], message: str
 ) -> None:
     _, disk = make_log(2)
     kept = tuple((name, content) for name, content in disk.image if name != path)
     with pytest.raises(error) as caught:
         open_log(SimulatedDisk.from_image((*kept, (path, data))))
-    assert complaint in str(caught.value)
+    assert message in str(caught.value)
 
 
 def test_a_directory_that_is_not_named_after_a_partition_is_refused() -> None:

@@ -70,14 +70,14 @@ def test_a_batch_that_is_larger_than_what_is_read_at_once_is_read_whole() -> Non
 
 
 @pytest.mark.parametrize(
-    ("damage", "complaint"),
+    ("damage", "message"),
     [
         ((8, b"\xff\xff\xff\xff"), f"byte {SIZE + 8} of 00000000000000000000.log: the batch length is -1"),
         ((8, b"\x7f\xff\xff\xff"), f"byte {SIZE + 8} of 00000000000000000000.log: the batch length is 2147483647"),
         ((16, b"\1"), f"byte {SIZE + 16} of 00000000000000000000.log: the magic is 1"),
     ],
 )
-def test_a_batch_that_can_not_be_read_is_named_with_its_place(damage: tuple[int, bytes], complaint: str) -> None:
+def test_a_batch_that_can_not_be_read_is_named_with_its_place(damage: tuple[int, bytes], message: str) -> None:
     disk = SimulatedDisk()
     held = Segment(disk, "", 0, LogConfig())
     held.create(0)
@@ -86,7 +86,7 @@ def test_a_batch_that_can_not_be_read_is_named_with_its_place(damage: tuple[int,
     disk.write(held.log_path, SIZE + damage[0], damage[1])
     with pytest.raises(CorruptBatch) as caught:
         list(held.batches())
-    assert str(caught.value).startswith(complaint)
+    assert str(caught.value).startswith(message)
 
 
 def test_times_are_found_behind_earlier_ones_and_past_the_start() -> None:

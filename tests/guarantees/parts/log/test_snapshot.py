@@ -47,7 +47,7 @@ GOOD = encode_snapshot(STATES)
 
 
 @pytest.mark.parametrize(
-    ("data", "complaint"),
+    ("data", "message"),
     [
         (b"", "it has 0 bytes; it should have at least 10"),
         (GOOD[:9], "it has 9 bytes; it should have at least 10"),
@@ -56,10 +56,10 @@ GOOD = encode_snapshot(STATES)
         (GOOD + b"\0", "the CRC is 0x"),
     ],
 )
-def test_a_snapshot_that_is_torn_is_refused(data: bytes, complaint: str) -> None:
+def test_a_snapshot_that_is_torn_is_refused(data: bytes, message: str) -> None:
     with pytest.raises(CorruptSnapshot) as caught:
         decode_snapshot(data, "t-0/7.snapshot")
-    assert str(caught.value).startswith(f"t-0/7.snapshot: {complaint}")
+    assert str(caught.value).startswith(f"t-0/7.snapshot: {message}")
 
 
 def test_each_flipped_bit_is_refused() -> None:

@@ -54,7 +54,7 @@ TIMED = encode(Batch(0, [Record(0, 2000, b"k", b"v"), Record(1, 1000, b"k", b"v"
 
 
 @pytest.mark.parametrize(
-    ("data", "complaint"),
+    ("data", "message"),
     [
         (with_field(TIMED, "max timestamp", 0), "the max timestamp is 0; that of the records is 2000"),
         (with_field(TIMED, "max timestamp", -1), "the max timestamp is -1; that of the records is 2000"),
@@ -64,9 +64,9 @@ TIMED = encode(Batch(0, [Record(0, 2000, b"k", b"v"), Record(1, 1000, b"k", b"v"
     ],
     ids=["too early", "none", "too late", "append time", "delete horizon"],
 )
-def test_a_leader_refuses_a_producer_that_lies_about_time(data: bytes, complaint: str) -> None:
+def test_a_leader_refuses_a_producer_that_lies_about_time(data: bytes, message: str) -> None:
     log, _ = make_log(1)
-    with pytest.raises(InvalidRecord, match=complaint):
+    with pytest.raises(InvalidRecord, match=message):
         log.append_as_leader(data, 0, 0)
     assert 1 == log.log_end_offset
     assert Appended(1, 2) == log.append_as_leader(TIMED, 0, 0)
@@ -138,7 +138,7 @@ def test_a_follower_that_starts_inside_of_a_batch_stays_there_if_a_marker_cannot
 
 
 @pytest.mark.parametrize(
-    ("data", "complaint"),
+    ("data", "message"),
     [
         (batch(b"a", producer=Producer(5, 0, -1)), "the base sequence of producer 5 is -1"),
         (batch(b"a", producer=Producer(5, -1, 3)), "the epoch of producer 5 is -1"),
@@ -147,9 +147,9 @@ def test_a_follower_that_starts_inside_of_a_batch_stays_there_if_a_marker_cannot
     ],
     ids=["no sequence", "no epoch", "marker without epoch", "no id"],
 )
-def test_a_leader_refuses_a_producer_whose_fields_do_not_go_together(data: bytes, complaint: str) -> None:
+def test_a_leader_refuses_a_producer_whose_fields_do_not_go_together(data: bytes, message: str) -> None:
     log, _ = make_log(1)
-    with pytest.raises(InvalidRecord, match=complaint):
+    with pytest.raises(InvalidRecord, match=message):
         log.append_as_leader(data, 0, 0)
     assert (1, {}) == (log.log_end_offset, log.producers.entries)
 

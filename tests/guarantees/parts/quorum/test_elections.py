@@ -51,4 +51,4 @@ def test_a_vote_survives_a_restart() -> None:
     nodes[C].timer = 0
     network.perform(events.Poll(C, 0))
     network.perform(events.HandleVote(B, C))
-    assert (nodes[C].epoch, network.quorum.ballots[C].answers) == (1, {B: False})
+    assert (nodes[C].epoch, network.quorum.ballots[C].votes) == (1, {B: False})

@@ -14,7 +14,7 @@ from logproof.model.quorum.messages import (
     VoteRequest,
 )
 from logproof.model.quorum.node import Node, Settings
-from logproof.model.quorum.replication import answer_fetch, apply_committed, start_epoch, take_response
+from logproof.model.quorum.replication import apply_committed, serve_fetch, start_epoch, take_response
 from logproof.model.quorum.snapshots import take_snapshot
 from tests.model.quorum.network import A, B, C
 
@@ -47,16 +47,16 @@ def test_a_vote_needs_the_voters_epoch_and_a_log_that_is_as_new(epoch, last_epoc
 
 def test_entries_of_earlier_epochs_are_committed_only_with_one_of_the_leaders_own():
     leader = leader_with(1, 3)
-    answer_fetch(leader, B, FetchRequest(EPOCH, 2, 3, is_impostor=False), 0)
+    serve_fetch(leader, B, FetchRequest(EPOCH, 2, 3, is_impostor=False), 0)
     assert leader.high_watermark == 0
-    answer_fetch(leader, B, FetchRequest(EPOCH, 3, EPOCH, is_impostor=False), 0)
+    serve_fetch(leader, B, FetchRequest(EPOCH, 3, EPOCH, is_impostor=False), 0)
     assert leader.high_watermark == 3
 
 
 @pytest.mark.parametrize(("offset", "last_epoch"), [(2, 2), (3, 1)])
 def test_a_follower_with_entries_that_the_leader_lacks_must_truncate(offset, last_epoch):
     request = FetchRequest(EPOCH, offset, last_epoch, is_impostor=False)
-    assert answer_fetch(leader_with(1, 1, 3), B, request, 0) == DivergingResponse(1, 2)
+    assert serve_fetch(leader_with(1, 1, 3), B, request, 0) == DivergingResponse(1, 2)
 
 
 def test_the_high_watermark_of_a_follower_is_within_its_log():

@@ -40,7 +40,7 @@ def test_a_new_process_fences_the_old_one_and_aborts_its_transaction(before, aft
 
 
 @pytest.mark.parametrize(
-    ("state", "asked", "decision"),
+    ("state", "requested", "decision"),
     [
         (State.ONGOING, (PRODUCER, 1, False), Decision(Error.NONE, metadata(State.ONGOING, 0b11))),
         (State.ONGOING, (PRODUCER, 0, True), DONE),
@@ -50,8 +50,8 @@ def test_a_new_process_fences_the_old_one_and_aborts_its_transaction(before, aft
     ],
     ids=["added", "verified", "not verified", "a zombie", "while it ends"],
 )
-def test_a_partition_joins_only_the_open_transaction_of_the_present_producer(state, asked, decision):
-    assert RULES.add_partition(metadata(state), AddPartitionsToTxnRequest("a", *asked)) == decision
+def test_a_partition_joins_only_the_open_transaction_of_the_present_producer(state, requested, decision):
+    assert RULES.add_partition(metadata(state), AddPartitionsToTxnRequest("a", *requested)) == decision
 
 
 @pytest.mark.parametrize(("commits", "error"), [(False, Error.NONE), (True, Error.INVALID_TXN_STATE)])

@@ -89,20 +89,20 @@ def mock_broker(producer: Any) -> tuple[str, int]:
 def fetch_batches(address: tuple[str, int]) -> bytes:
     """What a broker has in topic t, partition 0, from offset 0 on: a fetch request of version 4."""
     fetch = struct.pack(">iiiibih1siiqi", -1, 500, 1, 1 << 24, 0, 1, 1, b"t", 1, 0, 0, 1 << 24)
-    data = ask_broker(address, 1, 4, fetch)
+    data = send_to_broker(address, 1, 4, fetch)
     error, aborted = struct.unpack_from(">h16xi", data, 19)
     assert error == 0, error
     (size,) = struct.unpack_from(">i", data, 41 + 16 * max(aborted, 0))
     return data[45 + 16 * max(aborted, 0) :][:size]
 
 
-def ask_broker(address: tuple[str, int], key: int, version: int, request: bytes) -> bytes:
-    """The answer of a broker to a request, from its throttle time on."""
+def send_to_broker(address: tuple[str, int], key: int, version: int, request: bytes) -> bytes:
+    """The response of a broker to a request, from its throttle time on."""
     message = struct.pack(">hhih1s", key, version, 1, 1, b"c") + request
-    with socket.create_connection(address) as connection, connection.makefile("rb") as answers:
+    with socket.create_connection(address) as connection, connection.makefile("rb") as responses:
         connection.sendall(struct.pack(">i", len(message)) + message)
-        (length,) = struct.unpack(">i", answers.read(4))
-        return answers.read(length)[4:]
+        (length,) = struct.unpack(">i", responses.read(4))
+        return responses.read(length)[4:]
 
 
 def short(content: str | None) -> str | None:

@@ -1,4 +1,4 @@
-"""Histories judged by specifications of the user's own, and by the log's, which log order must agree with."""
+"""Histories checked by specifications of the user's own, and by the log's, which log order must agree with."""
 
 from __future__ import annotations
 
@@ -93,12 +93,12 @@ def spoken_twice(calls: list[tuple[int, str, int]], key: int) -> tuple[list[dict
         begins = number % 2 == 0
         said = {"process": f"{key}.{number // 2}", "type": "invoke" if begins else "ok"}
         value = offset if function == "append" or not begins else None
-        told = [key] if begins else {str(key): offset}
-        found = told if function == "end_offset" else value
+        reported = [key] if begins else {str(key): offset}
+        found = reported if function == "end_offset" else value
         plain.append((moment, said | {"f": function, "value": found, "key": key, "version": offset}))
         send = [["send", key, offset]] if begins else [["send", key, [offset, offset]]]
         poll = [["poll"]] if begins else [["poll", {str(key): [[offset, offset]]}]]
-        words = {"append": ("send", send), "read": ("poll", poll), "end_offset": ("end_offset", told)}[function]
+        words = {"append": ("send", send), "read": ("poll", poll), "end_offset": ("end_offset", reported)}[function]
         kafka.append((moment, said | {"f": words[0], "value": words[1]}))
     return tuple([event for _, event in sorted(said, key=lambda one: one[0])] for said in (plain, kafka))  # type: ignore[return-value]
 

@@ -31,7 +31,7 @@ class Client:
     complete: int = NEVER
 
 
-def draw_clients(rng: np.random.Generator, *, planted: bool) -> list[Client]:
+def draw_clients(rng: np.random.Generator, *, injected: bool) -> list[Client]:
     """Operations of three clients on a real queue, step by step; a drain is over when it finds nothing."""
     clients: dict[int, Client] = {}
     over: list[Client] = []
@@ -52,7 +52,7 @@ def draw_clients(rng: np.random.Generator, *, planted: bool) -> list[Client]:
         elif rng.random() < 0.7:
             client.complete = clock if rng.random() < 0.9 else NEVER
             over.append(clients.pop(number))
-    if planted:
+    if injected:
         for client in over:
             taken = client.found[:-1] if client.f == "drain" else []
             if taken:
@@ -96,24 +96,24 @@ def is_linearizable(clients: list[Client], kind: Kind) -> bool:
 
 def events_of(clients: list[Client], key: int) -> list[dict[str, Any]]:
     """The events of a history."""
-    told = []
+    reported = []
     for number, client in enumerate(clients):
         said = {"process": f"{key}.{number}", "f": client.f, "key": key}
-        told.append((client.invoke, said | {"type": "invoke", "value": client.value}))
+        reported.append((client.invoke, said | {"type": "invoke", "value": client.value}))
         if client.complete != NEVER:
             found: Any = {"enqueue": client.value, "drain": client.found[:-1]}.get(client.f, (client.found or [0])[0])
-            told.append((client.complete, said | {"type": "ok", "value": found}))
-    return [event for _, event in sorted(told, key=lambda one: one[0])]
+            reported.append((client.complete, said | {"type": "ok", "value": found}))
+    return [event for _, event in sorted(reported, key=lambda one: one[0])]
 
 
 def count_verdicts(name: str, seed: int, count: int) -> Counter[tuple[str, bool]]:
     """How often each verdict came, by whether the history is linearizable."""
     rng = np.random.default_rng(seed)
-    histories = [draw_clients(rng, planted=number % 2 == 0) for number in range(count)]
-    told = [event for key, clients in enumerate(histories) for event in events_of(clients, key)]
+    histories = [draw_clients(rng, injected=number % 2 == 0) for number in range(count)]
+    reported = [event for key, clients in enumerate(histories) for event in events_of(clients, key)]
     found = {
         partition.key: partition
-        for partition in check_linearizability(history_from(*told), KINDS[name].model).partitions
+        for partition in check_linearizability(history_from(*reported), KINDS[name].model).partitions
     }
     assert {UNKNOWN_ORDER} >= {partition.reason for partition in found.values() if partition.verdict == "unknown"}
     return Counter((found[key].verdict, is_linearizable(clients, KINDS[name])) for key, clients in enumerate(histories))
@@ -139,9 +139,9 @@ def test_verdicts_on_thousands_of_drained_queues_are_never_wrong(name: str, seed
     check(count_verdicts(name, seed, 3_000))
 
 
-def call(f: str, asked: Any = None, told: Any = None) -> list[tuple[Any, ...]]:
+def call(f: str, requested: Any = None, reported: Any = None) -> list[tuple[Any, ...]]:
     """An operation that completes before anything else happens."""
-    return [(0, "invoke", f, asked), (0, "ok", f, asked if told is None else told)]
+    return [(0, "invoke", f, requested), (0, "ok", f, requested if reported is None else reported)]
 
 
 def test_a_lost_element_is_explained_by_the_drain_that_did_not_find_it() -> None:

@@ -90,8 +90,8 @@ def test_another_cluster_is_caught(
     result = cover.run()
     assert result.violation is not None
     assert result.plan is not None
-    judge, step, problem = expected
-    assert (result.violation.check, result.violation.step) == (judge, step)
+    check, step, problem = expected
+    assert (result.violation.check, result.violation.step) == (check, step)
     assert problem in result.violation.found
 
 

@@ -90,7 +90,7 @@ def first_come(members: Iterable[Any]) -> list[Any]:
 
 
 @dataclass(frozen=True, slots=True)
-class Mutant:
+class InjectedBug:
     """A function that replaces another one, the assignor that uses it, and the promise that must break."""
 
     place: str
@@ -102,73 +102,79 @@ class Mutant:
 
     @property
     def name(self) -> str:
-        """A name for lists of mutants."""
+        """A name for lists of injected bugs."""
         return f"{self.assignor}-{self.instead.__name__}"
 
 
-MUTANTS = (
-    Mutant("logproof.model.group.assignors.range.range_share", range_one_too_early, "range", "ASSIGN-1", (2,)),
-    Mutant("logproof.model.group.assignors.range.range_share", range_one_too_few, "range", "ASSIGN-1"),
-    Mutant("logproof.model.group.assignors.range.topic_ranges", ranges_as_they_come, "range", "ASSIGN-4"),
-    Mutant("logproof.model.group.assignors.range.range_share", range_one_too_early, "server-range", "ASSIGN-1", (2,)),
-    Mutant("logproof.model.group.assignors.range.range_share", range_one_too_few, "server-range", "ASSIGN-1"),
-    Mutant(
+INJECTED_BUGS = (
+    InjectedBug("logproof.model.group.assignors.range.range_share", range_one_too_early, "range", "ASSIGN-1", (2,)),
+    InjectedBug("logproof.model.group.assignors.range.range_share", range_one_too_few, "range", "ASSIGN-1"),
+    InjectedBug("logproof.model.group.assignors.range.topic_ranges", ranges_as_they_come, "range", "ASSIGN-4"),
+    InjectedBug(
+        "logproof.model.group.assignors.range.range_share", range_one_too_early, "server-range", "ASSIGN-1", (2,)
+    ),
+    InjectedBug("logproof.model.group.assignors.range.range_share", range_one_too_few, "server-range", "ASSIGN-1"),
+    InjectedBug(
         "logproof.model.group.assignors.round_robin.next_turn", turn_without_regard, "roundrobin", "ASSIGN-1", (1, 1)
     ),
-    Mutant("logproof.model.group.assignors.round_robin.next_turn", turn_after_next, "roundrobin", "ASSIGN-2", (2,)),
-    Mutant("logproof.model.group.assignors.round_robin.join_order", first_come, "roundrobin", "ASSIGN-4"),
-    Mutant(
+    InjectedBug(
+        "logproof.model.group.assignors.round_robin.next_turn", turn_after_next, "roundrobin", "ASSIGN-2", (2,)
+    ),
+    InjectedBug("logproof.model.group.assignors.round_robin.join_order", first_come, "roundrobin", "ASSIGN-4"),
+    InjectedBug(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.keep", keep_nothing, "sticky", "ASSIGN-3"
     ),
-    Mutant(
+    InjectedBug(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.keep",
         keep_without_bound,
         "sticky",
         "ASSIGN-2",
     ),
-    Mutant(
+    InjectedBug(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.fill",
         fill_all_but_the_last,
         "sticky",
         "ASSIGN-1",
     ),
-    Mutant("logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.fill", fill_twice, "sticky", "ASSIGN-1"),
-    Mutant(
+    InjectedBug(
+        "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.fill", fill_twice, "sticky", "ASSIGN-1"
+    ),
+    InjectedBug(
         "logproof.model.group.assignors.sticky.GeneralAssignmentBuilder.drop_unwanted",
         drop_nothing,
         "sticky",
         "ASSIGN-1",
         (1, 1),
     ),
-    Mutant(
+    InjectedBug(
         "logproof.model.group.assignors.sticky.GeneralAssignmentBuilder.drop_unwanted",
         drop_everything,
         "sticky",
         "ASSIGN-3 balanced",
         (2, 1),
     ),
-    Mutant(
+    InjectedBug(
         "logproof.model.group.assignors.sticky.without_partitions",
         withhold_nothing,
         "cooperative-sticky",
         "ASSIGN-5",
         (2,),
     ),
-    Mutant(
+    InjectedBug(
         "logproof.model.group.assignors.sticky.without_partitions",
         withhold_everything_new,
         "cooperative-sticky",
         "ASSIGN-5 then",
     ),
-    Mutant("logproof.model.group.assignors.uniform.range_share", range_one_too_few, "server-uniform", "ASSIGN-1"),
-    Mutant(
+    InjectedBug("logproof.model.group.assignors.uniform.range_share", range_one_too_few, "server-uniform", "ASSIGN-1"),
+    InjectedBug(
         "logproof.model.group.assignors.uniform.HeterogeneousAssignmentBuilder.keep",
         keep_the_unwanted,
         "server-uniform",
         "ASSIGN-1",
         (1, 1),
     ),
-    Mutant(
+    InjectedBug(
         "logproof.model.group.assignors.uniform.HeterogeneousAssignmentBuilder.keep",
         keep_nothing_mixed,
         "server-uniform",

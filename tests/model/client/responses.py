@@ -1,4 +1,4 @@
-"""Answers the requests of a consumer, in place of a coordinator."""
+"""Responds to the requests of a consumer, in place of a coordinator."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ def new_fetcher() -> Fetcher:
     return fetcher
 
 
-def answer_all(consumer: GroupMember, answer: Callable[[Request], Response], now: int) -> list[GroupRequest]:
-    """Answer all requests of a consumer. Returns those that it sends then. All committed offsets are 5."""
+def respond_to_all(consumer: GroupMember, respond: Callable[[Request], Response], now: int) -> list[GroupRequest]:
+    """Respond to all requests of a consumer. Returns those that it sends then. All committed offsets are 5."""
     requests = list(enumerate(consumer.requests, 10 * now))
     consumer.requests.clear()
     consumer.awaited |= dict(requests)
@@ -38,7 +38,9 @@ def answer_all(consumer: GroupMember, answer: Callable[[Request], Response], now
             offsets = tuple(PartitionOffset(partition, 5) for partition in partitions_of(request.partitions))
             response: Response = OffsetFetchResponse(Error.NONE, offsets)
         else:
-            response = OffsetCommitResponse(Error.NONE) if isinstance(request, OffsetCommitRequest) else answer(request)
+            response = (
+                OffsetCommitResponse(Error.NONE) if isinstance(request, OffsetCommitRequest) else respond(request)
+            )
         if number in consumer.awaited:
             consumer.handle_response(number, response, now)
     return consumer.requests

@@ -1,4 +1,4 @@
-"""The specs as judges of what the brokers of a live cluster do: replication, and the decisions of coordinators."""
+"""The specs as checkers of what the brokers of a live cluster do: replication, and the decisions of coordinators."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from logproof.checkers.refinement.cluster_states import RECORDS, PartitionStates, settled_offset
-from logproof.checkers.refinement.groups.coordinator_judge import CoordinatorJudge
+from logproof.checkers.refinement.groups.coordinator_checker import CoordinatorChecker
 from logproof.checkers.refinement.groups.single_step import SIZES, TooLarge
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer, TransactionObserver
@@ -26,7 +26,7 @@ USED_MAX: Final = RECORDS * 3 // 4
 
 
 class Decisions(TransactionObserver):
-    """Lets the spec judge each decision of a transaction coordinator."""
+    """Lets the spec check each decision of a transaction coordinator."""
 
     def __init__(self, settings: TransactionSettings, wrong: list[str]) -> None:
         self.settings = settings
@@ -47,21 +47,21 @@ class Decisions(TransactionObserver):
 
 
 @dataclass(slots=True)
-class PartitionJudge:
-    """The journal of a partition, and how far it was judged.
+class PartitionChecker:
+    """The journal of a partition, and how far it was checked.
 
-    The spec's state is large. So it is only kept for a journal that is longer; a shorter one is judged from its start.
+    The spec's state is large. So it is only kept for a journal that is longer; a shorter one is checked from its start.
     """
 
     name: str
     states: PartitionStates
-    judge: SpecJudge | None = None
-    judged: int = 0
+    checker: SpecChecker | None = None
+    checked: int = 0
     steps: int = 0
     earlier_steps: int = 0
     """Those of the journals before this one."""
     lapse: str = ""
-    """Why steps between two journals were not judged."""
+    """Why steps between two journals were not checked."""
     has_failed: bool = False
 
     @property
@@ -76,40 +76,40 @@ class PartitionJudge:
         if self.has_failed:
             return None
         states = self.states
-        judge = self.judge or SpecJudge("cluster", self.states)
-        step = judge.find_wrong_step(is_last=is_last)
-        self.judged, self.steps = judge.judged, self.earlier_steps + judge.judgement.steps
-        self.judge = judge if self.judged > len(states.initial) else None
+        checker = self.checker or SpecChecker("cluster", self.states)
+        step = checker.find_wrong_step(is_last=is_last)
+        self.checked, self.steps = checker.checked, self.earlier_steps + checker.trace_check.steps
+        self.checker = checker if self.checked > len(states.initial) else None
         if step is None:
             return None
-        wrong = judge.describe(step)
+        wrong = checker.describe(step)
         self.has_failed = True
         states.stop("the spec has refused a step")
         return f"{self.name}: {wrong.step}: {wrong.found}"
 
     def renew(self, offset: int) -> str | None:
-        """Judge the journal to its end, and begin another one at the partition's `settled_offset`."""
+        """Check the journal to its end, and begin another one at the partition's `settled_offset`."""
         old = self.states
         if (wrong := self.find_wrong_step(is_last=True)) is None:
             self.states = PartitionStates(old.partition, old.committed, offset=offset)
             self.earlier_steps = self.steps
-            self.judge = None
-            self.judged = 0
+            self.checker = None
+            self.checked = 0
             self.lapse = self.lapse or old.stopped
         return wrong
 
 
-class Judges(Observer):
-    """Has a judge for each partition, for each group, and for transactions."""
+class LiveCheckers(Observer):
+    """Has a checker for each partition, for each group, and for transactions."""
 
     def __init__(self, transactions: TransactionSettings) -> None:
         self.cluster: Cluster | None = None
-        self.partitions: dict[PartitionId, PartitionJudge] = {}
+        self.partitions: dict[PartitionId, PartitionChecker] = {}
         self.changed = set[PartitionId]()
-        """The partitions that have got a batch or were judged since `renew` was last called."""
+        """The partitions that have got a batch or were checked since `renew` was last called."""
         self.metadata_offset = 0
         """How long the metadata log was then."""
-        self.groups = defaultdict[str, CoordinatorJudge](CoordinatorJudge)
+        self.groups = defaultdict[str, CoordinatorChecker](CoordinatorChecker)
         self.wrong: list[str] = []
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
         self.decisions = Decisions(transactions, self.wrong)
@@ -118,7 +118,9 @@ class Judges(Observer):
         """Begin a journal."""
         assert self.cluster is not None
         states = PartitionStates(partition, self.cluster.metadata)
-        self.partitions[partition.id] = PartitionJudge(f"{partition.state.topic.name}-{partition.state.index}", states)
+        self.partitions[partition.id] = PartitionChecker(
+            f"{partition.state.topic.name}-{partition.state.index}", states
+        )
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note the partition."""
@@ -136,49 +138,49 @@ class Judges(Observer):
                 self.wrong += filter(None, [partition.renew(offset)])
         self.changed.clear()
 
-    def observe_group(self, group_id: str) -> CoordinatorJudge:
-        """The judge of a group."""
+    def observe_group(self, group_id: str) -> CoordinatorChecker:
+        """The checker of a group."""
         return self.groups[group_id]
 
     def observe_transactions(self) -> Decisions:
-        """The judge of all transaction coordinators."""
+        """The checker of all transaction coordinators."""
         return self.decisions
 
     def show_group(self, broker: int, request: GroupRequest, *, is_handled: bool) -> None:
-        """Show its judge the group that a request is about to reach, or has reached."""
+        """Show its checker the group that a request is about to reach, or has reached."""
         assert self.cluster is not None
         coordinator = self.cluster.brokers[broker].groups.coordinator_of(request.group_id)
         if coordinator is not None and coordinator.is_active:
             hosted = coordinator.groups.get(request.group_id)
             self.groups[request.group_id].see(None if hosted is None else hosted.group, None if is_handled else request)
 
-    def judge(self, *, is_last: bool = False) -> None:
-        """Judge the steps since the last time. The last judgement also looks for changes that no step has told."""
+    def check(self, *, is_last: bool = False) -> None:
+        """Check the steps since the last time. The last check also looks for changes that no step has told."""
         news = {
             p: partition
             for p, partition in self.partitions.items()
-            if is_last or len(partition.states.journal) > partition.judged
+            if is_last or len(partition.states.journal) > partition.checked
         }
         self.wrong += filter(None, (partition.find_wrong_step(is_last=is_last) for partition in news.values()))
         self.changed.update(news)
         self.renew()
         for name, group in self.groups.items():
-            self.wrong += (f"group {name!r}: {complaint}" for complaint in group.wrong)
+            self.wrong += (f"group {name!r}: {problem}" for problem in group.wrong)
             group.wrong.clear()
 
     @property
     def steps(self) -> dict[str, int]:
-        """How many steps of each kind were judged."""
+        """How many steps of each kind were checked."""
         return {
             "replication": sum(partition.steps for partition in self.partitions.values()),
-            "groups": sum(judge.steps for judge in self.groups.values()),
+            "groups": sum(checker.steps for checker in self.groups.values()),
             "transactions": self.decisions.count,
         }
 
     @property
-    def unjudged(self) -> list[str]:
-        """What has had steps that were not judged, and why."""
-        large = (name for name, judge in self.groups.items() if judge.was_too_large)
+    def unchecked(self) -> list[str]:
+        """What has had steps that were not checked, and why."""
+        large = (name for name, checker in self.groups.items() if checker.was_too_large)
         reasons = [
             f"{partition.name}: {why}"
             for partition in self.partitions.values()

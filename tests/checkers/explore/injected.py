@@ -1,4 +1,4 @@
-"""Small specs of nothing in particular for the explorer: each has something planted, or is hard to store."""
+"""Small specs of nothing in particular for the explorer: each has something injected, or is hard to store."""
 
 from __future__ import annotations
 

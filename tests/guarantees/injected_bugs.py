@@ -1,4 +1,4 @@
-"""The known bugs that `--bug` can plant, and the tests that each one concerns."""
+"""The known bugs that `--bug` can inject, and the tests that each one concerns."""
 
 from dataclasses import dataclass
 from difflib import get_close_matches
@@ -13,7 +13,7 @@ from logproof.specs.known_bugs import KNOWN_BUGS
 
 
 @dataclass(frozen=True)
-class Mutant:
+class InjectedBug:
     """What a bug must break in the specs that have it, and its switches in the reference cluster."""
 
     violations: tuple[ExpectedViolation, ...]
@@ -40,7 +40,7 @@ def name_of_check(expected):
 
 
 @cache
-def find_mutant(name):
+def find_injected_bug(name):
     """The bug with an id of `logproof bugs`, or with the name of an ablation or a switch."""
     every = [expected for spec in all_specs() for expected in expected_violations(spec)]
     bug = next((bug for bug in KNOWN_BUGS if bug.id == name.upper()), None)
@@ -53,4 +53,4 @@ def find_mutant(name):
         near = get_close_matches(name, sorted({one.variant for one in every} | set(PROFILES)))
         hint = f"did you mean {', '.join(near)}?" if near else "`logproof bugs` lists their ids"
         raise pytest.UsageError(f"--bug {name}: there is no such known bug; {hint}")
-    return Mutant(tuple(found), switches)
+    return InjectedBug(tuple(found), switches)

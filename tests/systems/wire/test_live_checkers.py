@@ -51,7 +51,7 @@ def classic_request(chance, group, number, instance, partitions):
     return chance.choices((join, sync, commit, leave), (10, 10, 3, 1))[0] if is_known else join
 
 
-async def judges_after(make_request, seed, requests=250):
+async def checkers_after(make_request, seed, requests=250):
     """Random consumers, some of them static, restart and send requests, while the coordinator moves."""
     chance, control = random.Random(seed), Control()  # noqa: S311
     await control.start()
@@ -73,10 +73,10 @@ async def judges_after(make_request, seed, requests=250):
         instance = (place if place < 2 else None) if chance.random() < 0.97 else chance.choice((None, 0, 1))
         group = hosted.group if hosted and not (hosted.group.is_empty and make_request is heartbeat) else None
         request = make_request(chance, group, numbers[place], instance, partitions)
-        cluster.ask(control.leader(log.topic.name, log.index), request).cancel()
+        cluster.send_request(control.leader(log.topic.name, log.index), request).cancel()
     with suppress(AssertionError):
         cluster.close()
-    return cluster.judges
+    return cluster.checkers
 
 
 @pytest.mark.parametrize("make_request", [heartbeat, classic_request])
@@ -84,13 +84,13 @@ async def judges_after(make_request, seed, requests=250):
 @pytest.mark.slow
 def test_the_specs_allow_all_that_the_coordinator_does(make_request, seeds):
     for seed in seeds:
-        judges = asyncio.run(judges_after(make_request, seed))
-        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
-        assert judges.steps["groups"] > 50
+        checkers = asyncio.run(checkers_after(make_request, seed))
+        assert (seed, checkers.wrong, checkers.unchecked) == (seed, [], [])
+        assert checkers.steps["groups"] > 50
 
 
 def is_caught(make_request):
-    return any(asyncio.run(judges_after(make_request, seed)).wrong for seed in range(10))
+    return any(asyncio.run(checkers_after(make_request, seed)).wrong for seed in range(10))
 
 
 @pytest.mark.one_by_default
@@ -113,11 +113,13 @@ def test_a_known_bug_is_refused(monkeypatch, make_request, switch):
 
 def test_a_generation_that_begins_too_early_is_refused(monkeypatch):
     monkeypatch.setattr(Generations, "complete_if_all_joined", ClassicGroup.complete_join)
-    monkeypatch.setattr("logproof.checkers.refinement.groups.coordinator_judge.CoordinatorJudge.expel", lambda *_: None)
+    monkeypatch.setattr(
+        "logproof.checkers.refinement.groups.coordinator_checker.CoordinatorChecker.expel", lambda *_: None
+    )
     assert is_caught(classic_request)
 
 
-async def judges_of_transactions(version, seed):
+async def checkers_of_transactions(version, seed):
     """Producers with one id, old and new, send any requests. Their partitions have numbers that no spec has."""
     chance, control, producers = random.Random(seed), Control(version), [(-1, -1), (-1, 0), (0, -1), (1 << 62, 32767)]  # noqa: S311
     await control.start()
@@ -129,13 +131,13 @@ async def judges_of_transactions(version, seed):
         request = chance.choice(
             (add, add, end, protocol.InitTransactionsRequest("x", chance.choice((producer, (-1, -1)))))
         )
-        response = await control.cluster.ask(control.leader(protocol.TRANSACTIONS_TOPIC, 0), request)
+        response = await control.cluster.send_request(control.leader(protocol.TRANSACTIONS_TOPIC, 0), request)
         if not response.error and response.producer_id >= 0:
             producers.append((response.producer_id, response.producer_epoch))
         await asyncio.sleep(0.001)
     with suppress(AssertionError):
         control.cluster.close()
-    return control.cluster.judges
+    return control.cluster.checkers
 
 
 @pytest.mark.parametrize(
@@ -147,19 +149,19 @@ async def judges_of_transactions(version, seed):
 )
 def test_the_spec_allows_all_that_the_transaction_coordinator_decides(version, seeds):
     for seed in seeds:
-        judges = asyncio.run(judges_of_transactions(version, seed))
-        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
-        assert judges.steps["transactions"] > 50
+        checkers = asyncio.run(checkers_of_transactions(version, seed))
+        assert (seed, checkers.wrong, checkers.unchecked) == (seed, [], [])
+        assert checkers.steps["transactions"] > 50
 
 
 @pytest.mark.slow
 def test_a_known_bug_of_the_transaction_coordinator_is_refused(monkeypatch):
     with_bug = partial(TransactionSettings, switches=TransactionSwitches(any_epoch_fences=True))
     monkeypatch.setattr(live_cluster, "TransactionSettings", with_bug)
-    assert any(asyncio.run(judges_of_transactions(1, seed)).wrong for seed in range(10))
+    assert any(asyncio.run(checkers_of_transactions(1, seed)).wrong for seed in range(10))
 
 
-async def judges_of_a_long_life(seed, batches, outage):
+async def checkers_of_a_long_life(seed, batches, outage):
     """A partition gets batches, while its leaders change, and a broker is away for so many of them."""
     chance, control = random.Random(seed), Control()  # noqa: S311
     await control.start()
@@ -175,7 +177,7 @@ async def judges_of_a_long_life(seed, batches, outage):
             await until(lambda it=state: len(it.state.isr) == 3, "a full ISR")
             away = None
         elif away is not None and away[2] in cluster.cut and chance.random() < 0.01:
-            cluster.ask(away[2], protocol.ProduceRequest(1, 0, ((partition, data),))).cancel()
+            cluster.send_request(away[2], protocol.ProduceRequest(1, 0, ((partition, data),))).cancel()
         elif away is None and number % 300 == 20:
             (begin, end), broker = chance.choice(faults), chance.randrange(3)
             begin(broker)
@@ -184,7 +186,7 @@ async def judges_of_a_long_life(seed, batches, outage):
             cluster.move_leader(partition)
     with suppress(AssertionError):
         cluster.close()
-    return cluster.judges
+    return cluster.checkers
 
 
 @pytest.fixture
@@ -206,9 +208,9 @@ def little_room(monkeypatch):
 )
 def test_the_spec_follows_a_partition_beyond_its_room(seeds, batches, outage):
     for seed in seeds:
-        judges = asyncio.run(judges_of_a_long_life(seed, batches, outage))
-        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
-        assert judges.steps["replication"] > 6 * batches
+        checkers = asyncio.run(checkers_of_a_long_life(seed, batches, outage))
+        assert (seed, checkers.wrong, checkers.unchecked) == (seed, [], [])
+        assert checkers.steps["replication"] > 6 * batches
 
 
 @pytest.mark.slow
@@ -218,11 +220,11 @@ def test_a_bug_is_refused_in_a_later_journal(monkeypatch):
 
     right = Replica.next_high_watermark
     monkeypatch.setattr(Replica, "next_high_watermark", next_high_watermark)
-    (wrong,) = asyncio.run(judges_of_a_long_life(0, 520, 999)).wrong
+    (wrong,) = asyncio.run(checkers_of_a_long_life(0, 520, 999)).wrong
     assert wrong.startswith("t-0: leader_advance_high_watermark")
 
 
-async def judges_of_many_changes(seed, changes, outage, earlier_restarts=0):
+async def checkers_of_many_changes(seed, changes, outage, earlier_restarts=0):
     """Leaders, ISR and min.insync.replicas change, while a broker that may take writes is away for so many changes."""
     chance, control = random.Random(seed), Control()  # noqa: S311
     for broker in [1] * earlier_restarts:
@@ -242,16 +244,16 @@ async def judges_of_many_changes(seed, changes, outage, earlier_restarts=0):
                 await set_min_isr(control, chance.choice((1, 2, 2, 3)))
             if chance.random() < 0.1:
                 write = protocol.ProduceRequest(chance.choice((1, -1)), 0, ((partition, data),))
-                cluster.ask(chance.choice((broker, *[control.leader("t", 0)] * 3)), write).cancel()
+                cluster.send_request(chance.choice((broker, *[control.leader("t", 0)] * 3)), write).cancel()
                 await asyncio.sleep(0.011)  # followers find their leader
         end(broker)
         await until(lambda: len(cluster.model.partitions[partition].state.isr) == 3, "a full ISR")
     with suppress(AssertionError):
         cluster.close()
-    return cluster.judges
+    return cluster.checkers
 
 
-async def judges_of_any_faults(seed):
+async def checkers_of_any_faults(seed):
     """Up to two brokers are away, any one gets writes, and the partition may get an unclean leader."""
     chance, control = random.Random(seed), Control()  # noqa: S311
     await control.start()
@@ -269,11 +271,13 @@ async def judges_of_any_faults(seed):
         elif kind == 6:
             await set_min_isr(control, chance.choice((1, 2, 2, 3)))
         for leader in chance.choices(range(3), k=chance.randrange(9)):
-            cluster.ask(leader, protocol.ProduceRequest(chance.choice((1, -1)), 0, ((partition, data),))).cancel()
+            cluster.send_request(
+                leader, protocol.ProduceRequest(chance.choice((1, -1)), 0, ((partition, data),))
+            ).cancel()
         await asyncio.sleep(chance.choice((0, 0, 0.012)))
     with suppress(AssertionError):
         cluster.close()
-    return cluster.judges
+    return cluster.checkers
 
 
 @pytest.mark.usefixtures("little_room")
@@ -281,16 +285,16 @@ async def judges_of_any_faults(seed):
     "seeds", [pytest.param(range(2), marks=pytest.mark.slow), pytest.param(range(2, 60), marks=pytest.mark.deep)]
 )
 def test_a_journal_may_begin_in_the_midst_of_any_faults(monkeypatch, seeds):
-    monkeypatch.setattr("logproof.systems.wire.judges.JOURNAL_MAX", 1500)
+    monkeypatch.setattr("logproof.systems.wire.live_checkers.JOURNAL_MAX", 1500)
     for seed in seeds:
-        judges = asyncio.run(judges_of_any_faults(seed))
-        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
-        assert any(it.earlier_steps > 100 for it in judges.partitions.values())
+        checkers = asyncio.run(checkers_of_any_faults(seed))
+        assert (seed, checkers.wrong, checkers.unchecked) == (seed, [], [])
+        assert any(it.earlier_steps > 100 for it in checkers.partitions.values())
 
 
 async def set_min_isr(control, count):
     topic = topic_of("t", 0, 0, {"min.insync.replicas": str(count)})
-    await control.cluster.ask(control.cluster.running, protocol.AlterConfigsRequest((topic,)))
+    await control.cluster.send_request(control.cluster.running, protocol.AlterConfigsRequest((topic,)))
 
 
 @pytest.mark.usefixtures("little_room")
@@ -303,9 +307,9 @@ async def set_min_isr(control, count):
 )
 def test_the_spec_follows_a_partition_through_any_number_of_changes(seeds, changes, restarts):
     for seed in seeds:
-        judges = asyncio.run(judges_of_many_changes(seed, changes, 600, restarts))
-        assert (seed, judges.wrong, judges.unjudged) == (seed, [], [])
-        assert judges.steps["replication"] > 3 * changes
+        checkers = asyncio.run(checkers_of_many_changes(seed, changes, 600, restarts))
+        assert (seed, checkers.wrong, checkers.unchecked) == (seed, [], [])
+        assert checkers.steps["replication"] > 3 * changes
 
 
 @pytest.mark.slow
@@ -316,13 +320,13 @@ def test_a_bug_is_refused_after_many_changes(monkeypatch):
 
     right = Replica.forget_followers
     monkeypatch.setattr(Replica, "forget_followers", forget_followers)
-    (wrong,) = asyncio.run(judges_of_many_changes(0, 620, 620)).wrong
+    (wrong,) = asyncio.run(checkers_of_many_changes(0, 620, 620)).wrong
     assert wrong.startswith("t-0: broker_read_metadata")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("first", "is_cut_off"), [(2, False), (3, True)])
-def test_a_leader_is_judged_by_the_min_insync_replicas_that_it_knows(monkeypatch, first, is_cut_off):
+def test_a_leader_is_checked_by_the_min_insync_replicas_that_it_knows(monkeypatch, first, is_cut_off):
     async def run():
         control = Control()
         await control.start()
@@ -333,9 +337,9 @@ def test_a_leader_is_judged_by_the_min_insync_replicas_that_it_knows(monkeypatch
             cluster.cut_off(leader)
         await set_min_isr(control, 5 - first)
         batches = ((control.partition("t", 0), control.batch_of([(None, b"")])),)
-        cluster.ask(leader, protocol.ProduceRequest(-1, 0, batches)).cancel()
-        cluster.judges.judge()
-        return cluster.judges.wrong
+        cluster.send_request(leader, protocol.ProduceRequest(-1, 0, batches)).cancel()
+        cluster.checkers.check()
+        return cluster.checkers.wrong
 
     monkeypatch.setattr(Replica, "accepts_acks_all", lambda _: True)
     (wrong,) = asyncio.run(run())
@@ -351,13 +355,13 @@ def test_the_spec_goes_on_when_the_replicas_and_their_minimum_change():
         cluster, partition, data = control.cluster, control.partition("t", 0), control.batch_of([(None, b"")])
         for replicas in ((0, 1, 2), (2,), (1, 0, 2)):
             await control.write("t", 0, data)
-            await cluster.ask(0, protocol.AlterPartitionReassignmentsRequest(((partition, replicas),)))
+            await cluster.send_request(0, protocol.AlterPartitionReassignmentsRequest(((partition, replicas),)))
             await until(lambda: not cluster.model.partitions[partition].state.adding, "the reassignment")
             assert [it.number for it in cluster.model.brokers if partition in it.replicas] == sorted(replicas)
-        cluster.judges.judge()
-        steps = cluster.judges.steps["replication"]
+        cluster.checkers.check()
+        steps = cluster.checkers.steps["replication"]
         await control.write("t", 0, data)
         cluster.close()
-        return len(control.read("t", 0)), cluster.judges.steps["replication"] - steps, cluster.judges.unjudged
+        return len(control.read("t", 0)), cluster.checkers.steps["replication"] - steps, cluster.checkers.unchecked
 
     assert asyncio.run(run()) == (4, 10, [])

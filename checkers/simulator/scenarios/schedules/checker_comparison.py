@@ -1,8 +1,8 @@
-"""Which judge finds which bug of the reference cluster: the spec, or the history checkers of the clients.
+"""Which checker finds which bug of the reference cluster: the spec, or the history checkers of the clients.
 
 The two know nothing of each other. A bug that only one of them finds is a gap in the other one, or it hurts no client.
-Both judge the same random runs. Healthy clusters soon repair what a wrong step has done. So clients look at the end of
-a run, and also soon after its first wrong step, when each replica is elected once (see `client_judgement`).
+Both check the same random runs. Healthy clusters soon repair what a wrong step has done. So clients look at the end of
+a run, and also soon after its first wrong step, when each replica is elected once (see `client_check`).
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.reproduce import repeat
 from logproof.checkers.simulator.scenario import SPECS
-from logproof.checkers.simulator.scenarios.schedules.client_judgement import complaint_after
+from logproof.checkers.simulator.scenarios.schedules.client_check import problem_after
 from logproof.model.cluster.switches import Switches
 
 EVENTS = 1000
@@ -26,26 +26,26 @@ EVENTS_LATER = 0, 3, 10, 30, 100
 
 @dataclass(frozen=True, slots=True)
 class Findings:
-    """For each judge the first seed that shows it a bug, and what it says; an empty text if it finds nothing."""
+    """For each checker the first seed that shows it a bug, and what it says; an empty text if it finds nothing."""
 
     spec: tuple[int, str]
     clients: tuple[int, str]
 
 
-def compare_judges(switches: Switches, seeds: Sequence[int]) -> Findings:
-    """Let both judges look for the bugs of a cluster."""
-    spec = next(((seed, said) for seed in seeds if (said := ask_spec(seed, switches))), (0, ""))
-    clients = next(((seed, said) for seed in seeds if (said := ask_clients(seed, switches))), (0, ""))
+def compare_spec_and_clients(switches: Switches, seeds: Sequence[int]) -> Findings:
+    """Let both checkers look for the bugs of a cluster."""
+    spec = next(((seed, said) for seed in seeds if (said := check_by_spec(seed, switches))), (0, ""))
+    clients = next(((seed, said) for seed in seeds if (said := check_by_clients(seed, switches))), (0, ""))
     return Findings(spec, clients)
 
 
-def ask_spec(seed: int, switches: Switches) -> str:
+def check_by_spec(seed: int, switches: Switches) -> str:
     """The first step of a run that the spec does not allow, or nothing."""
     found = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), SPECS).violations
     return found[0].property if found else ""
 
 
-def ask_clients(seed: int, switches: Switches) -> str:
+def check_by_clients(seed: int, switches: Switches) -> str:
     """The anomalies that clients see at the end of a run, or soon after its first wrong step; or nothing."""
     simulation = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), (Writes,))
     plan = simulation.plan
@@ -54,5 +54,5 @@ def ask_clients(seed: int, switches: Switches) -> str:
     stopped = (
         replace(plan, steps=plan.steps[: violation.event + later]) for violation in wrong[:1] for later in EVENTS_LATER
     )
-    found = next(filter(None, map(complaint_after, stopped)), None)
+    found = next(filter(None, map(problem_after, stopped)), None)
     return ", ".join(seen if found is None else found.anomalies)

@@ -2,7 +2,7 @@
 
 A wrong step need not hurt anybody. Clients lose a record only if a replica that lacks it becomes leader. So the run is
 repeated for each replica: all other brokers fail, this one is elected, and then the cluster heals. The history checkers
-judge what clients have seen. They know nothing of the cluster.
+check what clients have seen. They know nothing of the cluster.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ HEALING_EVENTS = 2000
 
 
 @dataclass(frozen=True, slots=True)
-class Complaint:
+class ClientProblem:
     """What clients saw after a replica was elected."""
 
     elected: int
     anomalies: tuple[str, ...]
 
 
-def complaint_after(plan: Plan) -> Complaint | None:
-    """What clients complain about after a run, if any replica makes them complain."""
+def problem_after(plan: Plan) -> ClientProblem | None:
+    """The problem that clients see after a run, if any replica shows one."""
     assert isinstance(plan.system, System)
     for replica in range(plan.system.cluster.brokers):
         anomalies = anomalies_after(plan, replica)
         if anomalies:
-            return Complaint(replica, anomalies)
+            return ClientProblem(replica, anomalies)
     return None
 
 

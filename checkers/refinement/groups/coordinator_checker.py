@@ -1,7 +1,7 @@
-"""The specs of groups as judges of a coordinator alone, for consumers whose inner state nobody sees.
+"""The specs of groups as checkers of a coordinator alone, for consumers whose inner state nobody sees.
 
-Each step is judged by itself: the spec takes it from the group as it was before, and must come to the same group and
-the same answers. Whoever carries requests to the coordinator tells the judge of them.
+Each step is checked by itself: the spec takes it from the group as it was before, and must come to the same group and
+the same responses. Whoever carries requests to the coordinator tells the checker of them.
 
 Left out: the first step that a timer causes after another broker has taken over the group; commits in transactions.
 """
@@ -15,11 +15,11 @@ from functools import lru_cache
 from typing import Any
 
 from logproof.checkers.refinement.groups import classic_step, consumer_step
-from logproof.checkers.refinement.groups.consumer_states import ANSWERS
+from logproof.checkers.refinement.groups.consumer_states import RESPONSES
 from logproof.checkers.refinement.groups.single_step import Refused, TooLarge
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
-from logproof.model.group.coordinator.generations import Asked, Generations
+from logproof.model.group.coordinator.generations import Generations, MemberRequests
 from logproof.model.group.partitions import set_of
 from logproof.model.protocol import (
     ConsumerGroupHeartbeatRequest,
@@ -37,10 +37,10 @@ Snapshot = classic_step.Snapshot | consumer_step.Snapshot
 
 
 @lru_cache(maxsize=1024)
-def complaint_of(judge: Callable[..., None], *arguments: Any) -> str:
-    """What a judge refuses, if anything. Most steps are heartbeats that repeat. Raises TooLarge."""
+def problem_of(check: Callable[..., None], *arguments: Any) -> str:
+    """What a checker refuses, if anything. Most steps are heartbeats that repeat. Raises TooLarge."""
     try:
-        judge(*arguments)
+        check(*arguments)
     except Refused as error:
         return str(error)
     return ""
@@ -51,15 +51,15 @@ def snapshot_of(group: Group) -> Snapshot:
     return consumer_step.snapshot_of(group) if isinstance(group, ConsumerGroup) else classic_step.snapshot_of(group)
 
 
-class CoordinatorJudge(GroupObserver):
-    """The judge of one group."""
+class CoordinatorChecker(GroupObserver):
+    """The checker of one group."""
 
     def __init__(self) -> None:
         self.steps = 0
         """How many were right."""
         self.wrong: list[str] = []
         self.was_too_large = False
-        """Whether steps were not judged, because the group had more members or partitions than the specs."""
+        """Whether steps were not checked, because the group had more members or partitions than the specs."""
         self._request: Request | None = None
         self._last: tuple[Group, Snapshot] | None = None
 
@@ -71,10 +71,10 @@ class CoordinatorJudge(GroupObserver):
         """The group is what it was at some time before."""
         self._last = None
 
-    def _judge(self, judge: Callable[..., None], *arguments: Any) -> None:
+    def _check(self, check: Callable[..., None], *arguments: Any) -> None:
         try:
-            if complaint := complaint_of(judge, *arguments):
-                self.wrong.append(complaint)
+            if problem := problem_of(check, *arguments):
+                self.wrong.append(problem)
             else:
                 self.steps += 1
         except TooLarge:
@@ -85,8 +85,8 @@ class CoordinatorJudge(GroupObserver):
         self._last = (group, after := snapshot_of(group))
         is_known = last is not None and last[0] is group
         if is_known or self._request is not None:  # then the request has made the group
-            judge = consumer_step.judge_step if isinstance(group, ConsumerGroup) else classic_step.judge_step
-            self._judge(judge, last[1] if last and is_known else type(after)(), step, after)
+            check = consumer_step.check_step if isinstance(group, ConsumerGroup) else classic_step.check_step
+            self._check(check, last[1] if last and is_known else type(after)(), step, after)
 
     def accept_commit(self, request_id: RequestId) -> None:
         """Anybody may commit for a group without members, if no generation is named."""
@@ -96,9 +96,9 @@ class CoordinatorJudge(GroupObserver):
             return
         if isinstance(group, consumer_step.Snapshot):
             partitions = set_of(offset.partition for offset in request.offsets)
-            self._judge(consumer_step.judge_commit, group, request.member_id, request.generation, partitions)
+            self._check(consumer_step.check_commit, group, request.member_id, request.generation, partitions)
         else:
-            self._judge(classic_step.judge_commit, group, request.member_id, request.generation)
+            self._check(classic_step.check_commit, group, request.member_id, request.generation)
 
     # -- KIP-848
 
@@ -120,7 +120,7 @@ class CoordinatorJudge(GroupObserver):
         self._step(group, consumer_step.Step("coordinator_fence", (member,)))
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
-        """A heartbeat was answered. The spec has no member that changes its instance id, and refuses it for that.
+        """A heartbeat got a response. The spec has no member that changes its instance id, and refuses it for that.
 
         The spec of a single step has no limit on the size of a group.
         """
@@ -128,7 +128,7 @@ class CoordinatorJudge(GroupObserver):
             if member in group.members or len(group.members) < group.settings.group_max_size:
                 self.wrong.append("a member is refused although its group has room for it")
             return
-        step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(answer=ANSWERS.get(error, FENCED))
+        step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(response=RESPONSES.get(error, FENCED))
         known = group.members.get(member)
         if not (error and known is not None and step.instance not in (None, known.instance)):
             self._step(group, step)
@@ -144,36 +144,38 @@ class CoordinatorJudge(GroupObserver):
 
     # -- the classic protocol
 
-    def _join(self, group: Generations, action: str, *members: int, is_answered: bool) -> classic_step.Step:
+    def _join(self, group: Generations, action: str, *members: int, has_response: bool) -> classic_step.Step:
         request = self._request
         assert isinstance(request, JoinGroupRequest)
         claims = classic_step.claims_of(group, request.owned, request.generation)
-        answered = members[:1] if is_answered else ()
-        return classic_step.Step(action, members, answered, request.instance_id, claims=claims)
+        responded_to = members[:1] if has_response else ()
+        return classic_step.Step(action, members, responded_to, request.instance_id, claims=claims)
 
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
-        self._step(group, self._join(group, "coordinator_handle_join", member, is_answered=False))
+        self._step(group, self._join(group, "coordinator_handle_join", member, has_response=False))
 
-    def answer_join(self, group: Generations, member: int, asked: RequestId) -> None:
+    def respond_to_join(self, group: Generations, member: int, requested: RequestId) -> None:
         """A member was told the present generation again."""
-        self._step(group, self._join(group, "coordinator_handle_join", member, is_answered=True))
+        self._step(group, self._join(group, "coordinator_handle_join", member, has_response=True))
 
-    def replace_member(self, group: Generations, old: int, new: int, asked: RequestId | None) -> None:
+    def replace_member(self, group: Generations, old: int, new: int, requested: RequestId | None) -> None:
         """A static member has another member id."""
         assert isinstance(self._request, JoinGroupRequest)
-        step = self._join(group, "coordinator_replace_member", new, old, is_answered=asked is not None)
+        step = self._join(group, "coordinator_replace_member", new, old, has_response=requested is not None)
         self._step(group, step._replace(changes_protocol=self._request.changes_protocol))
 
-    def complete_join(self, group: Generations, asked: Asked) -> None:
+    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
         """The next generation has begun."""
-        self._step(group, classic_step.Step("coordinator_complete_join", (group.leader,), tuple(m for m, _ in asked)))
+        self._step(
+            group, classic_step.Step("coordinator_complete_join", (group.leader,), tuple(m for m, _ in requested))
+        )
 
-    def handle_sync(self, group: Generations, member: int, asked: Asked) -> None:
+    def handle_sync(self, group: Generations, member: int, requested: MemberRequests) -> None:
         """A member has asked for its assignment."""
         request = self._request
         assert isinstance(request, SyncGroupRequest)
-        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(m for m, _ in asked))
+        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(m for m, _ in requested))
         given = tuple((request.assignments or {}).items())
         self._step(group, step._replace(generation=request.generation, assignments=given))
 

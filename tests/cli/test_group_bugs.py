@@ -1,4 +1,4 @@
-"""`logproof simulate bugs groups`: which judge finds each known bug of groups, and how small the run becomes.
+"""`logproof simulate bugs groups`: which checker finds each known bug of groups, and how small the run becomes.
 
 Which runs show a bug depends on what they draw. So no test expects certain seeds.
 """
@@ -21,8 +21,8 @@ EASY, RUNS = "revocation_forgotten", 50
 
 @pytest.mark.slow
 def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
-    assert [mutant for mutant in bug_names("groups") if known_run(mutant) is None] == []
-    assert all(mutant in descriptions(PARTS[mutant]) for mutant in bug_names("groups"))
+    assert [bug for bug in bug_names("groups") if known_run(bug) is None] == []
+    assert all(bug in descriptions(PARTS[bug]) for bug in bug_names("groups"))
 
 
 @pytest.mark.slow
@@ -31,8 +31,8 @@ def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     code, measured = logproof_json("simulate", "bugs", "groups", "--seeds", RUNS)
     (found,) = (Found(**one) for one in measured["found"])
     assert (code, measured["missed"]) == (0, [])
-    assert (found.mutant, found.published_as) == (EASY, "KAFKA-16147")
-    assert found.judge in ("a rule", "the spec")
+    assert (found.bug, found.published_as) == (EASY, "KAFKA-16147")
+    assert found.checker in ("a rule", "the spec")
     assert found.runs <= RUNS
     assert found.events < EVENTS / 10
 

@@ -1,4 +1,4 @@
-"""A compiled spec as a judge of a simulated system: it reads the journal of what the system does, and explains.
+"""A compiled spec as a checker of a simulated system: it reads the journal of what the system does, and explains.
 
 Source: refinement checking by traces (Lamport).
 """
@@ -15,11 +15,11 @@ from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.oracle import (
     FAULT,
     NOT_ALLOWED,
-    UNTOLD_CHANGE,
+    UNREPORTED_CHANGE,
     Array,
     JournalStep,
-    Judgement,
     Oracle,
+    TraceCheck,
     WrongStep,
 )
 from logproof.checkers.refinement.step_guarantees import guarantee_of
@@ -45,9 +45,9 @@ class Journal(ABC):
         self.earlier: list[int] = []
         """For each step, where it ends in the journal, and how many events had ended before it."""
         self.stopped = ""
-        """Why the system is not judged from the end of the journal on, if it is not."""
+        """Why the system is not checked from the end of the journal on, if it is not."""
         self.in_part: tuple[int, str] | None = None
-        """After how many events, and why, the journal has ended while the spec goes on to judge single steps."""
+        """After how many events, and why, the journal has ended while the spec goes on to check single steps."""
 
     def add(self, step: Sequence[int]) -> None:
         """Append a step."""
@@ -72,64 +72,68 @@ class Journal(ABC):
         yield self.oracle, start, end
 
     @abstractmethod
-    def full_row(self, told: Array) -> Array | None:
+    def full_row(self, reported: Array) -> Array | None:
         """The state or its beginning, read anew from the system; None if that is impossible now.
 
-        It differs from the state `told` of the journal if a write was forgotten.
+        It differs from the state `reported` of the journal if a write was forgotten.
         """
 
 
-class SpecJudge:
-    """The journal of a system, and the spec that judges it."""
+class SpecChecker:
+    """The journal of a system, and the spec that checks it."""
 
     def __init__(self, system: str, states: Journal, readings_once_in: int = 10, place: Place = NOWHERE) -> None:
-        """Explanations call the system by this name. Its whole state is read once in so many judgements."""
+        """Explanations call the system by this name. Its whole state is read once in so many checks."""
         self.system = system
         self.states = states
         self.oracle = states.oracle
         self.place = place
         self.ids: Mapping[str, Sequence[object]] = {}
         """What the system calls the ids of each kind, which the spec counts from 0."""
-        self.judgement = Judgement(self.oracle)
-        self.judged = 0
-        self.judgement.expected.columns[:] = self.judgement.told.columns[:] = states.initial
+        self.trace_check = TraceCheck(self.oracle)
+        self.checked = 0
+        self.trace_check.expected.columns[:] = self.trace_check.reported.columns[:] = states.initial
         self.readings_once_in = readings_once_in
-        self.judgements = 0
+        self.check_count = 0
 
     def find_wrong_step(self, *, is_last: bool = True) -> WrongStep | None:
-        """The first step since the last judgement that the spec does not allow."""
+        """The first step since the last check that the spec does not allow."""
         journal = self.states.journal
         if self.oracle is not self.states.oracle:
             self.oracle = self.states.oracle
-            self.judgement.widen(self.oracle, self.states.initial)
-        found = self.judge_until(len(journal))
-        self.judged = len(journal)
-        self.judgements = self.judgements + 1
-        if found is None and (is_last or self.judgements % self.readings_once_in == 0) and self.has_untold_change():
-            found = WrongStep(self.judged - 1, UNTOLD_CHANGE)
+            self.trace_check.widen(self.oracle, self.states.initial)
+        found = self.check_until(len(journal))
+        self.checked = len(journal)
+        self.check_count = self.check_count + 1
+        if (
+            found is None
+            and (is_last or self.check_count % self.readings_once_in == 0)
+            and self.has_unreported_change()
+        ):
+            found = WrongStep(self.checked - 1, UNREPORTED_CHANGE)
         return found
 
-    def judge_until(self, position: int) -> WrongStep | None:
-        """The first wrong step from the last judgement up to a position."""
-        for oracle, start, end in self.states.sections(self.judged, position):
-            self.judgement.oracle = oracle
-            if (found := self.judgement.judge(self.states.journal[start:end], start)) is not None:
+    def check_until(self, position: int) -> WrongStep | None:
+        """The first wrong step from the last check up to a position."""
+        for oracle, start, end in self.states.sections(self.checked, position):
+            self.trace_check.oracle = oracle
+            if (found := self.trace_check.check(self.states.journal[start:end], start)) is not None:
                 return found
         return None
 
     def oracle_at(self, position: int) -> Oracle:
-        """That which judges the step at a position."""
+        """The oracle that checks the step at a position."""
         return next(self.states.sections(position, position + 1))[0]
 
-    def has_untold_change(self) -> bool:
+    def has_unreported_change(self) -> bool:
         """Whether the system has another state than its journal tells."""
-        row = None if self.states.stopped else self.states.full_row(self.judgement.told.columns)
-        return row is not None and bool((row != self.judgement.told.columns[: len(row)]).any())
+        row = None if self.states.stopped else self.states.full_row(self.trace_check.reported.columns)
+        return row is not None and bool((row != self.trace_check.reported.columns[: len(row)]).any())
 
     def event_of(self, found: WrongStep) -> int:
         """The number of events up to the one with a wrong step. A change that was not told may be in the last one."""
         states = self.states
-        if found.reason == UNTOLD_CHANGE:
+        if found.reason == UNREPORTED_CHANGE:
             return len(states.events)
         return states.earlier[bisect_right(states.step_ends, found.position)] + 1
 
@@ -137,12 +141,11 @@ class SpecJudge:
         """A wrong step, without the details that take long to find."""
         spec = self.oracle.instance.spec.name
         event = self.event_of(found)
-        if found.reason == UNTOLD_CHANGE:
-            row = self.states.full_row(self.judgement.told.columns)
+        if found.reason == UNREPORTED_CHANGE:
+            row = self.states.full_row(self.trace_check.reported.columns)
             assert row is not None
-            what = (
-                f"the {self.system} did not tell of a change: {self.list_differences(self.judgement.told.columns, row)}"
-            )
+            differences = self.list_differences(self.trace_check.reported.columns, row)
+            what = f"the {self.system} did not tell of a change: {differences}"
             expected = "each change is a step of the spec"
             return Violation(guarantee_of(spec, ""), "changes_are_steps", self.place, expected, what, "journal", event)
         action = self.oracle.instance.actions[self.states.journal[found.position]].name
@@ -155,14 +158,14 @@ class SpecJudge:
 
     def count_steps(self) -> None:
         """Count each step so far as a case of its property. Call this once, at the end of a run."""
-        for action, steps in self.judgement.steps_by_action().items():
+        for action, steps in self.trace_check.steps_by_action().items():
             self.property_of(action).count(steps)
 
     def describe(self, found: WrongStep) -> Violation:
         """A wrong step, with what plain Python says of it."""
         violation = self.violation_of(found)
         oracle = self.oracle_at(found.position)
-        if found.reason == UNTOLD_CHANGE:
+        if found.reason == UNREPORTED_CHANGE:
             return violation
         step, row = self.step_at(found.position)
         pairs = zip(step.action.parameters, step.binding, strict=True)
@@ -181,9 +184,9 @@ class SpecJudge:
     def step_at(self, position: int) -> tuple[JournalStep, Array]:
         """The step at a position of the journal, and the spec's state before it, with its history."""
         steps = self.oracle_at(position).steps(self.states.journal)
-        again = SpecJudge(self.system, self.states)
-        again.judge_until(position)
-        return next(step for step in steps if step.position == position), again.judgement.expected.columns
+        again = SpecChecker(self.system, self.states)
+        again.check_until(position)
+        return next(step for step in steps if step.position == position), again.trace_check.expected.columns
 
     def trace(self) -> Trace:
         """All that the system did, as a trace of the spec; its last step may be a wrong one."""

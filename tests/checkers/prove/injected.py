@@ -1,4 +1,4 @@
-"""Small specs with something to prove, or planted so that it can't be."""
+"""Small specs with something to prove, or injected so that it can't be."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def take(s: Tickets, client: int) -> bool:
 
 @action()
 def take_too_many(s: Tickets) -> bool:
-    """The same without a look at how many there are: planted."""
+    """The same without a look at how many there are: injected."""
     s.tickets[s.given].owner = 0
     s.given = s.given + 1
     return True
@@ -76,7 +76,7 @@ def serve(s: Tickets) -> bool:
 
 @action()
 def serve_any(s: Tickets) -> bool:
-    """The same without a look at whether it was given out: planted."""
+    """The same without a look at whether it was given out: injected."""
     if s.served > LIMIT:
         return False
     s.tickets[s.served].used = True

@@ -1,11 +1,11 @@
-"""Apache Kafka's own group coordinator, each step of which is judged by the spec of KIP-848's protocol.
+"""Apache Kafka's own group coordinator, each step of which is checked by the spec of KIP-848's protocol.
 
 The records that the coordinator writes say what it knows of the group. After each request, the spec takes the same
-steps from the group before, and must come to the same group and the same answer. It leaves two things to the
+steps from the group before, and must come to the same group and the same response. It leaves two things to the
 coordinator: the assignor may choose any member for each partition, and it may run later. Until then, members get what
 an older epoch gives them.
 
-Commits of members of both protocols are judged, too (`committers`).
+Commits of members of both protocols are checked, too (`committers`).
 
 Source: `specs.groups.consumer`.
 Left out: how members with the classic protocol join, change to the new one, and back; whether a member that is removed
@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, consumer_oracle
 from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupStates, instance_id_of
 from logproof.checkers.refinement.oracle import Array
-from logproof.checkers.refinement.spec_judge import SpecJudge
+from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
@@ -38,7 +38,7 @@ from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinato
 
 FREE: Final = ""
 """Stands for a member id where a number is not in use."""
-ANSWERS: Final = {
+RESPONSES: Final = {
     0: state.ASSIGNED,
     25: state.FENCED,  # UNKNOWN_MEMBER_ID
     69: state.FENCED,  # GROUP_ID_NOT_FOUND
@@ -47,14 +47,14 @@ ANSWERS: Final = {
     110: state.FENCED,  # FENCED_MEMBER_EPOCH
     111: state.REFUSED,  # UNRELEASED_INSTANCE_ID
 }
-"""What the spec calls the answers with these error codes. It has no others."""
+"""What the spec calls the responses with these error codes. It has no others."""
 LATE_COMMIT: Final = "a member commits the offset of a partition that it does not have"
 OF_GROUPS: Final = {Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT}
 """The types of records that groups of KIP-848 have."""
 
 
 class Heartbeat(NamedTuple):
-    """A heartbeat and its answer, as the spec has them."""
+    """A heartbeat and its response, as the spec has them."""
 
     member: int
     instance_id: int
@@ -72,7 +72,7 @@ def is_classic(record: StoredRecord) -> bool:
     return is_member or record.kind == Kind.CLASSIC_GROUP
 
 
-class JudgedCoordinator(KafkaCoordinator):
+class CheckedCoordinator(KafkaCoordinator):
     """A process with Apache Kafka's group coordinator, and what the spec does not allow of all that it has done."""
 
     def begin(self, now: int = 0) -> None:
@@ -80,55 +80,58 @@ class JudgedCoordinator(KafkaCoordinator):
         super().begin(now)
         oracle = consumer_oracle(partitions=PARTITIONS)
         self.states = ConsumerGroupStates(oracle)
-        self.judge = SpecJudge("group", self.states)
-        self.spec = self.judge.judgement
+        self.checker = SpecChecker("group", self.states)
+        self.spec = self.checker.trace_check
         topics = {topic_id(TOPIC): TOPIC}
         partitions = [(TOPIC, number) for number in range(PARTITIONS)]
         self.names = GroupNames(GROUP, topics, partitions, [FREE] * MEMBERS, [])
         self.committers = Committers(GroupNames(GROUP, topics, partitions, [], []))
         self.reader = GroupLogReader(self.names)
         self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
-        self.told: dict[str, PartitionSet] = {}
+        self.reported: dict[str, PartitionSet] = {}
         """The partitions that members were told to have last."""
-        self.complaints: list[str] = []
+        self.problems: list[str] = []
 
     def request(self, api: str, version: int, data: Mapping[str, Any], client: str, sender: str) -> Reply:
-        """Send a request, and judge what happens."""
+        """Send a request, and check what happens."""
         reply = super().request(api, version, data, client, sender)
         if api == "OffsetCommit" and data["memberId"]:
-            self.judge_commit(data, dict(reply.answers)[sender])
+            self.check_commit(data, dict(reply.responses)[sender])
         is_heartbeat = api == "ConsumerGroupHeartbeat"
-        heartbeat = self.heartbeat(data, dict(reply.answers)[sender]) if is_heartbeat else None
-        self.follow([record for batch in reply.written for record in batch], heartbeat, is_judged=api != "JoinGroup")
+        heartbeat = self.heartbeat(data, dict(reply.responses)[sender]) if is_heartbeat else None
+        self.follow([record for batch in reply.written for record in batch], heartbeat, is_checked=api != "JoinGroup")
         return reply
 
     def wait(self, ms: int) -> Reply:
-        """Let time pass, and judge what happens."""
+        """Let time pass, and check what happens."""
         reply = super().wait(ms)
         for batch in reply.written:
             self.follow(batch)
         return reply
 
-    def judge_commit(self, data: Mapping[str, Any], answer: Mapping[str, Any]) -> None:
-        """Complain if a member commits the offset of a partition that it does not have, or not any more."""
-        errors = [partition["errorCode"] for topic in answer.get("topics", ()) for partition in topic["partitions"]]
+    def check_commit(self, data: Mapping[str, Any], response: Mapping[str, Any]) -> None:
+        """Report a violation if a member commits the offset of a partition that it does not have, or not any more."""
+        errors = [partition["errorCode"] for topic in response.get("topics", ()) for partition in topic["partitions"]]
         if 0 in errors and not self.committers.may_commit(data):
-            self.complaints.append(LATE_COMMIT)
+            self.problems.append(LATE_COMMIT)
 
     # -- what Apache Kafka does
 
-    def heartbeat(self, data: Mapping[str, Any], answer: Mapping[str, Any]) -> Heartbeat:
-        """A heartbeat and its answer. An answer without partitions repeats the last one, unless all was asked for."""
+    def heartbeat(self, data: Mapping[str, Any], reply: Mapping[str, Any]) -> Heartbeat:
+        """A heartbeat and its response.
+
+        A response without partitions repeats the last one, unless all was asked for.
+        """
         member = data["memberId"]
-        error = answer.get("errorMessage") or ""
-        if data["rebalanceTimeoutMs"] >= 0 and not answer["errorCode"]:
-            self.told.pop(member, None)
-        if answer.get("assignment"):
-            self.told[member] = numbers_of(answer["assignment"]["topicPartitions"])
-        response = ANSWERS.get(answer["errorCode"], state.NOTHING), 0, 0
+        error = reply.get("errorMessage") or ""
+        if data["rebalanceTimeoutMs"] >= 0 and not reply["errorCode"]:
+            self.reported.pop(member, None)
+        if reply.get("assignment"):
+            self.reported[member] = numbers_of(reply["assignment"]["topicPartitions"])
+        response = RESPONSES.get(reply["errorCode"], state.NOTHING), 0, 0
         if response[0] == state.ASSIGNED:
-            kind = state.ASSIGNED if member in self.told else state.NOTHING
-            response = kind, answer["memberEpoch"], self.told.get(member, 0)
+            kind = state.ASSIGNED if member in self.reported else state.NOTHING
+            response = kind, reply["memberEpoch"], self.reported.get(member, 0)
         instance_id = instance_id_of(self.reader.instance(data["instanceId"]))
         owned = numbers_of(data["topicPartitions"] or ())
         return Heartbeat(self.number(member), instance_id, data["memberEpoch"], owned, response, error)
@@ -168,7 +171,7 @@ class JudgedCoordinator(KafkaCoordinator):
     # -- what the spec does
 
     def follow(
-        self, records: Sequence[RawRecord], heartbeat: Heartbeat | None = None, *, is_judged: bool = True
+        self, records: Sequence[RawRecord], heartbeat: Heartbeat | None = None, *, is_checked: bool = True
     ) -> None:
         """Let the spec take the steps that the coordinator has taken, and compare. Some are only noted."""
         stored = [decode_record(*record) for record in records]
@@ -179,7 +182,7 @@ class JudgedCoordinator(KafkaCoordinator):
         for record in stored:
             self.replay(record)
             self.committers.replay(record)
-        if is_judged and (members or heartbeat is not None) and not any(map(is_classic, stored)):
+        if is_checked and (members or heartbeat is not None) and not any(map(is_classic, stored)):
             expected = self.spec.expected.columns
             expected[:] = before
             if is_new and self.group.epoch:
@@ -226,7 +229,7 @@ class JudgedCoordinator(KafkaCoordinator):
         expected[instance_column] = 0
 
     def compare(self, heartbeat: Heartbeat | None) -> None:
-        """Complain if the spec comes to something else: to another epoch of the group, answer, or anything else."""
+        """Report a violation if the spec comes to another group epoch, another response or another state."""
         compared = self.spec.oracle.compared
         row = self.row()
         error = ""
@@ -237,9 +240,9 @@ class JudgedCoordinator(KafkaCoordinator):
         row = row[:compared]
         right = self.spec.expected.columns[:compared]
         if (row != right).any():
-            differences = self.judge.differences(row, right)
+            differences = self.checker.differences(row, right)
             difference = min(differences, key=lambda text: (not text.startswith("epoch is"), ".kind is" not in text))
-            self.complaints.append(f"KIP-848 is violated: {difference}{error}")
+            self.problems.append(f"KIP-848 is violated: {difference}{error}")
 
 
 def numbers_of(topics: Sequence[Mapping[str, Any]]) -> PartitionSet:
