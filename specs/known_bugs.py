@@ -61,7 +61,7 @@ KNOWN_BUGS = (
     KnownBug(
         "R06",
         "A follower fetches from a leader of another epoch",
-        "A fetch request does not say in which epoch the follower is, so a leader of another epoch responds "
+        "A fetch request does not say in which epoch the follower is, so a leader of another epoch serves "
         "it. The follower appends records that do not belong to the log of its own leader.",
         ("KIP-320", "KAFKA-6880"),
         (("replication", "unfenced_fetch"), ("replication_messages", "unfenced_fetch")),

@@ -54,11 +54,11 @@ def limits(topic: Topic) -> Mapping[str, float]:
     hardware = Hardware(topic.round_trip / 2, 0.0, topic.network, topic.disk)
     leaders = min(topic.brokers, topic.partitions)
     request = min(REQUEST_BYTES_MAX, topic.batch * topic.partitions / leaders)
-    responded = batch_rate(Pipeline(request, topic.in_flight, topic.replicas), hardware) * request
+    acknowledged = batch_rate(Pipeline(request, topic.in_flight, topic.replicas), hardware) * request
     response = topic.fetch * topic.partitions / leaders
     readers = min(topic.consumers, topic.partitions)
     return {
-        "requests in flight": topic.producers * leaders * responded,
+        "requests in flight": topic.producers * leaders * acknowledged,
         "network of the producers": topic.producers * topic.network,
         "network of the brokers": leaders * topic.network / topic.replicas,
         "disks of the brokers": topic.brokers * topic.disk / topic.replicas,

@@ -179,7 +179,7 @@ def _percentile(values: Floats, sizes: Ints, share: float) -> Floats:
 
 
 def _numbers(series: FunctionSeries) -> dict[str, object]:
-    """The numbers of a series for the script. Latencies are None where nothing was served."""
+    """The numbers of a series for the script. Latencies are None where nothing was completed."""
 
     def latencies(column: Floats) -> list[float | None]:
         return [None if np.isnan(value) else float(f"{value:.3g}") for value in column.tolist()]

@@ -103,7 +103,7 @@ def broker_delete_replica(s: State, replica: int) -> bool:
 
 
 def is_asked(s: State, leader: int, follower: int) -> bool:
-    """Whether a leader has a fetch of its own epoch to respond."""
+    """Whether a leader has a fetch of its own epoch to serve."""
     fetch = s.fetches[follower]
     return fetch.stage in (state.REQUEST, state.PARKED) and protocol.leads_in(s, leader, fetch.leader_epoch)
 

@@ -356,8 +356,8 @@ class Instance:
 
         `initial` returns False for this, like an action. If it returns nothing, it accepts all parameters.
         """
-        answer: object = self.initial.function(state, *self.initial.arguments(binding))
-        return answer is None or bool(answer)
+        returned: object = self.initial.function(state, *self.initial.arguments(binding))
+        return returned is None or bool(returned)
 
     def without_initial_state(self) -> SpecError:
         """The error for a spec without an initial state. Every property of such a spec would hold."""

@@ -1,7 +1,7 @@
 """The transaction coordinator of both versions, while writes fail, responses are lost and brokers change.
 
 What is modelled: the rules of `specs.transactions.coordinator_rules` for one transactional id. A client starts, adds
-partitions, commits or aborts, repeats what was not served, and recovers when it is fenced. Strangers ask with any
+partitions, commits or aborts, repeats what got no response, and recovers when it is fenced. Strangers ask with any
 other id or epoch. Epochs run out, the transactional id expires, and a topic is deleted while its marker is due. The
 next producer may have the other version.
 

@@ -238,8 +238,8 @@ class Stage:
         """Create the first member of a new share group, and wait until the leader has initialized the group."""
         begin = leader.log.end()
         member = self.share_member(group)
-        responded = rf"Completing the delayed share fetch request for group {group},"
-        if not member.join(lambda: bool(leader.log.lines(responded, begin)), JOIN_SECONDS):
+        completion_line = rf"Completing the delayed share fetch request for group {group},"
+        if not member.join(lambda: bool(leader.log.lines(completion_line, begin)), JOIN_SECONDS):
             raise NoVerdict("the share group has not begun")
         return member
 

@@ -43,9 +43,9 @@ import org.apache.kafka.timeline.SnapshotRegistry;
 
 /**
  * Apache Kafka's group coordinator without a broker around it: it is given requests, the time and the records of a log,
- * and says what it answers, what it writes, and what it knows.
+ * and says how it responds, what it writes, and what it knows.
  *
- * Reads commands from its input and answers each in a line, both as JSON. The commands:
+ * Reads commands from its input and responds to each in a line, both as JSON. The commands:
  *
  * {"do": "begin", "topics": {"t": 3}, "settings": {...}, "now": 0} creates a coordinator that knows nothing of any group.
  * {"do": "replay", "records": [[KEY, VALUE], ...]} lets it read records, in hexadecimal. A tombstone's value is null. A
@@ -54,7 +54,7 @@ import org.apache.kafka.timeline.SnapshotRegistry;
  * {"do": "groups"} lists all groups with their members and committed offsets.
  * {"do": "state", "group": "g", "offsets": [["t", 0], ...]} tells all that it knows of a group.
  * {"do": "request", "api": "Heartbeat", "version": 4, "data": {...}, "client": "c", "sender": "c-7"} lets it handle a
- * request of a client. The answer is told with its sender.
+ * request of a client. The response is reported with its sender.
  * {"do": "wait", "ms": 1000} lets time pass, and what is due happen.
  * {"do": "load"} replaces it by a coordinator that has yet to read the log, at the same time and with the same topics.
  */
@@ -77,7 +77,7 @@ public class KafkaCoordinator {
     private long offset;
     private long timeoutCount;
     private ArrayNode written;
-    private ArrayNode answers;
+    private ArrayNode responses;
 
     public static void main(String[] arguments) throws Exception {
         PrintStream output = System.out;
@@ -94,7 +94,7 @@ public class KafkaCoordinator {
 
     private JsonNode perform(JsonNode command) throws Exception {
         written = JSON.arrayNode();
-        answers = JSON.arrayNode();
+        responses = JSON.arrayNode();
         ObjectNode result = JSON.objectNode();
         try {
             perform(command, result);
@@ -104,7 +104,7 @@ public class KafkaCoordinator {
             result.put("crash", trace.toString());
         }
         result.set("written", written);
-        result.set("answers", answers);
+        result.set("responses", responses);
         return result;
     }
 
@@ -234,47 +234,47 @@ public class KafkaCoordinator {
                 case "ConsumerGroupHeartbeat" -> {
                     var result = shard.consumerGroupHeartbeat(context, ConsumerGroupHeartbeatRequestDataJsonConverter.read(data, version));
                     append(result);
-                    answer(sender, ConsumerGroupHeartbeatResponseDataJsonConverter.write(result.response(), version));
+                    respond(sender, ConsumerGroupHeartbeatResponseDataJsonConverter.write(result.response(), version));
                 }
                 case "JoinGroup" -> {
                     var future = new CompletableFuture<JoinGroupResponseData>();
-                    future.thenAccept(response -> answer(sender, JoinGroupResponseDataJsonConverter.write(response, version)));
+                    future.thenAccept(response -> respond(sender, JoinGroupResponseDataJsonConverter.write(response, version)));
                     append(shard.classicGroupJoin(context, JoinGroupRequestDataJsonConverter.read(data, version), future, false));
                 }
                 case "SyncGroup" -> {
                     var future = new CompletableFuture<SyncGroupResponseData>();
-                    future.thenAccept(response -> answer(sender, SyncGroupResponseDataJsonConverter.write(response, version)));
+                    future.thenAccept(response -> respond(sender, SyncGroupResponseDataJsonConverter.write(response, version)));
                     append(shard.classicGroupSync(context, SyncGroupRequestDataJsonConverter.read(data, version), future));
                 }
                 case "Heartbeat" -> {
                     var result = shard.classicGroupHeartbeat(context, HeartbeatRequestDataJsonConverter.read(data, version));
                     append(result);
-                    answer(sender, HeartbeatResponseDataJsonConverter.write(result.response(), version));
+                    respond(sender, HeartbeatResponseDataJsonConverter.write(result.response(), version));
                 }
                 case "LeaveGroup" -> {
                     var result = shard.classicGroupLeave(context, LeaveGroupRequestDataJsonConverter.read(data, version));
                     append(result);
-                    answer(sender, LeaveGroupResponseDataJsonConverter.write(result.response(), version));
+                    respond(sender, LeaveGroupResponseDataJsonConverter.write(result.response(), version));
                 }
                 case "OffsetCommit" -> {
                     var result = shard.commitOffset(context, OffsetCommitRequestDataJsonConverter.read(data, version));
                     append(result);
-                    answer(sender, OffsetCommitResponseDataJsonConverter.write(result.response(), version));
+                    respond(sender, OffsetCommitResponseDataJsonConverter.write(result.response(), version));
                 }
                 case "DeleteGroups" -> {
                     var result = shard.deleteGroups(context, List.of(data.get("group").asText()));
                     append(result);
-                    answer(sender, JSON.objectNode().put("errorCode", result.response().iterator().next().errorCode()));
+                    respond(sender, JSON.objectNode().put("errorCode", result.response().iterator().next().errorCode()));
                 }
                 default -> throw new IllegalArgumentException(command.toString());
             }
         } catch (org.apache.kafka.common.errors.ApiException error) {
-            answer(sender, JSON.objectNode().put("errorCode", Errors.forException(error).code()).put("errorMessage", error.getMessage()));
+            respond(sender, JSON.objectNode().put("errorCode", Errors.forException(error).code()).put("errorMessage", error.getMessage()));
         }
     }
 
-    private void answer(String sender, JsonNode response) {
-        answers.addArray().add(sender).add(response);
+    private void respond(String sender, JsonNode response) {
+        responses.addArray().add(sender).add(response);
     }
 
     private void pass(long milliseconds) {

@@ -155,7 +155,7 @@ class KafkaCoordinator:
 def reply(response: Mapping[str, Any]) -> Reply:
     """The records and responses that the process has printed."""
     return Reply(
-        [raw_batch(batch) for batch in response["written"]], [(sender, data) for sender, data in response["answers"]]
+        [raw_batch(batch) for batch in response["written"]], [(sender, data) for sender, data in response["responses"]]
     )
 
 

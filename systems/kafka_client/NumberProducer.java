@@ -10,9 +10,9 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /**
  * Apache Kafka's own producer with its default settings. Reads values from its input, one a line, sends each at once to
  * partition 0 of a topic, and says what became of it: "VALUE offset OFFSET" or "VALUE failed EXCEPTION". Also says how
- * many requests have no answer yet, whenever that changes: "in flight COUNT". Ends with its input. The key of each
+ * many requests have no response yet, whenever that changes: "in flight COUNT". Ends with its input. The key of each
  * record is so long that the record fills a batch. With a transactional.id, a line may also be "begin", "commit" or
- * "abort", which is answered with "done".
+ * "abort", which is confirmed with "done".
  *
  * Arguments: bootstrap servers, topic, other settings as NAME=VALUE.
  */

@@ -186,7 +186,7 @@ def what_counts(client: Settings) -> Properties:
 
 
 def not_understood(kind: str, settings: Properties, understood: re.Pattern[str]) -> Iterator[NotExamined]:
-    """The settings that may decide the served, but not in a way that is known."""
+    """The settings that may decide the assessments, but not in a way that is known."""
     for name, setting in settings.items():
         if ELSEWHERE.fullmatch(name):
             yield NotExamined(setting.place, "it takes further settings from elsewhere")

@@ -85,7 +85,7 @@ def only_ends_are_stale(calls: Calls) -> bool:
 
 
 def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
-    """The positions of responds that put the end of a log below a known record, if no later response corrects them.
+    """The positions of responses that put the end of a log below a known record, if no later response corrects them.
 
     After such a response, no client has seen a record at the old end or beyond it. So the response may be out of date,
     but it may as well be true, and the records are gone.

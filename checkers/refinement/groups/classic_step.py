@@ -149,7 +149,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
     if step.action != "coordinator_handle_sync":
         states.response(reached, state.JOINED, step.responded_to)
-    else:  # while the assignments are on their way to the log, the others count as served already
+    else:  # while the assignments are on their way to the log, the others count as complete already
         is_first = before.state != state.STABLE
         states.response(reached, state.ASSIGNED, (m for m in step.responded_to if is_first or m in step.arguments))
     if step.action == "coordinator_replace_member":  # the observer is not told that the old member is fenced

@@ -2,7 +2,7 @@
 
 What is modelled: a member that has a partition, and another consumer that joins and is to get it. The application of
 the member polls again and again, and no poll waits for anything. A poll that learns of the rebalance sends the commit.
-Later ones look whether it got a response. When it was, the member gives up the partition and joins. If the coordinator
+Later ones look whether it got a response. If so, the member gives up the partition and joins. If the coordinator
 has moved or is loading, the member sends the commit again. If it never gets a response, the member joins nevertheless
 when the time for the rebalance is nearly over.
 

@@ -1,4 +1,4 @@
-"""The finding `overtaken-batches`: the idempotent producer writes records twice if responds of an old leader are lost.
+"""The finding `overtaken-batches`: the idempotent producer writes records twice if responses of an old leader are lost.
 
 Source: InFlightRequests.canSendMore and TransactionManager.canRetry of Apache Kafka's producer, and ProducerStateEntry
 of its brokers.

@@ -31,9 +31,9 @@ def call(f: str, requested: Any = None, reported: Any = None, *, process: Any = 
     return [(process, "invoke", f, requested), (process, type, f, requested if reported is None else reported)]
 
 
-def check_events(*spoken: Spoken, question: CheckOptions | None = None) -> CheckResult:
+def check_events(*spoken: Spoken, request: CheckOptions | None = None) -> CheckResult:
     """The assessment on events."""
-    return check_history(history_from(*events(*spoken)), question or CheckOptions())
+    return check_history(history_from(*events(*spoken)), request or CheckOptions())
 
 
 FINE = [*call("write", 1), *call("read", None, 1)]
@@ -107,15 +107,15 @@ def test_a_log_that_nobody_polled_has_not_lost_anything() -> None:
 
 def test_a_model_that_is_asked_for_does_not_care_for_other_things() -> None:
     queue = [*call("enqueue", 1), *call("dequeue", None, 1)]
-    assert "holds" == check_events(*queue, *FINE, question=CheckOptions("register")).verdict
-    assert "unknown" == check_events(*queue, *FINE, *call("add", 1), question=CheckOptions("register")).verdict
+    assert "holds" == check_events(*queue, *FINE, request=CheckOptions("register")).verdict
+    assert "unknown" == check_events(*queue, *FINE, *call("add", 1), request=CheckOptions("register")).verdict
 
 
 def test_a_specification_of_ones_own_covers_its_actions() -> None:
     counted = [(0, "invoke", "increment"), (0, "ok", "increment", 1)]
     own = CheckOptions(at(COUNTER))
-    assert ["holds", "unknown"] == [check_events(*counted, *more, question=own).verdict for more in ([], ODD)]
-    assert "holds" == check_events(*counted, *ODD, question=CheckOptions(at(COUNTER), ignored=("swap",))).verdict
+    assert ["holds", "unknown"] == [check_events(*counted, *more, request=own).verdict for more in ([], ODD)]
+    assert "holds" == check_events(*counted, *ODD, request=CheckOptions(at(COUNTER), ignored=("swap",))).verdict
 
 
 @pytest.mark.parametrize(
@@ -162,9 +162,9 @@ def count_verdicts(seed: int, count: int) -> Counter[tuple[str, bool]]:
     rng, seen = np.random.default_rng(seed), Counter[tuple[str, bool]]()
     for _ in range(count):
         operations = draw_operations(kind, rng, int(rng.integers(2, 7)))
-        question = CheckOptions(initial=None if rng.random() < 0.5 else 2)
-        found = check_history(history_from(*events_of(operations, 0)), question)
-        if question.initial == 2 or found.uncovered.counts:
+        request = CheckOptions(initial=None if rng.random() < 0.5 else 2)
+        found = check_history(history_from(*events_of(operations, 0)), request)
+        if request.initial == 2 or found.uncovered.counts:
             seen[found.verdict, is_linearizable(kind, operations)] += 1
         doubled = any(o.f == "double" and o.outcome != "fail" for o in operations)
         assert found.verdict != "holds" or not doubled

@@ -9,7 +9,7 @@ import pytest
 from logproof.checkers.history.consistency.early_effects import EarlyEffect, Message, causality_of
 from logproof.checkers.history.formats.json_lines import read_json_lines
 
-REQUEST, RESPONSE = Message("questions", 1), Message("answers", 2)
+REQUEST, RESPONSE = Message("requests", 1), Message("answers", 2)
 
 
 def send(process: int, message: Message) -> list[dict[str, object]]:

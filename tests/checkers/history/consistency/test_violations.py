@@ -1,4 +1,4 @@
-"""What is said of a history that does not keep a level, and which responds say nothing against it."""
+"""What is said of a history that does not keep a level, and which responses say nothing against it."""
 
 from __future__ import annotations
 
